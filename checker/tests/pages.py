@@ -154,12 +154,22 @@ def timeline_opens_its_folds_and_keeps_markup_as_text(page, directory):
     page.goto((directory / "store/latest/report.html").as_uri())
     expect(page.locator("#chosen-row")).to_contain_text("--stop-at")
     expect(page.locator("#values summary").first).to_contain_text("n1 lost")
+    expect(page.locator("#last-trace")).to_contain_text("lost by a power loss")
+    for part in ["#last-trace", ".row.chosen"]:
+        expect(page.locator(part)).to_be_in_viewport(ratio=0.99)
     look(page, "lost-write")
+    page.locator("#last-trace tr.lost").click()
+    expect(page.locator(".row.chosen.disk")).to_contain_text("lost by a power loss")
 
     height = "document.querySelector('.rows').offsetHeight"
     folded = page.evaluate(height)
     page.locator(".row.fold").first.click()
     assert page.evaluate(height) > folded
+    page.reload()
+    marker = page.locator(".folded").last
+    count = int(marker.inner_text().lstrip("⋯"))
+    marker.click()
+    assert page.evaluate(height) == folded + 20 * count
     page.locator("#filter").fill("alert")
     expect(page.locator(".row.log").first).to_contain_text("<script>alert(1)</script>")
     page.locator("#shows-logs").uncheck()

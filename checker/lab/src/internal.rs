@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
+pub use crate::disk::ranges::Ranges;
 pub use crate::proxy::bottleneck::Bottleneck;
 pub use crate::proxy::late::{Late, Lateness};
 pub use crate::proxy::observer::Secrets;

@@ -3,6 +3,8 @@
 //! The scheduler sees each packet that a host sends, and the calls to ordinary files. Only the guest knows
 //! when a diverted packet arrives, and what its own file systems do: see [`guest::capture`](crate::guest::capture).
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 
 /// The receiver of the events of a run.
@@ -49,10 +51,26 @@ pub enum Event {
     SyncedAll(u16),
     /// A sync of a file has failed.
     SyncFailed(FileId),
-    /// A power loss has undone the bytes of a file from the first position to before the second.
-    Lost(FileId, u64, u64),
+    /// A program has truncated these bytes of a file, or made a hole of them.
+    Discarded(FileId, Range<u64>),
+    /// A file has outlasted a power loss.
+    Outlasted(FileId, Remains),
     /// A power loss has undone the creation of a file, and so even its synced writes.
     Removed(FileId),
-    /// Follows the losses of a power loss of this node. Its other writes have survived.
+    /// Follows the two events above for all files of this node, except those that a program has deleted.
     PowerLost(u16),
+    /// The node has got an empty disk, which uses the same numbers for other files.
+    Erased(u16),
+}
+
+/// What a power loss has done to the unsynced changes of a file. A byte that is neither lost nor kept
+/// was the same on the disk already.
+#[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Remains {
+    /// The bytes that have not reached the disk.
+    pub lost: Vec<Range<u64>>,
+    /// The bytes that have reached it. May be left out if none is lost.
+    pub kept: Vec<Range<u64>>,
+    /// Whether the file is back at an earlier path.
+    pub is_rename_undone: bool,
 }

@@ -120,7 +120,7 @@ mod tests {
         let bytes = std::fs::read(&path).expect("it is there");
         std::fs::write(&path, &bytes[..bytes.len() - 9]).expect("it can be written");
         let damaged = read(dir.path()).expect("it is there");
-        assert_eq!(damaged.frames, capture.frames[..23]);
-        assert!(damaged.notes[1].contains("damaged after frame 23"), "{:?}", damaged.notes);
+        assert_eq!(damaged.frames, capture.frames[..27]);
+        assert!(damaged.notes[1].contains("damaged after frame 27"), "{:?}", damaged.notes);
     }
 }

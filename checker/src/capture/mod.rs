@@ -72,10 +72,14 @@ pub(crate) enum Fate {
     Survived,
     PartlyLost,
     Lost,
+    /// The program has overwritten, truncated or deleted all its bytes before they were durable.
+    Replaced,
+    /// Its bytes have outlasted a power loss, but under an earlier name of their file.
+    RenameUndone,
 }
 
 /// Each fate with its words. If they end in a space, the delay follows.
-const FATES: [(Fate, &str); 12] = [
+const FATES: [(Fate, &str); 14] = [
     (Fate::Delivered, "delivered after "),
     (Fate::Late, "late by "),
     (Fate::Damaged, "damaged, and delivered after "),
@@ -88,6 +92,8 @@ const FATES: [(Fate, &str); 12] = [
     (Fate::Survived, "not synced, but kept by a power loss after "),
     (Fate::PartlyLost, "partly lost by a power loss after "),
     (Fate::Lost, "lost by a power loss after "),
+    (Fate::Replaced, "overwritten or deleted before a sync"),
+    (Fate::RenameUndone, "rename of its file undone by a power loss after "),
 ];
 
 const IMPORTANCES: [(Importance, &str); 3] = [
@@ -112,6 +118,11 @@ impl Capture {
 }
 
 impl Fate {
+    /// Whether a fault has taken bytes of a write from the place where the program expects them.
+    pub fn is_loss(self) -> bool {
+        matches!(self, Fate::Lost | Fate::PartlyLost | Fate::SyncFailed | Fate::RenameUndone)
+    }
+
     /// The fate in words, as in `late by 812.000 ms`.
     pub fn with_delay(self, delay_us: u64) -> impl Display {
         let (_, words) = FATES.iter().find(|(fate, _)| *fate == self).expect("all have words");

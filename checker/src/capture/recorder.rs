@@ -2,10 +2,12 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
+use quorate_lab::internal::Ranges;
 use quorate_lab::internal::budget::Size;
-use quorate_scheduler::capture::{Event, FileId};
+use quorate_scheduler::capture::{Event, FileId, Remains};
 use quorate_terminal::counted;
 
 use super::{Capture, Fate, Frame, WriteTarget, file};
@@ -48,6 +50,8 @@ pub(crate) struct Recorder {
 struct FileWrites {
     all: VecDeque<u64>,
     unsynced: VecDeque<u64>,
+    /// The bytes that were truncated since the last sync, each with the number of the write before that.
+    discarded: VecDeque<(u64, Range<u64>)>,
 }
 
 impl Recorder {
@@ -79,18 +83,24 @@ impl Recorder {
             Event::Written { file, path, offset } => {
                 self.write(time_ns, file, &path, offset, &bytes)
             }
-            Event::Synced(file) => self.settle(time_ns, file, Fate::Synced),
-            Event::SyncFailed(file) => self.settle(time_ns, file, Fate::SyncFailed),
-            Event::SyncedAll(node) => self.settle_all(time_ns, node, Fate::Synced),
-            Event::Lost(file, start, end) => {
-                let unsynced = self.writes.get(&file).map(|writes| writes.unsynced.clone());
-                self.lose(time_ns, unsynced.unwrap_or_default(), start, end);
+            Event::Discarded(file, bytes) => {
+                if let Some(writes) = self.writes.get_mut(&file)
+                    && let Some(&latest) = writes.unsynced.back()
+                {
+                    writes.discarded.push_back((latest, bytes));
+                }
             }
+            Event::Synced(file) => self.settle(file, Fate::Synced),
+            Event::SyncFailed(file) => self.settle(file, Fate::SyncFailed),
+            Event::SyncedAll(node) => self.settle_all(node, Fate::Synced),
+            Event::Outlasted(file, remains) => self.outlast(file, remains),
             Event::Removed(file) => {
-                let writes = self.writes.remove(&file).unwrap_or_default();
-                self.lose(time_ns, writes.all, 0, u64::MAX);
+                for number in self.writes.remove(&file).unwrap_or_default().all {
+                    self.set_fate(number, Fate::Lost);
+                }
             }
-            Event::PowerLost(node) => self.settle_all(time_ns, node, Fate::Survived),
+            Event::PowerLost(node) => self.settle_all(node, Fate::Replaced),
+            Event::Erased(node) => self.writes.retain(|file, _| file.node != node),
         }
     }
 
@@ -192,41 +202,81 @@ impl Recorder {
                 numbers.drain(..numbers.partition_point(|number| *number < self.removed));
                 numbers.push_back(number);
             }
+            let outdated = writes.discarded.partition_point(|(number, _)| *number < self.removed);
+            writes.discarded.drain(..outdated);
         }
     }
 
-    fn settle_all(&mut self, time_ns: u64, node: u16, fate: Fate) {
+    fn settle_all(&mut self, node: u16, fate: Fate) {
         for file in Vec::from_iter(self.writes.keys().copied().filter(|file| file.node == node)) {
-            self.settle(time_ns, file, fate);
+            self.settle(file, fate);
         }
     }
 
     /// Gives their fate to the unsynced writes of a file.
-    fn settle(&mut self, time_ns: u64, file: FileId, fate: Fate) {
-        let Some(writes) = self.writes.get_mut(&file) else { return };
-        let numbers = std::mem::take(&mut writes.unsynced);
-        for number in numbers {
-            if let Some(frame) = self.frame(number).filter(|frame| frame.fate == Fate::Unsynced) {
-                frame.fate = fate;
-                frame.delay_us = (time_ns - frame.time_ns) / 1_000;
+    fn settle(&mut self, file: FileId, fate: Fate) {
+        for (number, present) in self.take_unsynced(file) {
+            let is_replaced = present.is_some_and(|present| present.is_empty());
+            self.set_fate(number, if is_replaced { Fate::Replaced } else { fate });
+        }
+    }
+
+    /// Gives each write to a file the fate that a power loss has given to its bytes.
+    fn outlast(&mut self, file: FileId, remains: Remains) {
+        let lost = Ranges::from_iter(remains.lost);
+        let kept = Ranges::from_iter(remains.kept);
+        for (number, present) in self.take_unsynced(file) {
+            let Some(present) = present else { continue };
+            let has = |bytes: &Ranges| present.iter().any(|part| bytes.overlaps(part));
+            let fate = match (has(&lost), has(&kept)) {
+                _ if present.is_empty() => Fate::Replaced,
+                (true, true) => Fate::PartlyLost,
+                (true, false) => Fate::Lost,
+                (false, _) => Fate::Survived,
+            };
+            self.set_fate(number, fate);
+        }
+
+        if remains.is_rename_undone
+            && let Some(writes) = self.writes.get(&file)
+        {
+            for number in writes.all.clone() {
+                if let Some(Frame { fate: Fate::Synced | Fate::Survived, .. }) = self.frame(number)
+                {
+                    self.set_fate(number, Fate::RenameUndone);
+                }
             }
         }
     }
 
-    /// Marks those of the writes with these `numbers` that had some of the bytes from `start` to before `end`.
-    fn lose(&mut self, time_ns: u64, numbers: VecDeque<u64>, start: u64, end: u64) {
-        for number in numbers {
-            let Some(frame) = self.frame(number) else { continue };
-            let Some(offset) = frame.write.as_ref().and_then(|write| write.offset) else {
-                continue;
-            };
-            let write_end = offset + frame.bytes.len() as u64;
-            if offset < end && start < write_end {
-                let is_whole = start <= offset && write_end <= end;
-                frame.fate = if is_whole { Fate::Lost } else { Fate::PartlyLost };
-                frame.delay_us = (time_ns - frame.time_ns) / 1_000;
+    /// The numbers of the unsynced writes of a file. Each has the positions of those of its bytes that
+    /// no later call has replaced, unless its offset is unknown.
+    fn take_unsynced(&mut self, file: FileId) -> Vec<(u64, Option<Vec<Range<u64>>>)> {
+        let Some(writes) = self.writes.get_mut(&file) else { return Vec::new() };
+        let numbers = std::mem::take(&mut writes.unsynced);
+        let mut discarded = std::mem::take(&mut writes.discarded).into_iter().rev().peekable();
+
+        let mut replaced = Ranges::default();
+        let mut unsynced = Vec::new();
+        for number in numbers.into_iter().rev() {
+            while let Some((_, bytes)) = discarded.next_if(|(before, _)| *before >= number) {
+                replaced.insert(bytes);
             }
+            let Some(frame) = self.frame(number) else { continue };
+            let offset = frame.write.as_ref().and_then(|write| write.offset);
+            let bytes = offset.map(|offset| offset..offset + frame.bytes.len() as u64);
+            unsynced.push((number, bytes.as_ref().map(|bytes| replaced.gaps(bytes))));
+            replaced.insert(bytes.unwrap_or_default());
         }
+        unsynced
+    }
+
+    /// Gives a write the fate that the latest event has decided.
+    fn set_fate(&mut self, number: u64, fate: Fate) {
+        let now_ns = self.end_ns;
+        let Some(frame) = self.frame(number) else { return };
+        frame.fate = fate;
+        frame.delay_us = if fate == Fate::Replaced { 0 } else { (now_ns - frame.time_ns) / 1_000 };
     }
 
     /// Returns the number of the frame, unless the limit refuses it.
@@ -273,6 +323,44 @@ mod tests {
         recorder.into_capture().frames.iter().map(Frame::comment).collect()
     }
 
+    fn remains(lost: Range<u64>, kept: Range<u64>) -> Remains {
+        Remains { lost: vec![lost], kept: vec![kept], is_rename_undone: false }
+    }
+
+    #[test]
+    fn write_is_called_kept_or_synced_only_if_the_disk_has_its_bytes() {
+        use Fate::*;
+        let file = FileId { node: 1, inode: 1 };
+        let write = |offset| Event::Written { file, path: "f".into(), offset: Some(offset) };
+        let loss = |lost, kept| Event::Outlasted(file, remains(lost, kept));
+        let renamed = Remains { is_rename_undone: true, ..remains(10..20, 0..0) };
+        for (events, expected) in [
+            (vec![Event::PowerLost(1)], &[Replaced][..]),
+            (vec![Event::PowerLost(2)], &[Unsynced]),
+            (vec![write(0), loss(0..0, 0..10)], &[Replaced, Survived]),
+            (vec![write(0), Event::Synced(file)], &[Replaced, Synced]),
+            (vec![write(5), loss(0..5, 5..15)], &[Lost, Survived]),
+            (
+                vec![Event::Discarded(file, 0..u64::MAX), write(20), loss(0..0, 0..30)],
+                &[Replaced, Survived],
+            ),
+            // Its other bytes were on the disk before.
+            (vec![loss(0..5, 0..0)], &[Lost]),
+            (
+                vec![Event::Synced(file), write(10), Event::Outlasted(file, renamed)],
+                &[RenameUndone, Lost],
+            ),
+            (vec![Event::Erased(1), write(10), Event::Synced(file)], &[Unsynced, Synced]),
+        ] {
+            let mut recorder = Recorder::new(&Plan::default(), None);
+            for event in [write(0)].iter().chain(&events) {
+                recorder.add(0, event.clone(), vec![0; 10]);
+            }
+            let found = Vec::from_iter(recorder.frames.iter().map(|frame| frame.fate));
+            assert_eq!(found, expected, "{events:?}");
+        }
+    }
+
     #[test]
     fn packet_has_the_fate_of_its_arrivals() {
         let mut recorder = Recorder::new(&Plan::default(), None);
@@ -307,8 +395,8 @@ mod tests {
             write(log, 10),
             write(log, 20),
             write(log, 30),
-            Event::Lost(log, 25, 40),
-            Event::PowerLost(1),
+            Event::Outlasted(other, Remains::default()),
+            Event::Outlasted(log, remains(25..40, 10..25)),
             write(log, 25),
             Event::Removed(other),
         ];
@@ -319,8 +407,8 @@ mod tests {
             "write of n1 at 0, synced after 2.000 ms: f",
             "write of n1 at 0, lost by a power loss after 8.000 ms: f",
             "write of n1 at 10, not synced, but kept by a power loss after 4.000 ms: f",
-            "write of n1 at 20, partly lost by a power loss after 2.000 ms: f",
-            "write of n1 at 30, lost by a power loss after 1.000 ms: f",
+            "write of n1 at 20, partly lost by a power loss after 3.000 ms: f",
+            "write of n1 at 30, lost by a power loss after 2.000 ms: f",
             "write of n1 at 25, not synced: f",
         ];
         assert_eq!(fates(recorder), expected);

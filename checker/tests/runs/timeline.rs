@@ -79,6 +79,34 @@ fn replay_records_the_lost_write_and_a_bundle_leaves_out_its_bytes() {
 
 #[test]
 #[ignore = "slow"]
+fn fate_of_a_write_agrees_with_the_files_that_the_next_start_finds() {
+    let Some(project) = project() else { return };
+    project.write("leaky.py", include_str!("descriptions/rewrites.py"));
+    for (habit, fate) in [
+        ("truncates", "overwritten or deleted"),
+        ("renames", "overwritten or deleted"),
+        ("syncs-and-renames", "rename of its file undone"),
+    ] {
+        expect(&project, "", &format!("{RUN} --nemesis power-loss --set habit={habit}"), 1, &[]);
+        expect(&project, "", REPLAY, 1, EXACT);
+        let timeline = project.read("store/latest/timeline.txt");
+        let (header, rows): (Vec<&str>, Vec<&str>) =
+            timeline.lines().partition(|line| line.starts_with('#'));
+        assert!(header.iter().any(|line| line.contains("by a power loss")), "{habit}: {header:?}");
+        assert!(timeline.contains(fate), "{habit}: {timeline}");
+
+        for (at, write) in rows.iter().enumerate().filter(|(_, row)| row.contains("  disk  ")) {
+            let Some(found) = rows[at..].iter().find(|row| row.contains("found {")) else { break };
+            let (_, bytes) = write.rsplit_once(": ").expect("a write has bytes");
+            let is_kept = write.contains("kept by") || write.contains("[rename of");
+            let is_right = write.contains("[synced") || is_kept == found.contains(bytes);
+            assert!(is_right, "{habit}:\n{write}\n{found}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn two_crashes_with_one_exit_code_are_two_causes() {
     let Some(project) = project() else { return };
     let line = format!("{RUN} --nemesis none --set habit=crashes --seeds 10");
@@ -127,6 +155,7 @@ fn capture_has_each_fate_and_changes_nothing() {
         "[late by ",
         "[arrives late",
         "[a copy arrives",
+        ", overtaken by #",
         "[synced after ",
     ] {
         assert!(timeline.contains(part), "{part}");

@@ -48,6 +48,8 @@ pub(super) struct Contents {
     /// What the disk has in place of the pages whose sync has failed. Linux keeps such a page in its cache,
     /// but writes it only if it changes again. No page is both here and in `synced`.
     dropped: BTreeMap<u64, Option<Page>>,
+    /// The unsynced sectors that have reached the disk in the latest power loss, if only some have.
+    kept_sectors: Vec<u64>,
 }
 
 /// The state of a file at its last sync.
@@ -281,6 +283,7 @@ impl Contents {
 
     /// Undoes the changes since the last sync, except `survivors`.
     pub fn lose_power(&mut self, survivors: Survivors, random: &mut Rng) {
+        self.kept_sectors = Vec::new();
         let Some(mut synced) = self.synced.take() else { return };
         if survivors == Survivors::All {
             return;
@@ -293,13 +296,14 @@ impl Contents {
         if survivors != Survivors::None {
             let written = self.draw_sectors(&synced, survivors, random).unwrap_or_default();
             synced.apply_sizes();
-            for sector in written {
+            for &sector in &written {
                 let (page, bytes) = (sector * SECTOR / PAGE, bytes_of(sector));
                 let old = synced.pages.get_mut(&page).expect("the sector has changed");
                 Arc::make_mut(old.get_or_insert_with(|| Arc::new(ZEROS)))[within(page, &bytes)]
                     .copy_from_slice(&self.page(page)[within(page, &bytes)]);
                 synced.size = synced.size.max(self.size.min(bytes.end));
             }
+            self.kept_sectors = written;
         }
         self.size = synced.size;
         for (page, old) in synced.pages {
@@ -312,6 +316,12 @@ impl Contents {
                 self.reserved.insert(page..page + 1);
             }
         }
+    }
+
+    /// The unsynced bytes that the latest power loss has kept, if it has lost others.
+    pub fn kept_bytes(&self) -> Vec<Range<u64>> {
+        let sectors = self.kept_sectors.iter().map(|sector| bytes_of(*sector));
+        sectors.map(|bytes| bytes.start..bytes.end.min(self.size)).collect()
     }
 
     /// Shortens the file during a power loss, which then restores or removes each changed page.

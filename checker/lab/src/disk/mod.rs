@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
+use quorate_scheduler::capture::Event;
 use quorate_scheduler::guest;
 use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
 use serde::{Deserialize, Serialize};
@@ -34,7 +35,7 @@ mod journal;
 pub(crate) mod loss;
 mod protocol;
 mod quota;
-mod ranges;
+pub(crate) mod ranges;
 mod server;
 
 use calls::{Classes, Seen};
@@ -147,7 +148,9 @@ impl Disk {
 
     /// Makes all writes so far durable.
     pub fn sync(&self) {
-        self.state().files.sync_all();
+        let mut state = self.state();
+        state.files.sync_all();
+        guest::capture(&Event::SyncedAll(state.node), &[]);
     }
 
     /// Starts a fault, which lasts until [`Disk::heal`].
@@ -181,7 +184,11 @@ impl Disk {
 
     /// Deletes all files. Kill all programs that use the disk first.
     pub fn erase(&self) -> io::Result<()> {
-        self.remount(|state| (state.files, state.damage) = (state.files.emptied(), None))
+        self.remount(|state| {
+            state.files = state.files.emptied();
+            state.damage = None;
+            guest::capture(&Event::Erased(state.node), &[]);
+        })
     }
 
     /// Switches the disk off, changes its files, and mounts it again.
@@ -273,6 +280,7 @@ impl Disk {
     pub fn damage(&self) -> io::Result<Option<String>> {
         self.remount(|state| {
             state.damage = Damage::inflict(&mut state.files, &mut state.random);
+            guest::capture(&Event::SyncedAll(state.node), &[]);
             state.damage.as_ref().map(|damage| damage.what.clone())
         })
     }

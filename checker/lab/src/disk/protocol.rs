@@ -166,6 +166,31 @@ impl<'a> Request<'a> {
         Some((u64_at(self.body, 8), &self.written()[..u32_at(body, 0) as usize]))
     }
 
+    /// The positions of the bytes that the request truncates, or sets to zero without a write.
+    pub fn discarded(&self) -> Option<Range<u64>> {
+        let body = self.body;
+        let zeroing = FallocateFlags::PUNCH_HOLE | FallocateFlags::ZERO_RANGE;
+        match self.kind {
+            kind::SETATTR if u32_at(body, 0) & SETS_SIZE != 0 => Some(u64_at(body, 16)..u64::MAX),
+            kind::FALLOCATE if u32_at(body, 24) & zeroing.bits() != 0 => {
+                Some(u64_at(body, 8)..u64_at(body, 8) + u64_at(body, 16))
+            }
+            _ => None,
+        }
+    }
+
+    /// The old and the new name of a rename; `None` for other requests.
+    pub fn renamed(&self) -> Option<[Name; 2]> {
+        let at = match self.kind {
+            kind::RENAME => 8,
+            kind::RENAME2 => 16,
+            _ => return None,
+        };
+        let from = text(self.body, at);
+        let to = text(self.body, at + from.len() + 1);
+        Some([(self.inode, from.to_vec()), (u64_at(self.body, 0), to.to_vec())])
+    }
+
     /// Applies the first bytes of a write.
     pub fn write(&self, files: &mut Files, size_bytes: usize) -> Result<Vec<u8>, Errno> {
         let file = files.inode_mut(self.inode)?.change();
@@ -297,9 +322,8 @@ impl<'a> Request<'a> {
                 Ok(Vec::new())
             }
             kind::RENAME | kind::RENAME2 => {
-                let (at, flags) = if kind == kind::RENAME { (8, 0) } else { (16, u32_at(body, 8)) };
-                let from = name(at);
-                let to = (u64_at(body, 0), text(body, at + from.1.len() + 1).to_vec());
+                let flags = if kind == kind::RENAME { 0 } else { u32_at(body, 8) };
+                let [from, to] = self.renamed().expect("it is a rename");
                 rename(files, from, to, RenameFlags::from_bits_retain(flags)).map(|()| Vec::new())
             }
             kind::READ => {

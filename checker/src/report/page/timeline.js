@@ -5,8 +5,9 @@
 function showTimeline(drawing) {
   const ROW_PX = 20;
   const TIME_PX = 125;
+  const FRAME_PX_MIN = 240;
   const TEXT_PX_MIN = 560;
-  // Fewer hidden rows get no line, which would take more room than they do. The box "routine" shows them.
+  // Fewer hidden rows get no line, which would take more room than they do. The next row has their number.
   const FOLDED_MIN = 20;
   // Of more log lines in a row than this, as at a start, only the first and last ones and new warnings are shown.
   const LOG_LINES_MAX = 12;
@@ -97,9 +98,11 @@ function showTimeline(drawing) {
 
     lines = [];
     let fold = { hidden: [], omitted: 0 };
-    const endFold = () => {
-      const isLarge = fold.hidden.length + fold.omitted > FOLDED_MIN;
-      if (isLarge || fold.hidden.some((row) => inner.has(row))) lines.push(fold);
+    const endFold = (next) => {
+      const count = fold.hidden.length + fold.omitted;
+      const needsLine = !next || count > FOLDED_MIN || fold.hidden.some((row) => inner.has(row));
+      if (count > 0 && needsLine) lines.push(fold);
+      if (next) next.foldAbove = count > 0 && !needsLine ? fold : null;
       fold = { hidden: [], omitted: 0 };
     };
     for (const row of all) {
@@ -110,7 +113,7 @@ function showTimeline(drawing) {
         fold.hidden.push(row);
         continue;
       }
-      endFold();
+      endFold(row);
       lines.push(row);
     }
     fold.omitted += drawing.omitted_after;
@@ -150,6 +153,7 @@ function showTimeline(drawing) {
     const states = [row.isRoutine ? "routine" : "", row === chosen ? "chosen" : ""];
     const line = element("div", ["row", row.kind, row.fate, ...states].join(" "));
     line.append(element("span", "time", seconds(row.us)));
+    if (row.foldAbove) line.append(drawSmallFold(row.foldAbove));
     drawLifelines(line, row.us);
 
     if (row.to !== null) {
@@ -160,33 +164,51 @@ function showTimeline(drawing) {
       line.append(element("span", "dot", "", { left: xOf(row.from) }));
     }
 
-    const text = drawText(line, row.from === null ? 90 : xOf(Math.max(row.from, row.to ?? 0)) + 8);
+    const text = drawText(line, row.from === null ? 112 : xOf(Math.max(row.from, row.to ?? 0)) + 8);
     // The arrow already says that a message was delivered.
-    const label = row.label.replace(/^delivered( after )?/, (_, after) => (after ? "+" : ""));
+    const label = row.label.replace(/^delivered(?:( after )|, )?/, (_, after) => (after ? "+" : ""));
     if (label) text.append(element("b", "", `${label} `));
     appendMarked(text, row.text);
     line.addEventListener("click", () => choose(row));
     return line;
   }
 
-  function drawFold({ hidden, omitted }, us) {
+  function describeFold({ hidden, omitted }) {
+    const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+    const logLines = hidden.filter((row) => inner.has(row)).length;
+    const writes = hidden.filter((row) => row.kind === "disk").length;
+    const others = hidden.length - logLines - writes;
+    const parts = [];
+    if (logLines) parts.push(counted(logLines, "log line"));
+    if (writes) parts.push(counted(writes, "disk write"));
+    if (others) parts.push(counted(others, "routine row"));
+    if (omitted) parts.push(`${counted(omitted, "row")} only in timeline.txt`);
+    if (hidden.length) parts.push("click to open");
+    return parts.join(" · ");
+  }
+
+  function openFold({ hidden }) {
+    // The log lines come first, because they say more.
+    const logLines = hidden.filter((row) => inner.has(row));
+    const rows = logLines.length ? logLines : hidden;
+    for (const row of [...rows.slice(0, OPENED_MAX), ...rows.slice(-OPENED_MAX)]) row.isOpened = true;
+    selectLines();
+    draw();
+  }
+
+  function drawFold(fold, us) {
     const line = element("div", "row fold");
     drawLifelines(line, us);
-    const logLines = hidden.filter((row) => inner.has(row));
-    const parts = [];
-    if (logLines.length) parts.push(`${logLines.length} log lines`);
-    if (hidden.length > logLines.length) parts.push(`${hidden.length - logLines.length} routine rows`);
-    if (omitted) parts.push(`${omitted} rows only in timeline.txt`);
-    const hint = hidden.length ? " · click to open" : "";
-    drawText(line, xOf(drawing.columns.length - 1) + 8).textContent = `⋯ ${parts.join(" · ")}${hint}`;
-    line.addEventListener("click", () => {
-      // The log lines come first, because they say more.
-      const rows = logLines.length ? logLines : hidden;
-      for (const row of [...rows.slice(0, OPENED_MAX), ...rows.slice(-OPENED_MAX)]) row.isOpened = true;
-      selectLines();
-      draw();
-    });
+    drawText(line, xOf(drawing.columns.length - 1) + 8).textContent = `⋯ ${describeFold(fold)}`;
+    line.addEventListener("click", () => openFold(fold));
     return line;
+  }
+
+  function drawSmallFold(fold) {
+    const marker = element("span", "folded", `⋯${fold.hidden.length + fold.omitted}`);
+    marker.title = describeFold(fold);
+    marker.addEventListener("click", () => openFold(fold));
+    return marker;
   }
 
   function draw() {
@@ -253,15 +275,28 @@ function showTimeline(drawing) {
     });
   }
 
-  for (const listed of document.querySelectorAll("#values tr")) {
+  for (const listed of document.querySelectorAll("#values tr, #last-trace tr")) {
     listed.addEventListener("click", () => {
       const us = Number(listed.dataset.time);
       for (const row of all) row.isOpened ||= row.us === us;
       selectLines();
-      jumpTo(lastUntil(us), 0.5);
+      // Several rows may have one time. The text of a message or a write starts with its number.
+      const [number] = listed.querySelector("code").textContent.split(/[ :]/);
+      const isListed = (line) => line.us === us && line.text.split(/[ :]/)[0] === number;
+      jumpTo(lines.find(isListed) ?? lastUntil(us), 0.5);
       document.getElementById("timeline").scrollIntoView();
     });
   }
+
+  for (const code of document.querySelectorAll("#last-trace code")) {
+    const text = code.textContent;
+    code.replaceChildren();
+    appendMarked(code, text);
+  }
+
+  // A long header must not push the violation and its last trace off the first screen.
+  const excessPx = document.getElementById("chosen-row").getBoundingClientRect().bottom + scrollY - innerHeight;
+  if (excessPx > 0) frame.style.height = `${Math.max(frame.clientHeight - excessPx, FRAME_PX_MIN)}px`;
 
   frame.addEventListener("scroll", draw);
   new ResizeObserver(() => {

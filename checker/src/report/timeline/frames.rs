@@ -36,10 +36,12 @@ impl Timeline {
                 continue;
             }
 
-            let Some(Packet { from, to, payload, change, .. }) = Packet::parse(&bytes) else {
+            let Some(Packet { from, to, payload, change, is_datagram }) = Packet::parse(&bytes)
+            else {
                 continue;
             };
             let ports = format!("{}>{}", from.port(), to.port());
+            let connection = (!is_datagram).then_some((from.port(), to.port()));
             if let Some(Dissection { text: words, importance }) = dissection {
                 let mut row = Row::new(time_ns, Kind::Message, column(from), format!("#{number}"));
                 row.to = column(to);
@@ -49,6 +51,8 @@ impl Timeline {
                 }
                 self.add_message(Row {
                     fate,
+                    number,
+                    connection,
                     payload: words.into_bytes(),
                     importance: Some(importance),
                     ..row
@@ -62,7 +66,14 @@ impl Timeline {
                 None => format!("#{number} {ports} {} B", payload.len()),
             };
             let row = Row::new(time_ns, Kind::Message, column(from), text);
-            self.add_message(Row { to: column(to), fate, payload: payload.to_vec(), ..row });
+            self.add_message(Row {
+                to: column(to),
+                fate,
+                number,
+                connection,
+                payload: payload.to_vec(),
+                ..row
+            });
         }
         self.notes.extend(capture.notes);
     }

@@ -10,7 +10,7 @@ use quorate_terminal::counted;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::{CLIENTS, Kind, Row, Timeline};
+use super::{CLIENTS, Kind, Row, SERVICES, Timeline};
 use crate::capture::Fate;
 use crate::storage::Error;
 
@@ -82,7 +82,7 @@ impl Timeline {
             let row = |time_us: i64, fate| {
                 let time_ns = time_us.saturating_mul(1_000) - origin_ns;
                 let row = Row::new(time_ns, Kind::Message, from, format!("#{id} {src}>{dest}"));
-                Row { to, fate: Some(fate), payload: body.clone(), ..row }
+                Row { to, number: id, fate: Some(fate), payload: body.clone(), ..row }
             };
             let fate = match arrivals_us.first().map(|arrival_us| arrival_us.abs_diff(sent_us)) {
                 None if end_us.abs_diff(sent_us) <= late_us / 2 => (Fate::Pending, 0),
@@ -100,7 +100,6 @@ impl Timeline {
 
     /// All services of Maelstrom share a column, as its clients do.
     fn column_of(&mut self, name: &str) -> usize {
-        const SERVICES: &str = "services";
         let columns = &mut self.columns.0;
         if name.starts_with('c') {
             return CLIENTS;

@@ -20,7 +20,9 @@ use crate::verdict::Verdict;
 mod events;
 mod frames;
 mod journal;
+mod last_trace;
 mod log_lines;
+mod overtaking;
 mod payload;
 mod routine;
 mod text;
@@ -31,6 +33,9 @@ pub(super) use view::View;
 
 /// The column of all clients. Those of the nodes follow.
 const CLIENTS: usize = 0;
+
+/// The name of the column of all services of Maelstrom.
+const SERVICES: &str = "services";
 
 /// Whether the bytes of messages and writes are shown. They may be secret.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,6 +74,11 @@ struct Row {
     text: String,
     /// Of a message or a write: its fate, and the delay of that in microseconds.
     fate: Option<(Fate, u64)>,
+    /// Of a message: its number, and that of a later one that has arrived before it.
+    number: u64,
+    overtaken_by: Option<u64>,
+    /// Of a packet of TCP: the ports of its connection.
+    connection: Option<(u16, u16)>,
     /// The bytes, or the words that the system has for them.
     payload: Vec<u8>,
     /// Present if the payload is in words.
@@ -139,6 +149,8 @@ impl Timeline {
             None => {}
         }
         timeline.add_journal(dir, origin_ns)?;
+        let services = timeline.columns.0.iter().position(|name| name == SERVICES);
+        overtaking::mark(&mut timeline.rows, services);
         timeline.rows.sort_by_key(|row| row.time_ns);
         // Logs and the page have only microseconds.
         let times_ns = timeline.rows.iter_mut().map(|row| &mut row.time_ns);
@@ -153,7 +165,7 @@ impl Timeline {
         Ok(Some(timeline))
     }
 
-    /// Adds a message, and another row for its arrival if that is late.
+    /// Adds a message, just after another row for its arrival if that is late.
     fn add_message(&mut self, row: Row) {
         if let Some((Fate::Late, delay_us)) = row.fate {
             self.rows.push(Row {
@@ -194,6 +206,9 @@ impl Row {
             to: None,
             text,
             fate: None,
+            number: 0,
+            overtaken_by: None,
+            connection: None,
             payload: Vec::new(),
             importance: None,
             values: 0,
@@ -209,12 +224,21 @@ impl Row {
     fn label(&self) -> String {
         let Some((fate, delay_us)) = self.fate else { return String::new() };
         let sent_s = (self.time_ns - delay_us as i64 * 1_000) as f64 / 1e9;
-        match fate {
+        let words = match fate {
             _ if self.kind == Kind::Arrival => format!("arrives late, sent at {sent_s:.6} s"),
             Fate::Copied => format!("a copy arrives, sent at {sent_s:.6} s"),
             Fate::Delivered if delay_us < 500 => String::from("delivered"),
             _ => fate.with_delay(delay_us).to_string(),
+        };
+        match self.overtaken_by {
+            Some(number) => format!("{words}, overtaken by #{number}"),
+            None => words,
         }
+    }
+
+    /// The time at which its fate was decided.
+    fn decided_ns(&self) -> i64 {
+        self.time_ns + self.fate.map_or(0, |(_, delay_us)| delay_us as i64 * 1_000)
     }
 
     fn has_client(&self) -> bool {

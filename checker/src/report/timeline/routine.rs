@@ -119,8 +119,9 @@ fn mark_repetitions(rows: &mut [Row]) {
         }
         let is_notable = row.importance == Some(Importance::Notable);
         let shape_or_values = if row.values == 0 || is_notable { shape } else { row.values.into() };
+        let fate = (row.fate(), row.overtaken_by.is_some());
         let count = seen
-            .entry((row.kind, row.from, row.to, row.fate(), shape_or_values, is_notable))
+            .entry((row.kind, row.from, row.to, fate, shape_or_values, is_notable))
             .or_insert(0);
         *count += 1;
 
@@ -149,7 +150,7 @@ fn mark_repetitions(rows: &mut [Row]) {
 
 /// Whether a fault has met a write before it was durable.
 fn is_unsafe(row: &Row) -> bool {
-    matches!(row.fate(), Some(Fate::Lost | Fate::PartlyLost | Fate::SyncFailed | Fate::Survived))
+    row.fate().is_some_and(|fate| fate.is_loss() || fate == Fate::Survived)
 }
 
 fn shape(row: &Row) -> u64 {

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use quorate_terminal::printable::printable;
 
+use super::last_trace::TRACE_CHARS_MAX;
 use super::{Kind, Payloads, Row, Timeline, payload};
 
 /// The most characters of a payload.
@@ -15,6 +16,20 @@ impl Timeline {
         let legend = "Times are seconds of the history. The rows without * are routine, and folded on the page.";
         for line in [headline, legend].into_iter().chain(self.notes.iter().map(String::as_str)) {
             writeln!(out, "# {}", printable(line))?;
+        }
+        if let Some(trace) = self.last_trace() {
+            writeln!(out, "# {}:", printable(&trace.title))?;
+            for row in trace.rows {
+                let time_s = row.time_ns as f64 / 1e9;
+                let label = self.label_at_violation(row);
+                let text = self.description(row, 1, TRACE_CHARS_MAX);
+                writeln!(
+                    out,
+                    "#{time_s:>11.6}  {}  {label}: {}",
+                    self.source(row),
+                    printable(&text)
+                )?;
+            }
         }
         for row in &self.rows {
             let mark = if row.is_routine { ' ' } else { '*' };

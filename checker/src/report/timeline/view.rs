@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_client::internal::Importance;
 use serde::Serialize;
 
+use super::last_trace::TRACE_CHARS_MAX;
 use super::text::PAYLOAD_CHARS_MAX;
 use super::{CLIENTS, Kind, Payloads, Row, Timeline};
 use crate::capture::Fate;
@@ -32,6 +33,8 @@ pub(in crate::report) struct View {
     has_messages: bool,
     has_writes: bool,
     values: Vec<ValueTrace>,
+    /// The title and the rows of the last trace.
+    last_trace: Option<(String, Vec<ValueRow>)>,
 }
 
 #[derive(Serialize)]
@@ -107,7 +110,14 @@ impl Timeline {
 
         let count = if self.has_messages { self.values.len() } else { 0 };
         let values = (0..count).map(|number| self.trace(number, has_writes)).collect();
-        View { drawing, notes, has_messages: self.has_messages, has_writes, values }
+        let last_trace = self.last_trace().map(|trace| {
+            let listed = |row: &&Row| ValueRow {
+                fate: self.label_at_violation(row),
+                ..self.listed(row, 1, TRACE_CHARS_MAX)
+            };
+            (trace.title, trace.rows.iter().map(listed).collect())
+        });
+        View { drawing, notes, has_messages: self.has_messages, has_writes, values, last_trace }
     }
 
     fn drawing(&self, contents: &Contents<'_>) -> Drawing {
@@ -223,13 +233,6 @@ impl Timeline {
         let shown =
             BTreeSet::from_iter(ranked.into_iter().take(VALUE_ROWS_MAX).map(|(_, _, at)| at));
 
-        let listed = |row: &Row| ValueRow {
-            time_ns: row.time_ns,
-            source: self.source(row),
-            class: class_of(row),
-            fate: if row.kind == Kind::Log { String::from("logged") } else { row.label() },
-            text: self.description(row, bit, VALUE_CHARS_MAX),
-        };
         let nodes = if has_writes { CLIENTS + 1..self.columns.0.len() } else { 0..0 };
         ValueTrace {
             value: self.values[number].clone(),
@@ -237,7 +240,17 @@ impl Timeline {
                 .map(|column| (self.columns.0[column].clone(), self.on_disk(&all, column)))
                 .collect(),
             omitted: all.len() - shown.len(),
-            rows: shown.into_iter().map(|at| listed(all[at])).collect(),
+            rows: shown.into_iter().map(|at| self.listed(all[at], bit, VALUE_CHARS_MAX)).collect(),
+        }
+    }
+
+    fn listed(&self, row: &Row, bit: u8, chars_max: usize) -> ValueRow {
+        ValueRow {
+            time_ns: row.time_ns,
+            source: self.source(row),
+            class: class_of(row),
+            fate: if row.kind == Kind::Log { String::from("logged") } else { row.label() },
+            text: self.description(row, bit, chars_max),
         }
     }
 
@@ -245,16 +258,20 @@ impl Timeline {
     fn on_disk(&self, rows: &[&Row], column: usize) -> String {
         let mut fates = Vec::new();
         for row in rows {
-            let Some((fate, delay_us)) = row.fate else { continue };
+            let Some(fate) = row.fate() else { continue };
             if row.kind != Kind::Write || row.from != Some(column) || row.time_ns > self.focus_ns {
                 continue;
             }
             let word = match fate {
-                _ if row.time_ns + delay_us as i64 * 1_000 > self.focus_ns => "not synced",
+                Fate::RenameUndone if row.decided_ns() > self.focus_ns => "written",
+                _ if row.decided_ns() > self.focus_ns => "not synced",
                 Fate::Synced => "synced",
                 Fate::Lost => "lost",
                 Fate::PartlyLost => "partly lost",
                 Fate::SyncFailed => "sync failed",
+                Fate::Replaced => "overwritten or deleted",
+                Fate::RenameUndone => "rename undone",
+                Fate::Survived => "kept without a sync",
                 _ => "not synced",
             };
             if !fates.contains(&word) {
@@ -268,12 +285,12 @@ impl Timeline {
 /// The class of a row in the style sheet.
 fn class_of(row: &Row) -> &'static str {
     match row.fate() {
+        Some(Fate::Delivered) if row.overtaken_by.is_some() => "late",
         Some(Fate::Delivered) if row.importance == Some(Importance::Notable) => "notable",
         Some(Fate::Dropped) => "dropped",
         Some(Fate::Late) => "late",
         Some(Fate::Copied) => "copied",
-        Some(Fate::Damaged | Fate::Lost | Fate::PartlyLost | Fate::SyncFailed) => "lost",
-        Some(Fate::Delivered | Fate::Pending | Fate::Synced | Fate::Unsynced | Fate::Survived)
-        | None => "",
+        Some(fate) if fate.is_loss() || fate == Fate::Damaged => "lost",
+        _ => "",
     }
 }
