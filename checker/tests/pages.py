@@ -132,6 +132,7 @@ def list_leads_to_the_messages_of_a_violation(page, directory):
         page.get_by_role("link", name="invalid").click()
         expect(page.locator(".row.chosen")).to_contain_text("INCONSISTENT")
         expect(page.locator(".row.chosen")).to_be_in_viewport()
+        expect(page.locator("#last-trace tr.dropped").first).to_be_in_viewport()
         look(page, "timeline")
         page.locator("#filter").fill("dropped")
         page.locator("[data-jump=fault-before]").click()

@@ -23,7 +23,7 @@ impl Timeline {
         let earlier = &self.rows[..self.rows.partition_point(|row| row.time_ns <= self.focus_ns)];
         let with_value = Vec::from_iter(earlier.iter().filter(|row| row.values & 1 != 0));
         let nodes = CLIENTS + 1..self.columns.0.len();
-        let mut rows = Vec::from_iter(nodes.filter_map(|node| last_at(&with_value, node)));
+        let mut rows = Vec::from_iter(nodes.flat_map(|node| last_at(&with_value, node)));
         rows.sort_by_key(|row| (!self.is_lost(row), row.fate() != Some(Fate::Dropped)));
         rows.truncate(ROWS_MAX);
 
@@ -62,9 +62,17 @@ impl Timeline {
 }
 
 /// The last write of a node; without one, the last message to it, or else its last row of any kind.
-fn last_at<'a>(rows: &[&'a Row], column: usize) -> Option<&'a Row> {
+/// The last dropped message to it is then added, because a later one may have the same number by chance.
+fn last_at<'a>(rows: &[&'a Row], column: usize) -> Vec<&'a Row> {
     let of_node = rows.iter().filter(|row| [row.from, row.to].contains(&Some(column)));
-    of_node.max_by_key(|row| (row.kind == Kind::Write, row.to == Some(column))).copied()
+    let last = of_node.max_by_key(|row| (row.kind == Kind::Write, row.to == Some(column)));
+    let is_dropped = |row: &Row| row.to == Some(column) && row.fate() == Some(Fate::Dropped);
+
+    let mut found = Vec::from_iter(last.copied());
+    if last.is_some_and(|last| last.kind != Kind::Write && !is_dropped(last)) {
+        found.extend(rows.iter().rfind(|row| is_dropped(row)));
+    }
+    found
 }
 
 #[cfg(test)]
@@ -102,6 +110,8 @@ mod tests {
             Vec::from_iter(timeline.last_trace().unwrap().rows.iter().map(|row| row.time_ns))
         };
         assert_eq!(times(&timeline), [2, 3]);
+        timeline.rows[3].to = Some(2);
+        assert_eq!(times(&timeline), [2, 3, 4]);
         timeline.rows.drain(..2);
         assert_eq!(times(&timeline), [3, 4, 5]);
     }
