@@ -122,6 +122,18 @@ impl<K: KeyType> Verdicts for Keys<K> {
         self.remarks.summary.as_deref()
     }
 
+    fn all_violations<'a>(
+        &'a self,
+        history: &'a History,
+    ) -> Box<dyn Iterator<Item = Violation> + 'a> {
+        Box::new(self.verdicts.iter().enumerate().flat_map(move |(at, verdict)| {
+            verdict
+                .iter()
+                .flat_map(OfKey::violations)
+                .map(move |violation| K::explain(history, at, violation))
+        }))
+    }
+
     fn violations<'a>(&'a self, history: &'a History) -> Violations<'a> {
         let counts = self.verdicts.iter().map(|verdict| match verdict {
             Ok(OfKey::Invalid { violations, omitted }) => violations.len() as u64 + omitted,

@@ -27,6 +27,14 @@ pub trait Verdicts {
     /// The violations that make the history invalid.
     fn violations<'a>(&'a self, history: &'a History) -> Violations<'a>;
 
+    /// Each violation that the check has kept, and not only one of each kind.
+    fn all_violations<'a>(
+        &'a self,
+        history: &'a History,
+    ) -> Box<dyn Iterator<Item = Violation> + 'a> {
+        self.violations(history).listed
+    }
+
     /// The parts of the history that are neither valid nor invalid.
     fn undecided(&self, history: &History) -> Vec<Undecided>;
 

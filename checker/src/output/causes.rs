@@ -46,7 +46,7 @@ pub(crate) fn cause_so_far(fact: &Fact, policy: &Policy, run: &Path) -> String {
     rule.map(|rule| cause_of_fact(rule, fact, run)).unwrap_or_default()
 }
 
-pub(crate) fn cause_of_violation(violation: &Violation) -> String {
+fn cause_of_violation(violation: &Violation) -> String {
     // The explanation of a stale read says so if the write never came back.
     let is_loss = KINDS_OF_LOSS.contains(&violation.kind.as_str())
         || violation.sentence.contains(" was lost: ");
@@ -138,16 +138,23 @@ impl Output<'_> {
     }
 
     fn causes_of_history(&self, finding: &Finding, checked: &CheckedFile<'_>) -> Vec<Cause> {
-        let mut causes = Vec::new();
-        for violation in checked.violations().listed {
+        let mut violations = checked.violations().listed;
+        if self.policy.accepts_violations {
+            // Stale reads and lost writes may share one listed example. To explain all takes time.
+            violations =
+                Box::new(violations.chain(checked.verdicts.all_violations(&checked.history)));
+        }
+
+        let mut causes: Vec<Cause> = Vec::new();
+        for violation in violations {
+            let name = cause_of_violation(&violation);
+            if causes.iter().any(|cause| cause.name == name) {
+                continue;
+            }
+
             let time_ns = checked.history.events.time(violation.shows_at);
             let time_ns = time_ns.map_or(finding.time_ns, |time_ns| time_ns as u64);
-            causes.push(self.cause(
-                finding,
-                cause_of_violation(&violation),
-                violation.sentence,
-                time_ns,
-            ));
+            causes.push(self.cause(finding, name, violation.sentence, time_ns));
             if !finding.is_accusation() {
                 break;
             }

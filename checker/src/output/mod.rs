@@ -27,7 +27,7 @@ mod status_line;
 mod tests;
 mod text;
 
-pub(crate) use causes::{KINDS_OF_LOSS, LOST_DATA, cause_of_violation, cause_so_far};
+pub(crate) use causes::{KINDS_OF_LOSS, LOST_DATA, cause_so_far};
 pub(crate) use colour::{coloured, with_colour};
 pub(crate) use introduction::{introduction, search_introduction};
 pub(crate) use running_cluster::{announce_own_data, clean_command, not_tested};

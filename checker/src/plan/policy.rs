@@ -14,6 +14,7 @@ use crate::faults::{FaultRequest, Kind};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
 use crate::plan::Plan;
+use crate::verdict::rules::VIOLATION;
 
 /// How long a healed system may take to serve clients again, in addition to its failover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,6 +46,9 @@ pub(crate) struct Policy {
     /// Whether the description accepts some cause.
     #[serde(skip)]
     pub accepts_causes: bool,
+    /// Whether it accepts some violation of the history.
+    #[serde(skip)]
+    pub accepts_violations: bool,
     /// Whether nodes can report who leads.
     pub observes_leaders: bool,
     /// Whether a node that has exited is restarted, to read its data.
@@ -120,6 +124,7 @@ impl Policy {
             client_nodes.retain(|node| listed.contains(node));
         }
         let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
+        let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
         let start_timeout = profile.start_timeout.unwrap_or_default();
 
         Policy {
@@ -136,7 +141,8 @@ impl Policy {
                 && (workload.final_read.is_some() || !has_maelstrom_nodes),
             pins_all_clients: has_maelstrom_nodes,
             reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
-            accepts_causes: plan.system.as_ref().is_some_and(Source::accepts_causes),
+            accepts_causes: !accepted.is_empty(),
+            accepts_violations: accepted.iter().any(|cause| cause.starts_with(VIOLATION.name)),
             observes_leaders: !has_maelstrom_nodes,
             restarts_exited_nodes: !has_maelstrom_nodes,
             must_start: is_maelstrom_test,

@@ -130,7 +130,7 @@ fn find_namesake(plan: &mut Plan, dir: &Path) -> Option<String> {
     } else {
         typed(&system.name)
     };
-    if storage::Results::read(dir).map_or(true, |results| results.verdict.is_accusation()) {
+    if storage::Results::read(dir).map_or(true, |results| results.exit_code != 0) {
         plan.original.namesake = Some(namesake);
     }
     Some(format!(

@@ -15,7 +15,6 @@ use quorate_consistency::internal::last_proof;
 
 use crate::checking;
 use crate::load::Recorder;
-use crate::output::cause_of_violation;
 
 /// Shortest time from one check to the next.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -23,17 +22,15 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// the nodes.
 const SHARE: u32 = 20;
 
-/// The cause and the sentence of each kind of violation, the most important first.
-type Violations = Vec<(String, String)>;
-
 /// Checks the history of a run while it is recorded.
 pub(super) struct EarlyCheck {
     file: PathBuf,
     settings: checking::Settings,
     created: Instant,
     started: Instant,
-    /// Receives the result of a running check.
-    running: Option<Receiver<Violations>>,
+    /// Receives the result of a running check: the first violation in one sentence, if there is
+    /// one.
+    running: Option<Receiver<Option<String>>>,
     next: Instant,
 }
 
@@ -45,12 +42,12 @@ impl EarlyCheck {
         EarlyCheck { file, settings, created: now, started: now, running: None, next: now + PAUSE }
     }
 
-    /// Starts a check if one is due. Returns the violations that a check has just found. Never waits.
-    pub fn poll(&mut self, recorder: &Recorder) -> Violations {
+    /// Starts a check if one is due. Returns a violation if one was found. Never waits.
+    pub fn poll(&mut self, recorder: &Recorder) -> Option<String> {
         if let Some(running) = &self.running {
             let found = match running.try_recv() {
-                Err(TryRecvError::Empty) => return Vec::new(),
-                found => found.unwrap_or_default(),
+                Err(TryRecvError::Empty) => return None,
+                found => found.ok().flatten(),
             };
             self.running = None;
             // In virtual time, a check takes none. Its real time grows with the history.
@@ -71,26 +68,18 @@ impl EarlyCheck {
             let (file, settings) = (self.file.clone(), self.settings.clone());
             self.started = Instant::now();
             // Never joined: the run does not wait for the last check.
-            thread::spawn(move || send.send(violations(&settings, &file, size_bytes)));
+            thread::spawn(move || send.send(first_violation(&settings, &file, size_bytes)));
             self.running = Some(running);
         }
-        Vec::new()
+        None
     }
 }
 
-/// Returns the violations in the first `size_bytes` of a history, which may still grow. There are none if
-/// the history cannot be read.
-fn violations(settings: &checking::Settings, file: &Path, size_bytes: u64) -> Violations {
+/// Returns the first violation in the first `size_bytes` of a history, which may still grow. `None`
+/// if there is none, or the history cannot be read.
+fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) -> Option<String> {
     // An element that a queue delivers at least once is lost only if it is missing at the end.
-    if settings.model.is_some() {
-        return Vec::new();
-    }
-    let Some(checked) = check(settings, file, size_bytes) else { return Vec::new() };
-    checked
-        .violations()
-        .listed
-        .map(|violation| (cause_of_violation(&violation), violation.sentence))
-        .collect()
+    settings.model.is_none().then(|| check(settings, file, size_bytes))??.first_violation()
 }
 
 /// When the first violation of a whole history shows, and when the data that it lacks was last seen, if that
@@ -138,14 +127,14 @@ mod tests {
         };
         read(None);
         while early.running.is_none() {
-            assert_eq!(early.poll(&recorder).pop(), None);
+            assert_eq!(early.poll(&recorder), None);
         }
         while early.running.is_some() {
-            assert_eq!(early.poll(&recorder).pop(), None, "nothing is wrong so far");
+            assert_eq!(early.poll(&recorder), None, "nothing is wrong so far");
         }
         read(Some("7.7"));
-        let found = std::iter::repeat_with(|| early.poll(&recorder).pop()).find_map(|found| found);
-        let (_, found) = found.expect("the search has no end");
+        let found = std::iter::repeat_with(|| early.poll(&recorder)).find_map(|found| found);
+        let found = found.expect("the search has no end");
         assert!(found.starts_with("key k0: phantom: process 1's"), "{found}");
     }
 
@@ -163,7 +152,7 @@ mod tests {
         let size_bytes = recorder.flush().expect("a file");
         let model = Some(checking::Model::Weak(quorate_consistency::internal::Weak::TotalQueue));
         let settings = checking::Settings { model, ..checking::Settings::of_own(None) };
-        assert_eq!(violations(&settings, &file, size_bytes).pop(), None);
+        assert_eq!(first_violation(&settings, &file, size_bytes), None);
         assert!(failure_ns(&settings, &file).is_some());
     }
 
@@ -173,8 +162,8 @@ mod tests {
         let text = std::fs::read_to_string(file).expect("a file");
         let last_line = text.trim_end().rfind('\n').expect("more than one line") as u64;
         let settings = checking::Settings::of_own(None);
-        assert_eq!(violations(&settings, file, last_line).pop(), None);
-        let (_, found) = violations(&settings, file, text.len() as u64).pop().expect("a violation");
+        assert_eq!(first_violation(&settings, file, last_line), None);
+        let found = first_violation(&settings, file, text.len() as u64).expect("a violation");
         assert!(found.starts_with("write skew (G2-item in Elle)"), "{found}");
     }
 }

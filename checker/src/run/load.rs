@@ -75,11 +75,14 @@ pub(super) fn run(
         }
         monitor.join().expect("the monitor does not panic");
 
-        if let Err(error) = injected {
-            record_nemesis_error(context, error);
-        }
         for client in clients {
             join_client(context, client);
+        }
+        let restarted = context
+            .restart_after_accepted_exits()
+            .map_err(|error| io::Error::other(error.to_string()));
+        if let Err(error) = injected.and(restarted) {
+            record_nemesis_error(context, error);
         }
         recorder.load_ended();
         if let Some(narrator) = context.narrator {

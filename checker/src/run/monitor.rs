@@ -69,7 +69,9 @@ pub(super) fn watch(
     }
 
     line.clear();
-    context.record_exits();
+    if context.has_final_exit() {
+        context.record_exits();
+    }
     let processors = thread::available_parallelism().map_or(1, usize::from);
     if let Some(sentence) = overload.sentence(processors) {
         facts.add(Fact::MachineOverloaded { sentence });
@@ -91,8 +93,11 @@ fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Opt
     }) {
         return Some(String::from("a command failed"));
     }
-    let violations = early_check.poll(context.recorder);
-    let (_, sentence) = violations.into_iter().find(|(cause, _)| !context.accepts(cause))?;
+    // Only the whole history shows the kind of a violation: a stale read may turn out to be a lost write.
+    if context.policy.accepts_violations {
+        return None;
+    }
+    let sentence = early_check.poll(context.recorder)?;
     (!context.has_unreliable_client()).then_some(sentence)
 }
 

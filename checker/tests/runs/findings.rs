@@ -184,3 +184,20 @@ fn entry_covers_only_its_causes_and_only_after_its_faults() {
     write_store(&shell, "", "", "[[documented]]\ntext = 'all'\naccept = true");
     shell.expect(line, 254, &["need `causes`"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn accepted_cause_hides_no_similar_one_that_follows() {
+    let Some(shell) = with_store("", "", "") else { return };
+    let line = "printf 'wait 2s\\nkill for 1ms' | checker run db.toml --schedule - --deterministic --rate 20 --keys 1 --seed 1";
+    write_store(
+        &shell,
+        "",
+        "crashes vanishes",
+        &entry("x", "node-exited exit status: 1: *", "accept = true"),
+    );
+    shell.expect(line, 4, &["causes = [\"node-exited exit status: 1\", "]);
+
+    write_store(&shell, "", "lags forgets", &entry("x", "violation stale-read", "accept = true"));
+    shell.expect(line, 1, &["heal kill", "\"violation lost-data\""]);
+}

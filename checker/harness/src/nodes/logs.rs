@@ -11,6 +11,7 @@ use quorate_terminal::printable::is_unprintable;
 use super::fatal_error::{self, Sign, TAIL_LINES};
 use super::log_entries::Line;
 use super::{Error, Nodes, System, files};
+use crate::lock::lock;
 
 const LINE_CHARS_MAX: usize = 2_000;
 
@@ -25,7 +26,9 @@ impl<S: System + ?Sized> Nodes<S> {
     /// The last lines of a node's log. If they lack its fatal error, that comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
         self.system.flush_log(id);
-        let log = read_end(&files::log(&self.dir, id)).unwrap_or_default();
+        // The error of an earlier process must not pass for that of this one.
+        let start = lock(&self.log_starts).get(&id).copied().unwrap_or(0);
+        let log = read_end(&files::log(&self.dir, id), start).unwrap_or_default();
         tail_of_log(&String::from_utf8_lossy(&log))
     }
 
@@ -65,10 +68,10 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-fn read_end(path: &Path) -> io::Result<Vec<u8>> {
+fn read_end(path: &Path, start: u64) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let size_bytes = file.metadata()?.len();
-    file.seek(SeekFrom::Start(size_bytes.saturating_sub(SEARCHED_BYTES)))?;
+    file.seek(SeekFrom::Start(size_bytes.saturating_sub(SEARCHED_BYTES).max(start)))?;
     let mut bytes = Vec::new();
     file.take(SEARCHED_BYTES).read_to_end(&mut bytes)?;
     Ok(bytes)

@@ -92,6 +92,8 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     /// The kinds of faults whose harmless failure was printed.
     failed_kinds: Mutex<BTreeSet<Kind>>,
     listener: Mutex<Option<Listener>>,
+    /// The size of the log of each node at its latest start.
+    log_starts: Mutex<BTreeMap<NodeId, u64>>,
     assertions: Assertions,
 }
 
@@ -158,6 +160,7 @@ impl<S: System + ?Sized> Nodes<S> {
             crashes: Mutex::default(),
             failed_kinds: Mutex::default(),
             listener: Mutex::default(),
+            log_starts: Mutex::default(),
             assertions: Assertions::default(),
         }
     }
@@ -254,6 +257,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let log = files::log(&self.dir, id);
         let log_file =
             File::options().create(true).append(true).open(&log).map_err(failed(&log))?;
+        lock(&self.log_starts).insert(id, log_file.metadata().map_err(failed(&log))?.len());
         guest::mark_log(log_file.as_fd());
         if let Some(library) = &self.library {
             let file = files::clock(&self.dir, id);

@@ -140,7 +140,7 @@ impl Shrinker {
                 .as_ref()
                 .and_then(|results| Some((results.totals.invoked, results.failure_ns()?))),
             has_longer_run: false,
-            cause: stored.and_then(|results| results.cause),
+            cause: stored.and_then(|results| Some(results.causes.first()?.name.clone())),
             options: options.clone(),
             stated_tries: None,
             prints_runs: false,

@@ -58,10 +58,15 @@ impl Source {
         self.checked().documented.iter().flat_map(|entry| entry.causes.clone()).collect()
     }
 
-    /// Whether some entry accepts its causes.
+    /// The causes that some entry accepts.
     #[doc(hidden)]
-    pub fn accepts_causes(&self) -> bool {
-        self.checked().documented.iter().any(|entry| entry.accept)
+    pub fn accepted_causes(&self) -> Vec<String> {
+        self.checked()
+            .documented
+            .iter()
+            .filter(|entry| entry.accept)
+            .flat_map(|entry| entry.causes.clone())
+            .collect()
     }
 }
 
