@@ -39,6 +39,7 @@ const RANGE: Fields = &[
     KEY,
     END,
     ("limit", 3, Number),
+    ("revision", 4, Number),
     ("sort_order", 5, Names(&["NONE", "ASCEND", "DESCEND"])),
     ("sort_target", 6, Names(&["KEY", "VERSION", "CREATE", "MOD", "VALUE"])),
     ("serializable", 7, Flag),

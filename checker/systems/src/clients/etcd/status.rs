@@ -34,7 +34,8 @@ pub(super) fn status(&Target { address, timeout, set, .. }: &Target<'_>) -> Opti
 /// The hash covers the revisions since the latest compaction, so both belong to the position. The gateway
 /// has this call only from release 3.6 on.
 pub(super) fn hash_of_keys(target: &Target<'_>) -> Result<Digest, String> {
-    let reply = Endpoint::new(target.address, true).call(HASH_PATH, &json!({}), target.timeout);
+    let endpoint = Endpoint::new(target.address, true);
+    let reply = endpoint.call(HASH_PATH, &json!({}), target.timeout);
     let reply = reply.map_err(Error::text)?;
     // A field that is zero is not sent.
     let [revision, compacted, value] =
@@ -44,8 +45,24 @@ pub(super) fn hash_of_keys(target: &Target<'_>) -> Result<Digest, String> {
     let mut position = format!("revision {revision}");
     if compacted.parse().is_ok_and(|compacted: i64| compacted > 0) {
         position += &format!(", compacted to {compacted}");
+        // Without a live key, the hash includes the revisions that the compaction has not deleted yet.
+        // Source: `WriteKeyValue` in etcd's `mvcc/hash.go`.
+        if !has_live_key(&endpoint, revision, target.timeout)? {
+            return Ok(Digest { position, value: String::from("empty") });
+        }
     }
     Ok(Digest { position, value: value.to_string() })
+}
+
+/// Whether the node's own copy has any key at this revision.
+fn has_live_key(endpoint: &Endpoint, revision: &str, timeout: Duration) -> Result<bool, String> {
+    // A zero byte at both ends is the range of all keys.
+    let mut first = super::range("\0", true);
+    first["range_end"] = first["key"].clone();
+    first["revision"] = json!(revision);
+    first["limit"] = json!(1);
+    let found = endpoint.call("/v3/kv/range", &first, timeout).map_err(Error::text)?;
+    Ok(found["kvs"].get(0).is_some())
 }
 
 fn through_kept_connection(address: SocketAddr, timeout: Duration) -> Option<Json> {
