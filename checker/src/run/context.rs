@@ -107,6 +107,9 @@ impl RunContext<'_> {
             let fact = Fact::BudgetExceeded { what: exceeded.to_string() };
             self.facts.add_once_at(time.as_nanos() as u64, fact);
         }
+        if let Some(what) = self.nodes.system().lack_of_space() {
+            self.facts.add_once(Fact::BudgetExceeded { what });
+        }
         if let Some(error) = self.nodes.system().protocol_error() {
             self.facts.add_once(Fact::ProtocolError { error });
         }

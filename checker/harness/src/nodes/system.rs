@@ -134,6 +134,12 @@ pub trait System: Send + Sync {
         None
     }
 
+    /// Which node of a running cluster is nearly full, in one line with the remedy. That ends the run.
+    #[doc(hidden)]
+    fn lack_of_space(&self) -> Option<String> {
+        None
+    }
+
     /// Writes to the log of a node all that it has printed, if another thread copies its output there.
     #[doc(hidden)]
     fn flush_log(&self, _id: NodeId) {}

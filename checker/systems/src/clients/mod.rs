@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::nodes::{Digest, NotReady};
-use crate::running::risks::{Hazard, Volume};
+use crate::running::risks::{FreeSpace, Hazard, Volume};
 
 mod etcd;
 pub(crate) mod http;
@@ -49,6 +49,8 @@ pub(crate) struct Running {
     pub check: fn(&Target<'_>) -> Result<Option<String>, NotReady>,
     /// Finds out without a write how a run may harm the other users of a node.
     pub hazards: fn(&Target<'_>, Volume) -> io::Result<Vec<Hazard>>,
+    /// As [`Connector::free_space`](crate::running::Connector::free_space).
+    pub free_space: fn(&Target<'_>) -> io::Result<Option<FreeSpace>>,
     /// Creates the schema with this name for the tables of a run. `None` in a store of keys.
     pub create_schema: Option<ForPrefix>,
     /// Removes all that has this prefix.

@@ -14,7 +14,7 @@ use crate::clients::program::Mistakes;
 use crate::clients::{Access, BuiltIn, Client, ForPrefix};
 use crate::lock::lock;
 use crate::nodes::{NotReady, StatusReader};
-use crate::running::risks::{Hazard, Volume};
+use crate::running::risks::{FreeSpace, Hazard, Volume};
 use crate::running::{ANY_NODE, Connector, REQUEST_TIMEOUT, RunningCluster, delete_each, retry};
 use crate::subject::{Profile, Serving, Site, Subject};
 
@@ -173,6 +173,15 @@ impl Connector for RunningDescribed {
                     .map_err(|error| error.to_string())
             }
             _ => Ok(Vec::new()),
+        }
+    }
+
+    fn free_space(&self, id: NodeId) -> io::Result<Option<FreeSpace>> {
+        match self.config.description.client {
+            ClientName::BuiltIn(client) if self.config.description.serves(id.0) => {
+                (client.running.free_space)(&self.config.target(id, REQUEST_TIMEOUT))
+            }
+            _ => Ok(None),
         }
     }
 

@@ -15,7 +15,7 @@ use quorate_client::wire::{GroupId, NodeId};
 use super::{QuorateClient, StatusClient};
 use crate::clients::{Access, Client};
 use crate::nodes::{NotReady, StatusReader};
-use crate::running::risks::{Hazard, Risk, Volume, lack_of_space};
+use crate::running::risks::{FreeSpace, Hazard, Risk, Volume, lack_of_space};
 use crate::running::{ANY_NODE, Connector, REQUEST_TIMEOUT, RunningCluster, delete_each, retry};
 
 /// How long a node may take to list the members.
@@ -98,24 +98,26 @@ impl RunningQuorate {
 
 impl Connector for RunningQuorate {
     fn hazards(&self, id: NodeId, volume: Volume) -> Result<Vec<Hazard>, String> {
+        lack_of_space(self.free_space(id), volume.live_bytes, Risk::Quota)
+            .map_err(|error| error.to_string())
+    }
+
+    fn free_space(&self, id: NodeId) -> io::Result<Option<FreeSpace>> {
         let client = client::Client::connect(&self.cluster, self.secret.as_ref(), REQUEST_TIMEOUT);
-        let Outcome::Ok(json) = client.map_err(|error| error.to_string())?.status(id) else {
-            return Err(String::from("it reports no status"));
+        let Outcome::Ok(json) = client.map_err(io::Error::other)?.status(id) else {
+            return Err(io::Error::other("it reports no status"));
         };
-        let status = Status::parse(&json).ok_or("its status is malformed")?;
+        let status =
+            Status::parse(&json).ok_or_else(|| io::Error::other("its status is malformed"))?;
         // Only `quorate-etcd` has a quota.
-        let Some(quota_bytes) = status.front.quota_bytes else { return Ok(Vec::new()) };
+        let Some(quota_bytes) = status.front.quota_bytes else { return Ok(None) };
         let used_bytes: u64 = status
             .groups
             .iter()
             .map(|replica| replica.snapshot_bytes + replica.keys as u64 * KEY_BYTES)
             .sum();
-        Ok(Vec::from_iter(lack_of_space(
-            Risk::Quota,
-            "quota",
-            quota_bytes.saturating_sub(used_bytes),
-            volume.live_bytes,
-        )))
+        let bytes = quota_bytes.saturating_sub(used_bytes);
+        Ok(Some(FreeSpace { risk: Risk::Quota, setting: "quota", bytes }))
     }
 
     fn check(&self, id: NodeId) -> Result<(), NotReady> {

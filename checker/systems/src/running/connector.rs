@@ -5,7 +5,7 @@ use std::{io, thread};
 
 use quorate_client::wire::NodeId;
 
-use super::risks::{Hazard, Volume};
+use super::risks::{FreeSpace, Hazard, Volume};
 use crate::clients::{Access, Client};
 use crate::nodes::{NotReady, StatusReader};
 use crate::text::printable;
@@ -34,6 +34,9 @@ pub(crate) trait Connector: Send + Sync {
 
     /// How a run may harm the other users of a node. Writes nothing.
     fn hazards(&self, id: NodeId, volume: Volume) -> Result<Vec<Hazard>, String>;
+
+    /// `None` if the node has no limit. Fails with `Unsupported` if it does not report its space.
+    fn free_space(&self, id: NodeId) -> io::Result<Option<FreeSpace>>;
 
     /// Creates the tables of the run, if the system has tables.
     fn prepare(&self) -> Result<(), String> {

@@ -1,13 +1,15 @@
 //! What a prefix does not isolate: the ways in which a run may harm the other users of a cluster.
 
+use std::io;
 use std::str::FromStr;
 
+use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::budget::Size;
 
 /// The space that must remain for other users, and for what an estimate misses.
-const RESERVE_BYTES: u64 = 16 << 20;
+pub(super) const RESERVE_BYTES: u64 = 16 << 20;
 
 /// A kind of harm, as `--accept-risk` names it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -33,6 +35,15 @@ pub struct Volume {
 /// A risk that a node has, with its cause and its remedy.
 pub(crate) type Hazard = (Risk, String);
 
+/// The space that a node has left below a limit.
+pub(crate) struct FreeSpace {
+    /// The harm at that limit.
+    pub risk: Risk,
+    /// The name of the limit.
+    pub setting: &'static str,
+    pub bytes: u64,
+}
+
 impl Risk {
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -51,21 +62,56 @@ impl FromStr for Risk {
     }
 }
 
-/// `None` if the run fits below the limit of this `setting`.
+impl FreeSpace {
+    pub(super) fn has_room_for(&self, size_bytes: u64) -> bool {
+        size_bytes.saturating_add(RESERVE_BYTES) <= self.bytes
+    }
+
+    pub(super) fn stop_reason(&self, NodeId(node): NodeId) -> String {
+        format!(
+            "the run stopped, because n{node} has only {} left below its {}, and further writes may make \
+             it {}; make room, lower the load, or add --accept-risk {}",
+            whole_mib(self.bytes),
+            self.setting,
+            self.effect(),
+            self.risk.name()
+        )
+    }
+
+    fn effect(&self) -> &'static str {
+        if self.risk == Risk::Eviction {
+            "evict the keys of others"
+        } else {
+            "refuse the writes of others"
+        }
+    }
+}
+
+/// Empty if the run fits into the `measured` space. `unreported`: the risk of a node that does not report it.
 pub(crate) fn lack_of_space(
-    risk: Risk,
-    setting: &str,
-    free_bytes: u64,
+    measured: io::Result<Option<FreeSpace>>,
     needed_bytes: u64,
-) -> Option<Hazard> {
-    let needed_bytes = needed_bytes.saturating_add(RESERVE_BYTES);
-    let effect = if risk == Risk::Eviction {
-        "evict the keys of others"
-    } else {
-        "refuse the writes of others"
-    };
-    (needed_bytes > free_bytes).then(|| {
-        let [free, needed] = [free_bytes, needed_bytes].map(|size| Size(size >> 20 << 20));
-        (risk, format!("it has {free} left below its {setting}, and the run may need {needed}, so it may {effect}; make room, lower the load"))
-    })
+    unreported: Risk,
+) -> io::Result<Vec<Hazard>> {
+    match measured {
+        Ok(Some(space)) if !space.has_room_for(needed_bytes) => {
+            let why = format!(
+                "it has {} left below its {}, and the run may need {}, so it may {}; make room, lower the load",
+                whole_mib(space.bytes),
+                space.setting,
+                whole_mib(needed_bytes.saturating_add(RESERVE_BYTES)),
+                space.effect()
+            );
+            Ok(vec![(space.risk, why)])
+        }
+        Ok(_) => Ok(Vec::new()),
+        Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+            Ok(vec![(unreported, error.to_string())])
+        }
+        Err(error) => Err(error),
+    }
+}
+
+fn whole_mib(size_bytes: u64) -> Size {
+    Size(size_bytes >> 20 << 20)
 }

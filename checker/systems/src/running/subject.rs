@@ -178,7 +178,8 @@ impl Subject for RunningSubject {
             .map_err(|error| Error::Io("the store", error))?;
         connector.prepare().map_err(nodes::Error::InitFailed)?;
 
-        let system = RunningSystem::new(self.cluster.clone(), connector, mistakes, &site.dir);
+        let system = RunningSystem::new(self.cluster.clone(), connector, mistakes, &site.dir)
+            .map_err(|error| Error::Io("a thread", error))?;
         Ok((Box::new(system), Proxy::without_links().map_err(nodes::Error::Socket)?))
     }
 }

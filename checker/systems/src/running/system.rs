@@ -11,6 +11,7 @@ use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::{Mistake, Prefixed};
 
 use super::commands::{self, ActiveFault};
+use super::space_guard::SpaceGuard;
 use super::{Connector, RunningCluster};
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
@@ -22,7 +23,8 @@ use crate::proxy::Proxy;
 
 pub(super) struct RunningSystem {
     cluster: RunningCluster,
-    connector: Box<dyn Connector>,
+    connector: Arc<dyn Connector>,
+    space: Option<SpaceGuard>,
     mistakes: Arc<Mistakes>,
     /// The file for the output of the commands of faults.
     log: PathBuf,
@@ -35,14 +37,16 @@ impl RunningSystem {
         connector: Box<dyn Connector>,
         mistakes: Arc<Mistakes>,
         dir: &Path,
-    ) -> RunningSystem {
-        RunningSystem {
+    ) -> io::Result<RunningSystem> {
+        let connector = Arc::from(connector);
+        Ok(RunningSystem {
+            space: SpaceGuard::start(&cluster, &connector)?,
             cluster,
             connector,
             mistakes,
             log: dir.join("faults.log"),
             active: Mutex::default(),
-        }
+        })
     }
 
     /// `pause`: the time before each command that finds the leader.
@@ -110,12 +114,19 @@ impl System for RunningSystem {
     }
 
     fn client(&self, access: &Access, _: &Proxy) -> io::Result<Box<dyn Client>> {
-        let client = self.connector.client(access)?;
+        let mut client = self.connector.client(access)?;
+        if let Some(space) = &self.space {
+            client = space.guard(client, access.timeout);
+        }
         Ok(Box::new(Prefixed { client, prefix: self.cluster.prefix().to_string() }))
     }
 
     fn operation_timeout(&self, is_pinned: bool) -> Option<Duration> {
         self.connector.operation_timeout(is_pinned)
+    }
+
+    fn lack_of_space(&self) -> Option<String> {
+        self.space.as_ref()?.stop_reason()
     }
 
     fn client_mistakes(&self) -> Vec<Mistake> {

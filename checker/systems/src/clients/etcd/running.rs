@@ -9,10 +9,10 @@ use super::endpoint::Error;
 use super::{BASE64, Etcd, range, status};
 use crate::clients::{Running, Target, http, needs_password};
 use crate::nodes::NotReady;
-use crate::running::risks::{Hazard, Risk, Volume, lack_of_space};
+use crate::running::risks::{FreeSpace, Hazard, Risk, Volume, lack_of_space};
 
 pub(super) const RUNNING: Running =
-    Running { check, hazards, create_schema: None, remove, needs_leader: false };
+    Running { check, hazards, free_space, create_schema: None, remove, needs_leader: false };
 
 /// The default of `--quota-backend-bytes`.
 const QUOTA_BYTES: f64 = (2_u64 << 30) as f64;
@@ -35,29 +35,37 @@ fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
 /// Source: etcd's manual, "Maintenance". At the quota of any member, an alarm stops all writes until an operator
 /// ends it. Deleted keys take space until a compaction.
 fn hazards(target: &Target<'_>, volume: Volume) -> io::Result<Vec<Hazard>> {
-    let reply = http::request(target.address, "GET", "/metrics", "", target.timeout);
-    let metrics = String::from_utf8_lossy(reply.as_ref().map_or(&[], |reply| &reply.body));
+    lack_of_space(free_space(target), volume.written_bytes, Risk::Quota)
+}
+
+fn free_space(target: &Target<'_>) -> io::Result<Option<FreeSpace>> {
+    let unreported = || {
+        io::Error::new(
+            io::ErrorKind::Unsupported,
+            "it does not report its size; let it serve /metrics",
+        )
+    };
+    let reply = match http::request(target.address, "GET", "/metrics", "", target.timeout) {
+        Ok(reply) => reply,
+        // The default quota must not replace that of a node which is only slow.
+        Err(_) if status(target).is_some() => return Err(io::Error::other("no reply at /metrics")),
+        Err(_) => return Err(unreported()),
+    };
+    let metrics = String::from_utf8_lossy(&reply.body);
     let metric = |name: &str| {
         metrics.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<f64>().ok())
     };
     let of_status = || status(target)?["dbSize"].as_str()?.parse().ok();
     let Some(used_bytes) = metric("etcd_mvcc_db_total_size_in_bytes").or_else(of_status) else {
-        return Ok(vec![(
-            Risk::Quota,
-            String::from("it does not report its size; let it serve /metrics"),
-        )]);
+        return Err(unreported());
     };
     let quota_bytes = match metric("etcd_server_quota_backend_bytes") {
-        Some(..0.0) => return Ok(Vec::new()),
+        Some(..0.0) => return Ok(None),
         Some(0.0) | None => QUOTA_BYTES,
         Some(quota_bytes) => quota_bytes,
     };
-    Ok(Vec::from_iter(lack_of_space(
-        Risk::Quota,
-        "quota",
-        (quota_bytes - used_bytes) as u64,
-        volume.written_bytes,
-    )))
+    let bytes = (quota_bytes - used_bytes) as u64;
+    Ok(Some(FreeSpace { risk: Risk::Quota, setting: "quota", bytes }))
 }
 
 fn remove(target: &Target<'_>, prefix: &str) -> io::Result<()> {

@@ -7,8 +7,14 @@ use crate::clients::{Running, Target, needs_password};
 use crate::nodes::NotReady;
 use crate::running::risks::{Hazard, Risk, Volume};
 
-pub(super) const RUNNING: Running =
-    Running { check, hazards, create_schema: Some(create_schema), remove, needs_leader: false };
+pub(super) const RUNNING: Running = Running {
+    check,
+    hazards,
+    free_space: |_| Ok(None),
+    create_schema: Some(create_schema),
+    remove,
+    needs_leader: false,
+};
 
 /// What sees every table of a database: its kind, the query for its names, and its effect on a run.
 /// Source: PostgreSQL's manual, "Logical Replication", "Logical Decoding" and "Event Triggers".
@@ -66,11 +72,18 @@ fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
 fn hazards(target: &Target<'_>, _: Volume) -> io::Result<Vec<Hazard>> {
     let mut hazards = Vec::new();
     for (what, query, effect) in CONSUMERS {
-        for name in execute(target, query)?.into_iter().flatten() {
-            hazards.push((
-                Risk::Replication,
-                format!("the {what} {name} {effect}; name another database in PGDATABASE"),
-            ));
+        match Postgres::connect(target)?.query(query)? {
+            Ok(names) => {
+                for name in names.into_iter().flatten() {
+                    let why =
+                        format!("the {what} {name} {effect}; name another database in PGDATABASE");
+                    hazards.push((Risk::Replication, why));
+                }
+            }
+            Err(Rejection { message, .. }) => {
+                let why = format!("cannot list its {what}s: {message}; let the user read them");
+                hazards.push((Risk::Replication, why));
+            }
         }
     }
     Ok(hazards)
@@ -97,4 +110,35 @@ fn remove(target: &Target<'_>, schema: &str) -> io::Result<()> {
 
 fn execute(target: &Target<'_>, statements: &str) -> io::Result<Rows> {
     Postgres::connect(target)?.query(statements)?.map_err(Rejection::into_error)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+    use std::net::TcpListener;
+    use std::thread;
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn catalog_that_cannot_be_read_is_a_risk() {
+        const READY: &[u8] = b"Z\0\0\0\x05I";
+        const DENIED: &[u8] = b"E\0\0\0\x14C42501\0Mdenied\0\0";
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = listener.local_addr().expect("it is bound");
+        thread::spawn(move || {
+            for mut stream in listener.incoming().flatten().take(CONSUMERS.len()) {
+                stream.write_all(&[READY, DENIED, READY].concat()).expect("the client waits");
+                io::copy(&mut stream, &mut io::sink()).ok();
+            }
+        });
+
+        let timeout = Duration::from_secs(60);
+        let target = Target { address, timeout, set: &Default::default(), prefix: None };
+        let found =
+            hazards(&target, Volume { written_bytes: 0, live_bytes: 0 }).expect("it serves");
+        let why = "cannot list its replication slots: denied; let the user read them";
+        assert!(found.contains(&(Risk::Replication, why.to_string())), "{found:?}");
+    }
 }

@@ -6,10 +6,10 @@ use std::io;
 use super::{Redis, Reply};
 use crate::clients::{Running, Target, needs_password};
 use crate::nodes::NotReady;
-use crate::running::risks::{Hazard, Risk, Volume, lack_of_space};
+use crate::running::risks::{FreeSpace, Hazard, Risk, Volume, lack_of_space};
 
 pub(super) const RUNNING: Running =
-    Running { check, hazards, create_schema: None, remove, needs_leader: true };
+    Running { check, hazards, free_space, create_schema: None, remove, needs_leader: true };
 
 /// Connects to a server, if it is a master.
 pub(super) fn master(target: &Target<'_>) -> io::Result<Redis> {
@@ -22,9 +22,17 @@ pub(super) fn master(target: &Target<'_>) -> io::Result<Redis> {
 }
 
 fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
-    let reply = Redis::open(target.address, target.timeout)
-        .and_then(|mut redis| redis.call(&["INFO", "server"]));
-    match reply.map_err(|error| error.to_string())? {
+    let mut redis =
+        Redis::open(target.address, target.timeout).map_err(|error| error.to_string())?;
+    let mut call = |words: &[&str]| redis.call(words).map_err(|error| error.to_string());
+    match call(&["INFO", "server"])? {
+        // A lack of INFO is a risk, which the user may accept.
+        Reply::Error(why) if is_forbidden(&why) => match call(&["ROLE"])? {
+            Reply::Error(why) if is_forbidden(&why) => Err(NotReady::Ever(String::from(
+                "it reports neither its memory nor its role; allow INFO memory and ROLE",
+            ))),
+            _ => Ok(None),
+        },
         Reply::Error(why) if why.starts_with("NOAUTH") => Err(needs_password(&why)),
         Reply::Error(why) => Err(NotReady::Yet(why)),
         Reply::Bulk(fields) if fields.contains("_mode:sentinel") => {
@@ -39,25 +47,32 @@ fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
     }
 }
 
+/// Whether an error means that an ACL forbids the command, or that it was renamed.
+fn is_forbidden(error: &str) -> bool {
+    error.starts_with("NOPERM") || error.starts_with("ERR unknown command")
+}
+
 /// Source: Redis' manual, "Key eviction". A replica applies its own limit after a failover.
 fn hazards(target: &Target<'_>, volume: Volume) -> io::Result<Vec<Hazard>> {
+    lack_of_space(free_space(target), volume.live_bytes, Risk::Eviction)
+}
+
+fn free_space(target: &Target<'_>) -> io::Result<Option<FreeSpace>> {
     let reply = Redis::open(target.address, target.timeout)?.call(&["INFO", "memory"])?;
     let Reply::Bulk(fields) = reply else {
-        return Ok(vec![(
-            Risk::Eviction,
-            String::from("it does not report its memory; allow INFO memory"),
-        )]);
+        let why = "it does not report its memory; allow INFO memory";
+        return Err(io::Error::new(io::ErrorKind::Unsupported, why));
     };
     let field =
         |name: &str| fields.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     let bytes = |name: &str| field(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
     if bytes("maxmemory") == 0 {
-        return Ok(Vec::new());
+        return Ok(None);
     }
     let risk =
         if field("maxmemory_policy") == Some("noeviction") { Risk::Quota } else { Risk::Eviction };
     let free_bytes = bytes("maxmemory").saturating_sub(bytes("used_memory"));
-    Ok(Vec::from_iter(lack_of_space(risk, "maxmemory", free_bytes, volume.live_bytes)))
+    Ok(Some(FreeSpace { risk, setting: "maxmemory", bytes: free_bytes }))
 }
 
 fn remove(target: &Target<'_>, prefix: &str) -> io::Result<()> {
