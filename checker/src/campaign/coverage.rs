@@ -14,6 +14,7 @@ use super::behaviour;
 use super::execute::FinishedRun;
 use super::row::Row;
 use crate::assertions::Assertion;
+use crate::described::Source;
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
 use crate::plan::Plan;
@@ -60,6 +61,9 @@ pub(crate) struct SeedCoverage {
     #[serde(skip_serializing_if = "Option::is_none")]
     style: Option<String>,
     workload: Option<String>,
+    /// The settings of the field `vary`, as `NAME=VALUE`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    settings: Vec<String>,
     /// The size of the values that clients have written.
     written_bytes: Option<u64>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -104,6 +108,8 @@ pub(crate) struct Coverage {
     restarts: u64,
     styles: BTreeSet<String>,
     workloads: BTreeSet<String>,
+    /// The varied settings of the seeds that have found something, or were valid under faults.
+    settings: BTreeSet<String>,
     /// The sum, and the most of one seed.
     written_bytes: Option<(u64, u64)>,
     /// The waits of faults, by their event.
@@ -180,6 +186,7 @@ impl SeedCoverage {
             restarts: run.starts.saturating_sub(plan.nodes.into()),
             style: plan.search.as_ref().and_then(|search| search.style.clone()),
             workload: Some(plan.workload.name.to_string()),
+            settings: plan.system.iter().flat_map(Source::varied_settings).collect(),
             written_bytes: plan.workload.has_clients().then_some(run.load.written_bytes),
             waits: run.load.waits.clone(),
             message_events: run.load.message_events.clone(),
@@ -205,7 +212,7 @@ impl AssertionCoverage {
 }
 
 impl Coverage {
-    /// `wants_faults`: whether a test command counts only in a seed with a fault.
+    /// `wants_faults`: whether a test command or a setting counts only in a seed with a fault.
     pub fn add(&mut self, row: &Row, seed: SeedCoverage, wants_faults: bool) {
         self.seeds += 1;
         self.time += row.took;
@@ -217,6 +224,11 @@ impl Coverage {
         self.restarts += seed.restarts;
         self.styles.extend(seed.style.clone());
         self.workloads.extend(seed.workload.clone());
+        let has_passed =
+            row.verdict() == Some(Verdict::Valid) && !(wants_faults && seed.faults.is_empty());
+        if has_passed || row.verdict().is_some_and(Verdict::is_accusation) {
+            self.settings.extend(seed.settings.clone());
+        }
         if let Some(bytes) = seed.written_bytes {
             let (sum, most) = self.written_bytes.unwrap_or_default();
             self.written_bytes = Some((sum.saturating_add(bytes), most.max(bytes)));
@@ -342,6 +354,7 @@ impl Coverage {
         {
             text += &not_reached("styles", &search.styles, &self.styles);
             text += &not_reached("workloads", &search.workloads, &self.workloads);
+            text += &not_reached("settings", &search.settings, &self.settings);
         }
         if !self.ignored.is_empty() {
             text += &format!(

@@ -188,7 +188,7 @@ impl<'a> SearchPlanner<'a> {
         let mut base = self.base.clone();
         if let Some(system) = &mut base.system {
             if self.uses(Technique::Variety) {
-                *system = system.with_varied_settings(&mut Rng::with_seed(seed.rotate_left(16)));
+                *system = system.with_varied_settings(seed);
             }
             if !style.aims_at_leader()
                 && !base.requests.iter().any(|request| request.names_leader())

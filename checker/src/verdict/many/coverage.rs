@@ -6,6 +6,7 @@ use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
 use super::rules::{self, Rule};
+use crate::described::Source;
 use crate::faults::Kind;
 use crate::nodes::CommandKind;
 use crate::plan::Plan;
@@ -25,6 +26,9 @@ pub(crate) struct Requirements {
     pub styles: Vec<String>,
     #[serde(default)]
     pub workloads: Vec<String>,
+    /// The same for the values of the field `vary`, as `NAME=VALUE`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<String>,
 }
 
 /// What the seeds have covered together.
@@ -55,6 +59,7 @@ impl Requirements {
             needs_overlap: outline.concurrency > 1 && outline.workload.has_clients(),
             styles: Vec::new(),
             workloads: Vec::new(),
+            settings: outline.system.iter().flat_map(Source::settings_to_vary).collect(),
         }
     }
 }

@@ -7,15 +7,35 @@ use super::description::Description;
 
 #[doc(hidden)]
 impl Source {
-    /// Draws a value for each setting of the field `vary` that the user has not set. Keeps the defaults if
-    /// the description does not allow the drawn values together.
-    pub fn with_varied_settings(&self, random: &mut Rng) -> Source {
+    /// Sets each setting of the field `vary` that the user has not set. The seeds from 1 on take its values in
+    /// rotation. Keeps the defaults if the description does not allow these values together.
+    pub fn with_varied_settings(&self, seed: u64) -> Source {
+        let description = self.checked();
         let mut varied = self.clone();
-        for (setting, values) in &self.checked().vary {
-            let value = &values[random.usize(..values.len())];
+        for (number, setting) in (0..).zip(description.vary.keys()) {
+            let values = description.values_of(setting);
+            let value = values[turn_of(seed, number, values.len() as u64)];
             varied.set.entry(setting.clone()).or_insert_with(|| value.clone());
         }
         if varied == *self || varied.description().is_ok() { varied } else { self.clone() }
+    }
+
+    /// `NAME=VALUE` for each value that the seeds of a search take.
+    pub fn settings_to_vary(&self) -> Vec<String> {
+        let description = self.checked();
+        let mut all = Vec::new();
+        for setting in description.vary.keys().filter(|setting| !self.set.contains_key(*setting)) {
+            let values = description.values_of(setting);
+            all.extend(values.iter().map(|value| format!("{setting}={value}")));
+        }
+        all
+    }
+
+    /// `NAME=VALUE` for the present value of each setting of the field `vary`.
+    pub fn varied_settings(&self) -> Vec<String> {
+        let description = self.checked();
+        let settings = description.vary.keys();
+        settings.map(|setting| format!("{setting}={}", description.set[setting])).collect()
     }
 
     /// Leaves out the field `leader` if it is a shell command, which starts processes each time.
@@ -41,6 +61,17 @@ impl Source {
 }
 
 impl Description {
+    /// The different values of a setting of the field `vary`, its default first.
+    fn values_of(&self, setting: &str) -> Vec<&String> {
+        let mut values = vec![&self.set[setting]];
+        for value in &self.vary[setting] {
+            if !values.contains(&value) {
+                values.push(value);
+            }
+        }
+        values
+    }
+
     pub(super) fn has_leader_command(&self) -> bool {
         self.leader.as_ref().is_some_and(|leader| !leader.get_ref().starts_with("http://"))
     }
@@ -66,6 +97,16 @@ impl Description {
     }
 }
 
+/// The index of a seed's value among `count` values of the setting with this number. Each round after the first
+/// starts at a random value. Otherwise a value could always meet the same style, shard or value of another setting.
+fn turn_of(seed: u64, setting: u64, count: u64) -> usize {
+    let turn = seed.wrapping_sub(1);
+    let round = turn / count;
+    let mut random = Rng::with_seed(round.rotate_left(16) ^ setting).fork();
+    let start = if round == 0 { 0 } else { random.u64(..count) };
+    ((start + turn % count) % count) as usize
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -81,14 +122,27 @@ mod tests {
     }
 
     #[test]
-    fn seeds_take_each_listed_value_unless_the_user_has_set_one() {
-        let sizes = |set| {
-            let source = read("vary.size = ['2', '3']", set).expect("it is valid");
-            let draw = |seed| source.with_varied_settings(&mut Rng::with_seed(seed));
-            BTreeSet::from_iter((0..20).map(|seed| draw(seed).checked().set["size"].clone()))
-        };
-        assert_eq!(sizes(&[]), ["2", "3"].map(String::from).into());
-        assert_eq!(sizes(&["size=1"]), ["1"].map(String::from).into());
+    fn each_round_of_seeds_takes_the_default_and_each_value_unless_the_user_has_set_one() {
+        for (set, expected) in
+            [(&[][..], "size=1 size=2 size=3"), (&["size=4"], "size=4 size=4 size=4")]
+        {
+            let source = read("vary.size = ['2', '3', '2']", set).expect("it is valid");
+            for first in [1, 4, 3_001] {
+                let variants = (first..first + 3).map(|seed| source.with_varied_settings(seed));
+                let mut sizes = Vec::from_iter(variants.flat_map(|seed| seed.varied_settings()));
+                sizes.sort();
+                assert_eq!(sizes.join(" "), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn seeds_at_any_distance_meet_all_pairs_of_values() {
+        for distance in 1..=40 {
+            let seeds = (1..).step_by(distance).take(200);
+            let pairs = seeds.map(|seed| (turn_of(seed, 0, 3), turn_of(seed, 1, 3)));
+            assert_eq!(BTreeSet::from_iter(pairs).len(), 9, "{distance}");
+        }
     }
 
     #[test]
