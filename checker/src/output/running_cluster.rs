@@ -7,6 +7,7 @@ use quorate_systems::running::RunningSubject;
 
 use super::{Output, seconds};
 use crate::checking::typed;
+use crate::described::Source;
 use crate::faults::Kind;
 use crate::load::{OUTAGE_NS_MIN, Outages};
 use crate::nodes::subject::Serving;
@@ -45,8 +46,10 @@ pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
         ""
     };
     let values = if plan.value_bytes.is_none() { "large values; " } else { "" };
+    let has_digest = plan.nodes > 1 && plan.system.as_ref().is_some_and(Source::has_digest);
+    let digests = if has_digest { "the digests of the replicas; " } else { "" };
     Some(format!(
-        "{faults}; a restart before the final reads; {failover}{values}the logs and files of the nodes"
+        "{faults}; a restart before the final reads; {failover}{values}{digests}the logs and files of the nodes"
     ))
 }
 

@@ -61,7 +61,7 @@ pub(crate) struct Policy {
     pub has_foreign_client: bool,
     pub final_operations: FinalOperations,
     pub compares_replicas: bool,
-    /// Whether the description names a digest. Unlike those of Quorate, such replicas need not end at one position.
+    /// Whether the description names a digest, with which the run must compare its nodes.
     #[serde(skip)]
     pub has_digest_field: bool,
     pub load: LoadRequirements,
@@ -151,6 +151,7 @@ impl Policy {
             final_operations: FinalOperations::of(plan),
             compares_replicas: profile.reports_digests,
             has_digest_field: !profile.reports_digests
+                && plan.nodes > 1
                 && plan.running.is_none()
                 && plan.system.as_ref().is_some_and(Source::has_digest),
             load: LoadRequirements::of(plan, &profile),

@@ -63,6 +63,17 @@ impl Alarms {
     }
 }
 
+/// Names the nodes at which no alarm could show, because they have printed nothing.
+pub(super) fn ignored(context: &RunContext<'_>) -> Option<String> {
+    if context.profile.alarms.is_empty() {
+        return None;
+    }
+    let mut nodes = context.nodes.processes();
+    nodes.retain(|node| !node.log.metadata().is_ok_and(|log| log.len() > 0));
+    let names = Vec::from_iter(nodes.iter().map(|node| format!("n{}", node.id.0))).join(" ");
+    (!nodes.is_empty()).then(|| format!("the field `alarm` at {names} (no output)"))
+}
+
 impl Log {
     fn record(&mut self, line: String, context: &RunContext<'_>) {
         let fact = Fact::Alarm { node: self.node, line };

@@ -10,7 +10,6 @@ use quorate_lab::internal::lock::lock;
 
 use super::context::RunContext;
 use crate::nodes::{Digest, Replica};
-use crate::stdio;
 use crate::verdict::record::Fact;
 
 /// The most positions that are remembered. Replicas are seldom far apart.
@@ -30,9 +29,6 @@ pub(super) struct Digests {
     comparisons: BTreeMap<NodeId, u64>,
     /// One sentence for each difference that was not taken yet.
     differences: BTreeSet<String>,
-    /// The reason why the field `digest` has first failed, for each node at which it has never worked.
-    failures: BTreeMap<NodeId, String>,
-    working: BTreeSet<NodeId>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,35 +57,8 @@ impl Digests {
         details.map(|detail| Fact::ReplicasDiffer { detail }).collect()
     }
 
-    /// Prints the failure, if there is one. Adds the field to `ignored` if it has compared nothing.
-    pub fn report_failure(&self, ignored: &mut Vec<String>) {
-        let Some(why) = self.failure() else { return };
-        if self.comparisons.is_empty() {
-            stdio::print_error(format_args!("checker: replicas are not compared: {why}"));
-            ignored.push(String::from("the field `digest`"));
-        } else {
-            stdio::print_error(format_args!("checker: some replicas are not compared: {why}"));
-        }
-    }
-
-    /// The reason why the field `digest` has never worked at some node, or has compared nothing.
-    fn failure(&self) -> Option<&str> {
-        let is_idle = !self.working.is_empty() && self.comparisons.is_empty();
-        let idle = is_idle
-            .then_some("`digest` has printed no position at two nodes; it must not name the node");
-        self.failures.values().next().map(String::as_str).or(idle)
-    }
-
-    fn add_described(&mut self, id: NodeId, digest: Result<Digest, String>) {
-        match digest {
-            Ok(Digest { position, value }) => {
-                self.working.insert(id);
-                self.failures.remove(&id);
-                self.add(id, Position::Described(position), &value);
-            }
-            Err(why) if !self.working.contains(&id) => drop(self.failures.entry(id).or_insert(why)),
-            Err(_) => {}
-        }
+    fn add_described(&mut self, id: NodeId, digest: &Digest) {
+        self.add(id, Position::Described(digest.position.clone()), &digest.value);
     }
 
     fn add(&mut self, id: NodeId, position: Position, value: &str) {
@@ -158,14 +127,24 @@ pub(super) fn record_differences(context: &RunContext<'_>) {
     differences.into_iter().for_each(|fact| context.add_failure(fact));
 }
 
+/// Adds the digest of a node by the field `digest`, and returns its position. `None` if the node has no such
+/// command.
+pub(super) fn read_position(
+    context: &RunContext<'_>,
+    id: NodeId,
+) -> Option<Result<String, String>> {
+    let digest = context.nodes.system().digest(id)?;
+    if let Ok(digest) = &digest {
+        lock(context.digests).add_described(id, digest);
+    }
+    Some(digest.map(|digest| digest.position))
+}
+
 /// Returns whether the node has given a digest.
 fn read(context: &RunContext<'_>, id: NodeId) -> bool {
     let RunContext { policy, nodes, digests, .. } = context;
     if policy.has_digest_field {
-        let Some(digest) = nodes.system().digest(id) else { return false };
-        let has_worked = digest.is_ok();
-        lock(digests).add_described(id, digest);
-        return has_worked;
+        return matches!(read_position(context, id), Some(Ok(_)));
     }
     let Some(replicas) = nodes.status(id) else { return false };
     replicas.iter().for_each(|replica| lock(digests).add_replica(id, replica));
@@ -176,19 +155,19 @@ fn read(context: &RunContext<'_>, id: NodeId) -> bool {
 mod tests {
     use super::*;
 
-    fn digest(position: usize, value: &str) -> Result<Digest, String> {
-        Ok(Digest { position: format!("revision {position}"), value: value.to_string() })
+    fn digest(position: usize, value: &str) -> Digest {
+        Digest { position: format!("revision {position}"), value: value.to_string() }
     }
 
     #[test]
     fn only_digests_at_the_same_position_must_be_equal() {
         let mut digests = Digests::default();
         for (node, position, value) in [(1, 7, "a"), (2, 6, "b"), (1, 8, "c"), (3, 7, "a")] {
-            digests.add_described(NodeId(node), digest(position, value));
+            digests.add_described(NodeId(node), &digest(position, value));
         }
         assert!(!digests.has_difference());
 
-        digests.add_described(NodeId(2), digest(7, "d"));
+        digests.add_described(NodeId(2), &digest(7, "d"));
         let detail = String::from("nodes 1 and 2 are at revision 7 and differ: digests a and d");
         assert_eq!(digests.take_differences(), [Fact::ReplicasDiffer { detail }]);
         assert_eq!(digests.take_differences(), []);
@@ -197,20 +176,7 @@ mod tests {
     #[test]
     fn old_positions_are_forgotten() {
         let mut digests = Digests::default();
-        (0..3 * POSITIONS_MAX).for_each(|at| digests.add_described(NodeId(1), digest(at, "a")));
+        (0..3 * POSITIONS_MAX).for_each(|at| digests.add_described(NodeId(1), &digest(at, "a")));
         assert_eq!((digests.first.len(), digests.order.len()), (POSITIONS_MAX, POSITIONS_MAX));
-    }
-
-    #[test]
-    fn failure_counts_only_at_a_node_that_has_never_given_a_digest() {
-        let mut digests = Digests::default();
-        digests.add_described(NodeId(1), Err(String::from("it starts")));
-        digests.add_described(NodeId(1), digest(1, "a"));
-        digests.add_described(NodeId(1), Err(String::from("it is busy")));
-        assert!(digests.failure().is_some_and(|why| why.contains("no position at two nodes")));
-        digests.add_described(NodeId(3), digest(1, "a"));
-        assert_eq!(digests.failure(), None);
-        digests.add_described(NodeId(2), Err(String::from("no such program")));
-        assert_eq!(digests.failure(), Some("no such program"));
     }
 }

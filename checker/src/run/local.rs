@@ -6,9 +6,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
 use quorate_lab::internal::budget::Meter;
-use quorate_lab::internal::lock::lock;
 
-use super::alarms::Alarms;
+use super::alarms::{self, Alarms};
 use super::assertions::add_to_record;
 use super::context::RunContext;
 use super::facts::Facts;
@@ -188,7 +187,7 @@ fn test(
     interrupts: &Interrupts,
     record: &mut RunRecord,
 ) -> Result<(), Error> {
-    let RunContext { policy, nodes, recorder, history, digests, .. } = context;
+    let RunContext { policy, nodes, recorder, history, .. } = context;
     let leaders_failed = Error::io("the record of leaders");
     let observer = if policy.observes_leaders {
         Some(Observer::start(context, &dir.leaders()).map_err(&leaders_failed)?)
@@ -216,7 +215,7 @@ fn test(
     }
     context.check_aborted();
     alarms.search_to_end(context);
-    lock(digests).report_failure(&mut record.ignored);
+    record.ignored.extend(alarms::ignored(context));
 
     if let Some(Err(error)) = observer.map(Observer::finish) {
         // Only the report needs this record.

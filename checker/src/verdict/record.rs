@@ -258,6 +258,10 @@ pub(crate) enum Fact {
     },
     /// The states of all replicas were compared at the same number of applied entries.
     ReplicasCompared,
+    /// The field `digest` has left out some replica. `detail`: the cause and the remedy.
+    ReplicasNotCompared {
+        detail: String,
+    },
     ReplicasDiffer {
         detail: String,
     },

@@ -64,7 +64,7 @@ rules! {
     UNDECIDED, "undecided", Unknown,
         "the check of the history reached its limit on time or memory";
     BUDGET_EXCEEDED, "budget-exceeded", Unknown,
-        "a node exceeded a budget of the run";
+        "a node exceeded a budget of the run, or a running cluster is nearly full";
     COMMAND_TIMEOUT, "command-timeout", Unknown,
         "a file of the description's `commands` did not end within `command_timeout` without a fault";
     INCOMPLETE, "incomplete", Vacuous,
@@ -187,6 +187,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::NodeStarved { .. }
         | Fact::FinalReadsDone { .. }
         | Fact::FinalWritesDone
+        | Fact::ReplicasNotCompared { .. }
         | Fact::ReplicasCompared => return None,
     };
     Some(rule)

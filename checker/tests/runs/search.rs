@@ -37,7 +37,7 @@ fn runs(store: &Path) -> Vec<PathBuf> {
 }
 
 /// Writes the description of the Raft with one more change. Returns its path.
-fn changed_raft(dir: &Path, change: impl Fn(String) -> String) -> String {
+pub fn changed_raft(dir: &Path, change: impl Fn(String) -> String) -> String {
     let original = fs::read_to_string(RAFT).expect("it is in the repository");
     let changed = change(original.clone());
     assert_ne!(changed, original);
@@ -227,18 +227,12 @@ fn failover_is_measured_again_only_for_another_build() {
 
 #[test]
 #[ignore = "slow"]
-fn search_goes_on_without_a_failover_or_a_digest_and_names_each_cause_once() {
+fn search_goes_on_without_a_failover_and_names_the_cause_once() {
     let Some(store) = store() else { return };
-    let file = changed_raft(store.path(), |text| format!("digest = 'echo 17'\n{text}"));
     let options = "--seed 1 --seeds 2 --time-limit 2 --nodes 2 --nemesis partition";
-    let said = ran(&["search", &file], options, store.path(), 0);
-    for part in [
-        "no write succeeded for 12 s while one node was out",
-        "replicas are not compared: `digest` prints only one word on n1",
-        "ignored: the field `digest`",
-    ] {
-        assert_eq!(said.matches(part).count(), 1, "{part}: {said}");
-    }
+    let said = ran(&["search", RAFT], options, store.path(), 0);
+    let cause = "no write succeeded for 12 s while one node was out";
+    assert_eq!(said.matches(cause).count(), 1, "{said}");
 }
 
 #[test]
@@ -259,7 +253,6 @@ fn digest_that_fails_at_one_node_still_compares_the_others() {
     let file = changed_raft(store.path(), |text| format!("{digest}\n{text}"));
     let options = "--deterministic --seed 1 --time-limit 1 --rate 30 --nemesis none";
     let said = ran(&["run", &file], options, store.path(), 1);
-    assert!(said.contains("some replicas are not compared: `digest` fails on n1"), "{said}");
     assert!(said.contains("nodes 2 and 3 are at 17") && !said.contains("ignored:"), "{said}");
 }
 

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::context::RunContext;
-use super::digests;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::FinalOperations;
@@ -18,6 +17,7 @@ use crate::{nodes, stdio};
 
 mod client;
 mod operations;
+mod positions;
 mod replicas;
 mod restart;
 mod settled;
@@ -29,9 +29,6 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const CHANGE_TIME_PER_GROUP: Duration = Duration::from_millis(500);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The time in which a replica may catch up, before its digest is read again.
-const DIGEST_PAUSE: Duration = Duration::from_millis(200);
 
 /// How long the user's commands may continue after an interrupt has ended the load.
 const INTERRUPTED_WAIT: Duration = Duration::from_secs(2);
@@ -120,8 +117,8 @@ impl FinalChecks<'_> {
         if nodes.given_up().is_empty() && !has_difference {
             if policy.compares_replicas {
                 replicas::compare(self);
-            } else if !self.is_cancelled() {
-                digests::compare(self.context, DIGEST_PAUSE);
+            } else if policy.has_digest_field {
+                positions::compare(self)?;
             }
         }
         self.context.record_exits();

@@ -177,8 +177,15 @@ fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
         )
     } else if policy.final_operations.has_writes() && !record.has(&Fact::FinalWritesDone) {
         String::from("the final writes are missing")
-    } else if policy.compares_replicas && !record.has(&Fact::ReplicasCompared) {
-        String::from("replicas were not compared: a node reports no digest of its state")
+    } else if (policy.compares_replicas || policy.has_digest_field)
+        && !record.has(&Fact::ReplicasCompared)
+    {
+        let detail = record.facts().find_map(|fact| match fact {
+            Fact::ReplicasNotCompared { detail } => Some(detail.as_str()),
+            _ => None,
+        });
+        let detail = detail.unwrap_or("a node reports no digest of its state");
+        format!("replicas were not compared: {detail}")
     } else {
         return None;
     };

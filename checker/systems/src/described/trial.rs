@@ -193,7 +193,7 @@ impl Trial {
         self.check_running()
     }
 
-    /// Reports the field `digest` at each node. As in a run, its failure only leaves out that node.
+    /// Reports the field `digest` at each node. A failure does not end the trial.
     fn read_digests(&self) -> Result<(), String> {
         for id in self.nodes.ids() {
             match self.nodes.system().digest(id) {
