@@ -49,6 +49,7 @@ mod sandboxed;
 mod scheduler_limits;
 mod schedules;
 mod search;
+mod servers;
 #[path = "../shared/mod.rs"]
 mod shared;
 mod shell;
@@ -60,6 +61,7 @@ mod systems;
 mod test_commands;
 mod timeline;
 mod turns;
+mod unperformed_checks;
 mod workloads;
 
 use shared::eventually;
