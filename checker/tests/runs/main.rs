@@ -39,6 +39,7 @@ mod maelstrom;
 mod members;
 mod narrow_links;
 mod nested;
+mod offload;
 mod passwords;
 mod promises;
 mod releases;

@@ -13,6 +13,7 @@ use mio::{Interest, Registry, Token};
 
 use super::link::{Endpoint, Link};
 use super::links::Links;
+use super::offload::{self, MTU_BYTES};
 use super::packet::{self, PACKET_BYTES_MAX, destination, tcp_ports};
 use super::switch::{Adapter, Content, Route, Switch, TURN_MAX, WAKER};
 
@@ -50,6 +51,8 @@ impl Devices {
         let devices: BTreeMap<Token, (Device, bool)> =
             (WAKER.0 + 1..).map(Token).zip(devices.into_iter().map(|one| (one, true))).collect();
         for (token, (device, _)) in &devices {
+            // A device without offload is only slower.
+            let _ = offload::enable(&device.tun);
             registry.register(
                 &mut SourceFd(&device.tun.as_raw_fd()),
                 *token,
@@ -67,6 +70,23 @@ impl Devices {
         let from = self.devices[&from].0.end;
         let route = Route { by: *by, to: SocketAddr::from((to, 0)) };
         (from != device.end).then_some((Link { from, to: device.end }, route))
+    }
+
+    /// Passes a packet to the switch, and keeps it for later if a cut drops it.
+    fn forward(
+        &mut self,
+        links: &mut Links,
+        switch: &mut Switch,
+        (link, route): (Link, Route),
+        packet: &[u8],
+    ) {
+        if links.link_faults(link).cut
+            && self.dropped.len() < DROPPED_MAX
+            && let Some(ports) = tcp_ports(packet)
+        {
+            self.dropped.insert((link, ports), (route, packet.to_vec()));
+        }
+        switch.forward(links, self, (link, route), packet);
     }
 
     /// Delivers the last dropped packets of links that are no longer cut.
@@ -96,20 +116,26 @@ impl Adapter for Devices {
         let mut buffer = std::mem::take(&mut self.buffer);
         let ready = self.devices.iter().filter(|(_, (_, is_ready))| *is_ready);
         for token in ready.map(|(token, _)| *token).collect::<Vec<Token>>() {
-            for _ in 0..TURN_MAX {
+            let mut segment_count = 0;
+            while segment_count < TURN_MAX {
                 let (device, is_ready) = self.devices.get_mut(&token).expect("it is never removed");
                 let Ok(size_bytes) = device.tun.read(&mut buffer) else {
                     *is_ready = false;
                     break;
                 };
-                let packet = &buffer[..size_bytes];
+                segment_count += size_bytes.div_ceil(MTU_BYTES).max(1);
+                let packet = &mut buffer[..size_bytes];
                 let Some((link, route)) = self.route(token, packet) else { continue };
-                if let Some(ports) = tcp_ports(packet).filter(|_| links.link_faults(link).cut)
-                    && self.dropped.len() < DROPPED_MAX
+                if links.needs_each_packet(link)
+                    && let Some(segments) = offload::split(packet)
                 {
-                    self.dropped.insert((link, ports), (route, packet.to_vec()));
+                    for segment in segments {
+                        self.forward(links, switch, (link, route), &segment);
+                    }
+                } else {
+                    offload::set_checksum(packet);
+                    self.forward(links, switch, (link, route), packet);
                 }
-                switch.forward(links, self, (link, route), packet);
             }
         }
         self.buffer = buffer;

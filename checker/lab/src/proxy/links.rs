@@ -91,15 +91,19 @@ impl Links {
     pub fn restore(&mut self, is_empty: impl Fn(Link) -> bool) {
         let mut diverted = std::mem::take(&mut self.diverted);
         diverted.retain(|link| {
-            let is_needed = self.vote_trigger.is_some()
-                || self.peers.needs(*link)
-                || self.queues.is_limited(*link)
-                || self.link_faults(*link) != LinkFaults::NONE;
-            is_needed
+            self.needs_each_packet(*link)
                 || !is_empty(*link)
                 || !guest::restore(self.scheduled[&link.from], self.scheduled[&link.to])
         });
         self.diverted = diverted;
+    }
+
+    /// Whether a fault or a trigger acts on the single packets of a link.
+    pub fn needs_each_packet(&self, link: Link) -> bool {
+        self.vote_trigger.is_some()
+            || self.peers.needs(link)
+            || self.queues.is_limited(link)
+            || self.link_faults(link) != LinkFaults::NONE
     }
 
     pub fn set_edits(&mut self, edits: Edits) {

@@ -29,6 +29,7 @@ mod link_faults;
 mod links;
 mod message_trigger;
 pub(crate) mod observer;
+mod offload;
 pub(crate) mod packet;
 mod peers;
 mod sockets;
@@ -125,6 +126,11 @@ impl Proxy {
     /// Counts the datagrams and the queues of the proxy against the budgets of a run.
     pub fn set_meter(&self, meter: Meter) {
         self.lock_links().meter = meter;
+    }
+
+    /// The bytes that the switch has delivered between nodes, by sender and receiver.
+    pub fn delivered_bytes(&self) -> BTreeMap<(NodeId, NodeId), u64> {
+        self.lock_links().peers.delivered_bytes.clone()
     }
 
     /// The secrets with which the vote trigger reads datagrams.

@@ -10,8 +10,8 @@ use super::switch::Content;
 /// Larger than the largest packet.
 pub(super) const PACKET_BYTES_MAX: usize = 1 << 16;
 
-const TCP: u8 = 6;
-const UDP: u8 = 17;
+pub(super) const TCP: u8 = 6;
+pub(super) const UDP: u8 = 17;
 
 /// The parts of a packet that a reader needs.
 pub struct Packet<'a> {
@@ -99,7 +99,7 @@ pub(super) fn destination(packet: &[u8]) -> Option<Ipv4Addr> {
 }
 
 /// Returns the size of the IP header in bytes.
-fn header(packet: &[u8]) -> usize {
+pub(super) fn header(packet: &[u8]) -> usize {
     usize::from(packet[0] & 15) * 4
 }
 

@@ -1,7 +1,7 @@
 //! What the proxy does with the messages between nodes, beyond the faults of single links: it watches them
 //! for events, holds them, and makes them late.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Condvar};
 use std::time::{Duration, Instant};
 
@@ -30,6 +30,8 @@ pub(super) struct Peers {
     /// The events that have occurred while `collects_events` was set.
     events: BTreeSet<MessageEvent>,
     collects_events: bool,
+    /// The size of the delivered messages, by sender and receiver.
+    pub delivered_bytes: BTreeMap<(NodeId, NodeId), u64>,
 }
 
 impl Peers {
@@ -43,6 +45,7 @@ impl Peers {
             must_release_streams: false,
             events: BTreeSet::new(),
             collects_events: false,
+            delivered_bytes: BTreeMap::new(),
         }
     }
 
@@ -75,9 +78,11 @@ impl Peers {
 
     /// Sees a packet that has reached its receiver.
     pub fn see_delivery(&mut self, link: Link, content: Content) {
-        if let (Some(traffic), Some((from, to))) = (&mut self.traffic, link.nodes())
-            && content != Content::Control
-        {
+        let Some((from, to)) = link.nodes() else { return };
+        let Content::Message { size_bytes, .. } = content else { return };
+
+        *self.delivered_bytes.entry((from, to)).or_default() += size_bytes as u64;
+        if let Some(traffic) = &mut self.traffic {
             traffic.deliver(from, to, Instant::now());
         }
     }
