@@ -26,6 +26,7 @@ mod early;
 mod facts;
 mod faults;
 mod final_checks;
+mod floods;
 mod hold;
 mod known;
 mod load;

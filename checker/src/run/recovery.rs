@@ -1,7 +1,7 @@
 //! The waits of the main thread during the load. While it waits, it supervises the nodes, and records
 //! outages that last although no fault is active. A later fault could cure these, and so hide them.
 
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -10,6 +10,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::Bottleneck;
 
 use super::context::RunContext;
+use super::floods::{COPIES_PER_LINK_MAX, Floods};
 use crate::load::{self, Outage};
 use crate::nodes::{self, Health};
 use crate::verdict::coverage::absent_function;
@@ -36,10 +37,6 @@ const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Fewer failures do not show an outage, and fewer successes do not show that writes work.
 const OPERATIONS_MIN: u64 = 3;
 
-/// A sound system may send each byte of a value this many times over one link: as an entry and in a snapshot, and
-/// in an encoding that doubles its size.
-const COPIES_PER_LINK_MAX: u64 = 4;
-
 /// If the data of a run would need a limited link for longer than this, a stall says nothing about the system.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60);
 
@@ -53,6 +50,7 @@ pub(super) struct Recovery<'a> {
     trusts_readiness: Cell<bool>,
     /// The failure of a restart. It ends the load.
     error: OnceCell<String>,
+    floods: RefCell<Floods>,
 }
 
 /// A part of the system that must work while no fault is active.
@@ -64,7 +62,13 @@ enum Part {
 
 impl<'a> Recovery<'a> {
     pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Recovery<'a> {
-        Recovery { context, is_over, trusts_readiness: Cell::new(true), error: OnceCell::new() }
+        Recovery {
+            context,
+            is_over,
+            trusts_readiness: Cell::new(true),
+            error: OnceCell::new(),
+            floods: RefCell::new(Floods::new(context.policy.recovery_timeout)),
+        }
     }
 
     /// Fails if a node could not be restarted.
@@ -181,7 +185,7 @@ impl<'a> Recovery<'a> {
     /// Waits for a write to succeed while links are limited. Records a failure if none does in the recovery
     /// timeout, plus the time in which such a link carries all values that clients have written or read.
     pub fn await_write_through(&self, bottleneck: Bottleneck) {
-        let RunContext { plan, policy, nodes, recorder, sizes, .. } = self.context;
+        let RunContext { plan, policy, nodes, recorder, .. } = self.context;
         // Reads that return many large values could fill the links, and their sizes are not counted.
         let has_large_reads =
             plan.value_bytes.is_some() && plan.workload.values == Values::Collected;
@@ -194,7 +198,7 @@ impl<'a> Recovery<'a> {
         let mut note_at = Some(Instant::now() + LIMIT_NOTE_DELAY);
         while self.sleep_until(Instant::now() + POLL_INTERVAL) {
             let writes = recorder.availability().writes;
-            let moved_bytes = recorder.written_bytes() + sizes.moved_bytes();
+            let moved_bytes = self.moved_bytes();
             let transfer_time = bottleneck.time_for(COPIES_PER_LINK_MAX * moved_bytes);
             let has_other_cause = nodes.changing().is_some()
                 || nodes.ids().into_iter().any(|id| nodes.has_met_disk_failure(id));
@@ -263,7 +267,11 @@ impl<'a> Recovery<'a> {
     }
 
     fn supervise(&self) {
-        let RunContext { plan, policy, nodes, recorder, .. } = self.context;
+        let RunContext { plan, policy, nodes, proxy, recorder, .. } = self.context;
+        // In a deterministic run, healthy links bypass the switch, and take no time.
+        if !quorate_scheduler::guest::is_scheduled() {
+            self.floods.borrow_mut().sample(Instant::now(), || proxy.delivered_bytes());
+        }
         self.end_load_on_error(self.context.restart_after_accepted_exits());
         if plan.has_disks() {
             self.end_load_on_error(nodes.supervise(Some(&self.health())));
@@ -370,12 +378,30 @@ impl<'a> Recovery<'a> {
         if let Some(id) = nodes.ids().into_iter().find(|id| nodes.has_met_disk_failure(*id)) {
             return self.end_load_on_error(nodes.restart_after_disk_failure(id).map(drop));
         }
+        let error = self.with_flood(part, error);
         self.context.add_failure(match part {
             Part::Node(id) => {
                 Fact::NodeSilent { node: id.0, since_ns, error, log_tail: nodes.log_tail(id) }
             }
             Part::Writes => Fact::WritesStalled { since_ns, error },
         });
+    }
+
+    /// Extends the error of an outage by the flood that may have caused it.
+    fn with_flood(&self, part: Part, error: String) -> String {
+        let node = match part {
+            Part::Node(id) => Some(id),
+            Part::Writes => None,
+        };
+        match self.floods.borrow().sentence(node, self.moved_bytes()) {
+            Some(flood) => format!("{error}. {flood}"),
+            None => error,
+        }
+    }
+
+    /// The size of all values that clients have written or read.
+    fn moved_bytes(&self) -> u64 {
+        self.context.recorder.written_bytes() + self.context.sizes.moved_bytes()
     }
 
     fn end_load_on_error(&self, restarted: Result<(), nodes::Error>) {
