@@ -119,8 +119,8 @@ fn repeat_crash_points(plan: &mut Plan, dir: &Path) {
 
 /// If the user is in another checkout than the run in `dir` was, says that the replay does not test it.
 fn find_namesake(plan: &mut Plan, dir: &Path) -> Option<String> {
-    let system = plan.system.as_ref().filter(|_| plan.running.is_none())?;
-    if dir.join("..").join(ISSUE).is_file() {
+    let system = plan.system.as_ref()?;
+    if plan.running.is_some() || dir.join("..").join(ISSUE).is_file() {
         return None;
     }
     let namesake = system.namesake(dir)?;
