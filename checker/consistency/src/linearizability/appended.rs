@@ -6,6 +6,8 @@
 //! order, that has this prefix. All other values are one state. This keeps the search small if
 //! later reads show the order of appends, which is the usual case.
 
+use std::collections::BTreeSet;
+
 use hashbrown::HashMap;
 
 use super::spec::{self, Effect, Spec, State};
@@ -45,6 +47,9 @@ struct Prefix {
 /// All values that are not a prefix of a value that is still observed.
 const FORGOTTEN: State = State(0);
 const MISSING: State = State(1);
+
+/// Number of bytes at the start of an appended value that are looked up in observed values.
+const PATTERN_BYTES: usize = 16;
 
 impl<'a> Appended<'a> {
     pub(super) fn new(values: &'a Values, initial: Value) -> Appended<'a> {
@@ -126,6 +131,63 @@ impl<'a> Appended<'a> {
         latest
     }
 
+    /// The start of `value`. An observed value that lacks it does not depend on an append of `value`.
+    fn pattern(&self, value: Value) -> &'a [u8] {
+        let bytes = self.bytes(value);
+        &bytes[..bytes.len().min(PATTERN_BYTES)]
+    }
+
+    /// For the pattern of each indeterminate append, the last observation of a value that contains
+    /// it. Leaves out the empty pattern.
+    fn last_occurrences(&self, operations: &[Operation]) -> HashMap<&'a [u8], Rank> {
+        let mut last = HashMap::new();
+        for operation in operations.iter().filter(|operation| operation.is_indeterminate()) {
+            if let Action::Append(value) = operation.action
+                && !self.bytes(value).is_empty()
+            {
+                last.insert(self.pattern(value), Rank(0));
+            }
+        }
+        if last.is_empty() {
+            return last;
+        }
+
+        let lengths: BTreeSet<usize> = last.keys().map(|pattern| pattern.len()).collect();
+        let mut before: &[u8] = &[];
+        for (place, &value) in self.sorted.iter().enumerate() {
+            // Each prefix is visited once, at the first value that has it.
+            let bytes = self.bytes(value);
+            for end in common_length(before, bytes) + 1..=bytes.len() {
+                for length in lengths.range(..=end) {
+                    let Some(until) = last.get_mut(&bytes[end - length..end]) else { continue };
+                    let has_prefix = |&other: &Value| self.bytes(other).starts_with(&bytes[..end]);
+                    let count = self.sorted[place..].partition_point(has_prefix);
+                    *until = self.latest(place as u32, (place + count) as u32).max(*until);
+                }
+            }
+            before = bytes;
+        }
+        last
+    }
+
+    /// The result of [`Spec::prepare`]. `last`: the last observation of any value.
+    fn last_effects(&mut self, operations: &[Operation], last: Rank) -> Vec<Rank> {
+        let occurrences = self.last_occurrences(operations);
+        let until = |operation: &Operation| {
+            let observed = match operation.action {
+                _ if !operation.is_indeterminate() => last,
+                Action::Append(value) => *occurrences.get(self.pattern(value)).unwrap_or(&last),
+                Action::Write(new) | Action::Cas { new, .. } if new != Value::MISSING => {
+                    let state = self.whole(new);
+                    self.prefixes[state.0 as usize].until
+                }
+                _ => last,
+            };
+            observed.max(self.not_old)
+        };
+        operations.iter().map(until).collect()
+    }
+
     fn is(&self, state: State, value: Value) -> bool {
         if value == Value::MISSING || state == MISSING {
             return value == Value::MISSING && state == MISSING;
@@ -136,6 +198,15 @@ impl<'a> Appended<'a> {
         let has_its_length = prefix.length as usize == self.bytes(value).len();
         state != FORGOTTEN && prefix.begin == place && has_its_length
     }
+}
+
+/// The length of the longest common prefix.
+fn common_length(before: &[u8], bytes: &[u8]) -> usize {
+    // This is the usual case, and much faster than a comparison of single bytes.
+    if bytes.starts_with(before) {
+        return before.len();
+    }
+    before.iter().zip(bytes).take_while(|(one, other)| one == other).count()
 }
 
 impl Spec for Appended<'_> {
@@ -197,7 +268,7 @@ impl Spec for Appended<'_> {
         for index in (1..count).rev() {
             self.latest[index] = self.latest[2 * index].max(self.latest[2 * index + 1]);
         }
-        vec![last; operations.len()]
+        self.last_effects(operations, last)
     }
 
     fn canonical(&self, state: State, now: Rank) -> State {
@@ -210,5 +281,26 @@ impl Spec for Appended<'_> {
 
     fn is_noticeable(&self, state: State, now: Rank) -> bool {
         state != FORGOTTEN || self.not_old >= now
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn indeterminate_change_matters_until_its_last_observation() {
+        let mut values = Values::new();
+        let [a, b, c, ab, abd, d] =
+            ["a", "b", "c", "ab", "abd", "d"].map(|text| values.intern(text.as_bytes()));
+        let lost = [Action::Write(a), Action::Append(b), Action::Append(c), Action::Write(b)];
+        let actions = lost.into_iter().chain([ab, abd, d].map(Action::Read));
+        let operations = actions.zip((0..).step_by(10)).map(|(action, rank)| {
+            let complete = if lost.contains(&action) { Rank::NEVER } else { Rank(rank + 1) };
+            Operation { process: rank.into(), invoke: Rank(rank), complete, action }
+        });
+        let operations: Vec<Operation> = operations.collect();
+        let until = Appended::new(&values, Value::MISSING).prepare(&operations);
+        assert_eq!(until[..4], [51, 51, 0, 0].map(Rank));
     }
 }
