@@ -8,7 +8,7 @@ use super::counterexample::{Confirmed, Shrinker, search_any};
 use super::proof::{Replay, check_witness};
 use super::verdict::{Bounds, Limit, Undecided, Unproven, Verdict};
 use super::zones::Numbering;
-use super::{search, zones};
+use super::{repeated, search, zones};
 use crate::history::{Action, History, KeyHistory, Operation, Value, Values};
 use crate::specification::SequentialSpec;
 
@@ -125,7 +125,9 @@ fn check_numbered(
     assert!(operations.iter().all(|op| op.invoke < op.complete), "completed before it was invoked");
     let has_appends = operations.iter().any(|op| matches!(op.action, Action::Append(_)));
     let shrinker = || Shrinker::new(values, initial, bounds, deadline, has_appends);
-    if !has_appends {
+    let outcome = if has_appends {
+        search_any(operations, values, initial, bounds)
+    } else {
         match zones::check(operations, &key.aborted, initial, numbering) {
             zones::Outcome::Linearizable(witness) => {
                 return valid(operations, values, initial, witness);
@@ -135,10 +137,10 @@ fn check_numbered(
                 let checked = violations.into_iter().map(|one| shrinker.finish(one, None));
                 return invalid(checked, omitted);
             }
-            zones::Outcome::Ambiguous => {}
+            zones::Outcome::Ambiguous => repeated::search(operations, initial, bounds, numbering),
         }
-    }
-    match search_any(operations, values, initial, bounds) {
+    };
+    match outcome {
         search::Outcome::Linearizable(witness) => valid(operations, values, initial, witness),
         search::Outcome::Impossible(stuck) => invalid([shrinker().explain(operations, stuck)], 0),
         search::Outcome::Undecided(undecided) => Ok(Verdict::Unknown(undecided)),

@@ -13,7 +13,7 @@ use super::proof::{self, Replay};
 use super::search::{Outcome, search};
 use super::spec::{Register, is_observer, observed, written};
 use super::verdict::{Bounds, Cause, Evidence, Undecided, Unproven, Violation};
-use super::zones;
+use super::zones::{self, Decision};
 use crate::history::{Action, Operation, Rank, Seen, Value, Values};
 
 /// Work that may be spent on shrinking, in configurations searched and operations compared.
@@ -22,12 +22,16 @@ const EFFORT_MAX: u64 = 2_000_000;
 /// Number of operations of a counterexample that is verified in no time.
 const FEW_OPERATIONS: usize = 8;
 
+/// Number of operations up to which a search is cheap, even if all are concurrent.
+const UNREDUCED_MAX: usize = 24;
+
 /// Shrinks and verifies the counterexamples of one key, within a budget that they share.
 pub(super) struct Shrinker<'a> {
     values: &'a Values,
     initial: Value,
     bounds: &'a Bounds,
     has_appends: bool,
+    numbering: zones::Numbering,
     effort: u64,
     /// Time at which shrinking stops, even if effort is left.
     deadline: Option<Instant>,
@@ -62,7 +66,16 @@ impl<'a> Shrinker<'a> {
         // Half of the time is kept for verifying.
         let half = end.map(|end| end.saturating_duration_since(Instant::now()) / 2);
         let deadline = half.or(bounds.time).and_then(|time| Instant::now().checked_add(time));
-        Shrinker { values, initial, bounds, has_appends, effort: EFFORT_MAX, deadline, end }
+        Shrinker {
+            values,
+            initial,
+            bounds,
+            has_appends,
+            numbering: zones::Numbering::default(),
+            effort: EFFORT_MAX,
+            deadline,
+            end,
+        }
     }
 
     /// Time left for shrinking. `None` if only the effort is limited.
@@ -80,13 +93,27 @@ impl<'a> Shrinker<'a> {
         let bounds = Bounds { configurations, time: self.time_left(), ..*self.bounds };
         // An estimate: the search returns its cost only if it gives up.
         self.effort = self.effort.saturating_sub(4 * evidence.len() as u64);
-        match search_any(&counted(evidence), self.values, self.initial, &bounds) {
-            Outcome::Impossible(_) => true,
-            Outcome::Linearizable(_) => false,
-            Outcome::Undecided(_) => {
-                self.effort = self.effort.saturating_sub(configurations);
-                false
+        let is_impossible = self.decide(&counted(evidence), &bounds);
+        if is_impossible.is_none() {
+            self.effort = self.effort.saturating_sub(configurations);
+        }
+        is_impossible == Some(true)
+    }
+
+    /// Whether `operations` have no legal order. `None` if the search exceeds `bounds`.
+    fn decide(&mut self, operations: &[Operation], bounds: &Bounds) -> Option<bool> {
+        if !self.has_appends && operations.len() > UNREDUCED_MAX {
+            match zones::decide(operations, self.initial, bounds, &mut self.numbering) {
+                Decision::Impossible => return Some(true),
+                Decision::Linearizable(_) => return Some(false),
+                Decision::Undecided(_) => return None,
+                Decision::Irreducible => {}
             }
+        }
+        match search_any(operations, self.values, self.initial, bounds) {
+            Outcome::Impossible(_) => Some(true),
+            Outcome::Linearizable(_) => Some(false),
+            Outcome::Undecided(_) => None,
         }
     }
 
@@ -182,8 +209,7 @@ impl<'a> Shrinker<'a> {
         if self.has_appends {
             return None;
         }
-        let mut numbering = zones::Numbering::default();
-        let outcome = zones::check(&counted(evidence), &[], self.initial, &mut numbering);
+        let outcome = zones::check(&counted(evidence), &[], self.initial, &mut self.numbering);
         let zones::Outcome::Impossible { violations, .. } = outcome else { return None };
         let mut violation = violations.into_iter().next()?;
         for one in &mut violation.evidence {
@@ -345,7 +371,7 @@ impl<'a> Shrinker<'a> {
 }
 
 /// The operations of `evidence`, as far as the proof relies on them.
-fn counted(evidence: &[Evidence]) -> Vec<Operation> {
+pub(super) fn counted(evidence: &[Evidence]) -> Vec<Operation> {
     evidence.iter().map(|one| one.counts_as).collect()
 }
 
@@ -403,7 +429,7 @@ fn state_after(action: &Action) -> Option<Value> {
 
 /// The history up to `end`. Operations that complete later count as indeterminate. A prefix of a
 /// linearizable history is linearizable.
-fn prefix(operations: &[Operation], end: Rank) -> Vec<Evidence> {
+pub(super) fn prefix(operations: &[Operation], end: Rank) -> Vec<Evidence> {
     let known = operations.iter().take_while(|operation| operation.invoke < end);
     let known = known.map(|&operation| Evidence::plain(operation));
     known.filter_map(|one| one.as_optional_if(|op| op.complete > end)).collect()

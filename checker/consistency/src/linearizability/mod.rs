@@ -33,6 +33,7 @@ pub(crate) mod check;
 mod counterexample;
 pub(crate) mod missed_write;
 pub(crate) mod proof;
+mod repeated;
 pub mod search;
 pub mod spec;
 pub(crate) mod verdict;

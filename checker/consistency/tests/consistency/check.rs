@@ -284,9 +284,9 @@ mod verdicts {
         [op(1, 1, 2, write(7)), op(2, 3, 4, read(None))]
     }
 
-    /// Only the search can decide this history, because the key is missing again.
+    /// Only the search can decide this history, because the read may have seen either delete.
     fn hard() -> [Operation<State>; 3] {
-        [op(1, 1, 2, write(7)), op(2, 3, 4, delete()), op(1, 5, 6, read(None))]
+        [op(1, 1, 4, delete()), op(2, 2, 3, delete()), op(1, 5, 6, read(None))]
     }
 
     fn check_both(

@@ -140,6 +140,14 @@ impl Blocks {
         self.starts[block] as usize..self.starts[block + 1] as usize
     }
 
+    /// Appends the operations of `block` to `witness`, in a legal order.
+    pub(super) fn append_members(&self, block: usize, witness: &mut Vec<u32>) {
+        for level in self.levels(block) {
+            witness.extend(Some(self.writers[level]).filter(|writer| *writer != NONE));
+            witness.extend_from_slice(self.observers(level));
+        }
+    }
+
     pub(super) fn observers(&self, level: usize) -> &[u32] {
         let (from, to) = (self.observer_starts[level], self.observer_starts[level + 1]);
         &self.observers[from as usize..to as usize]

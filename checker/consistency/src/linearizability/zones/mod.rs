@@ -12,7 +12,7 @@
 //! A *level* is the write of one value, with the operations that observed it. Operations that
 //! depend on ambiguous values are left out. The rest can still prove that a history is impossible:
 //! a linearization remains one after removing observers, and then writes that no remaining
-//! operation observes. The rest cannot prove that a history is possible; this needs the search.
+//! operation observes. The rest cannot prove that a history is possible; this needs [`decide`].
 
 use super::verdict::Violation;
 use crate::history::{Operation, Value};
@@ -21,12 +21,15 @@ mod blocks;
 mod explain;
 mod facts;
 mod order;
+mod periods;
+mod reduced;
 
 use blocks::Blocks;
 use explain::Found;
 use facts::Facts;
 pub(super) use facts::Numbering;
 use order::Zones;
+pub(super) use reduced::{Decision, decide};
 
 /// The result of [`check`].
 pub(super) enum Outcome {

@@ -60,21 +60,24 @@ impl Zones {
         (zone.hi.rank < around.hi.rank).then_some(around)
     }
 
-    /// All operations that took effect, in a legal order. Requires that there is no violation.
-    pub(super) fn witness(&self, facts: &Facts<'_>, blocks: &Blocks) -> Vec<u32> {
-        let mut order: Vec<(i64, usize)> =
-            self.forward.iter().map(|zone| (zone.lo.rank, zone.block)).collect();
+    /// The zones of all blocks, in a legal order. Requires that there is no violation.
+    pub(super) fn ordered(&self) -> impl Iterator<Item = &Zone> {
+        let mut order: Vec<(i64, &Zone)> =
+            self.forward.iter().map(|zone| (zone.lo.rank, zone)).collect();
         order.extend(self.backward.iter().map(|zone| {
             let at = self.around(zone).map_or(zone.hi.rank, |around| around.hi.rank);
-            (at, zone.block)
+            (at, zone)
         }));
-        order.sort_unstable();
+        // The sort is stable, so backward zones at the same moment keep the order of their blocks.
+        order.sort_by_key(|&(at, _)| at);
+        order.into_iter().map(|(_, zone)| zone)
+    }
+
+    /// All operations that took effect, in a legal order. Requires that there is no violation.
+    pub(super) fn witness(&self, facts: &Facts<'_>, blocks: &Blocks) -> Vec<u32> {
         let mut witness = Vec::with_capacity(facts.operations.len());
-        for (_, block) in order {
-            for level in blocks.levels(block) {
-                witness.extend(Some(blocks.writers[level]).filter(|writer| *writer != NONE));
-                witness.extend_from_slice(blocks.observers(level));
-            }
+        for zone in self.ordered() {
+            blocks.append_members(zone.block, &mut witness);
         }
         witness
     }
