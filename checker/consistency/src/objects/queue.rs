@@ -1,13 +1,14 @@
 //! A queue: first in, first out. A `drain` dequeues one element after the other until the queue is
 //! empty.
 //!
-//! Three rules find contradictions if no element is enqueued twice:
+//! Three rules find contradictions among the elements that are enqueued at most once:
 //!
 //! 1. A dequeued element was enqueued before its `dequeue` completed, and is dequeued once.
 //! 2. An element that was enqueued before another one is dequeued before it.
 //! 3. A `dequeue` finds the queue empty only if there was a moment without elements.
 //!
-//! They explain most violations. [`order`] decides all other histories.
+//! They may ignore repeated elements, because a legal order stays legal without all calls of an
+//! element. They explain most violations. [`order`] decides all other histories.
 //!
 //! Source: Henzinger, Sezgin and Vafeiadis 2013, "Aspect-oriented linearizability proofs".
 
@@ -114,20 +115,19 @@ impl Object for Queue {
     fn decide(calls: &Calls<'_, Self>) -> Decision<Self> {
         let (elements, empty, open, found) = (vec![], vec![], vec![], vec![]);
         let mut search = Search { calls, elements, empty, open, found };
-        if search.pair() {
-            // Without a single dequeue for each element, only a loss is certain. It matters most.
-            let unpaired = std::mem::take(&mut search.found);
-            search.find_overtaken(!unpaired.is_empty());
-            if unpaired.is_empty() {
-                search.find_disorder();
-            }
-            search.found.extend(unpaired);
-            if search.found.is_empty() {
-                search.find_never_empty();
-            }
-            if !search.found.is_empty() {
-                return Decision::Impossible(search.found);
-            }
+        search.pair();
+        // Without a single dequeue for each element, only a loss is certain. It matters most.
+        let unpaired = std::mem::take(&mut search.found);
+        search.find_overtaken(!unpaired.is_empty());
+        if unpaired.is_empty() {
+            search.find_disorder();
+        }
+        search.found.extend(unpaired);
+        if search.found.is_empty() {
+            search.find_never_empty();
+        }
+        if !search.found.is_empty() {
+            return Decision::Impossible(search.found);
         }
         match order::find(&calls.all) {
             Order::Legal(order) => Decision::Legal(Some(order)),
@@ -182,18 +182,27 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Pairs the calls of each element, and applies rule 1. Returns false if an element was
-    /// enqueued twice.
-    fn pair(&mut self) -> bool {
-        let mut places: HashMap<Value, usize> = HashMap::new();
+    /// Collects the elements that were enqueued once. Returns the index of each in `elements`, and
+    /// `None` for each repeated one.
+    fn collect_elements(&mut self) -> HashMap<Value, Option<usize>> {
+        let mut places = HashMap::new();
         for (enqueue, call) in self.calls.all.iter().enumerate() {
             let Op::Enqueue(value) = call.op else { continue };
-            if places.insert(value, self.elements.len()).is_some() {
-                return false;
-            }
-            let (from, to) = (self.calls.end(enqueue), u64::MAX);
-            self.elements.push(Element { value, enqueue, dequeue: None, from, to });
+            let place = Some(self.elements.len());
+            places.entry(value).and_modify(|place| *place = None).or_insert(place);
+            let from = self.calls.end(enqueue);
+            self.elements.push(Element { value, enqueue, dequeue: None, from, to: u64::MAX });
         }
+        if places.len() < self.elements.len() {
+            self.elements.retain(|element| places[&element.value].is_some());
+            places.extend(self.elements.iter().map(|element| element.value).zip((0..).map(Some)));
+        }
+        places
+    }
+
+    /// Pairs the calls of each element, and applies rule 1.
+    fn pair(&mut self) {
+        let places = self.collect_elements();
         let is_dequeue = |(_, call): &(usize, &Call<Op, Value>)| !matches!(call.op, Op::Enqueue(_));
         for (at, call) in self.calls.all.iter().enumerate().filter(is_dequeue) {
             let Some((end, value)) = call.completed else {
@@ -215,6 +224,7 @@ impl Search<'_> {
                 self.add(cause, format!("{dequeue} returned {name}, {why}"), vec![at]);
                 continue;
             };
+            let Some(place) = place else { continue };
             let element = &mut self.elements[place];
             let (enqueue, other) = (element.enqueue, element.dequeue.replace(at));
             element.from = element.from.min(end);
@@ -236,7 +246,6 @@ impl Search<'_> {
                 );
             }
         }
-        true
     }
 
     /// Applies rule 2, and rule 3 where a single element proves the contradiction. `only_lost`:
@@ -450,39 +459,40 @@ impl Search<'_> {
 
 /// Returns a part of `calls` that has no legal order. All of them together must have none.
 fn impossible_part(calls: &[CallOf<Queue>]) -> Vec<CallOf<Queue>> {
-    /// Number of calls to search in all attempts together.
+    /// Number of calls to search in all attempts together, unless the history is very long.
     const EFFORT_MAX: usize = 2_000_000;
     let is_impossible = |calls: &[_]| matches!(order::find(calls), Order::Impossible);
     let completed = |call: &CallOf<Queue>| call.completed.map(|(end, _)| end);
     let mut ends: Vec<u64> = calls.iter().filter_map(completed).collect();
     ends.sort_unstable();
     let first = ends.partition_point(|&end| !is_impossible(&prefix(calls, end)));
-    let calls = ends.get(first).map_or(calls.to_vec(), |&end| prefix(calls, end));
+    let mut part = ends.get(first).map_or(calls.to_vec(), |&end| prefix(calls, end));
     // An order of all calls is also legal for the calls of some elements alone. Calls of `dequeue`
     // with an unknown outcome stay, because they may have removed any element.
     let element = |call: &CallOf<Queue>| match call.op {
         Op::Enqueue(element) => Some(element),
         Op::Dequeue | Op::Drain(..) | Op::OpenDrain => call.completed.map(|(_, element)| element),
     };
-    let of = |elements: &[Value]| -> Vec<CallOf<Queue>> {
-        let is_kept =
-            |call: &&_| element(call).is_none_or(|one| elements.binary_search(&one).is_ok());
-        calls.iter().filter(is_kept).cloned().collect()
-    };
-    let elements: BTreeSet<Value> = calls.iter().filter_map(element).collect();
-    let (mut elements, mut effort) = (Vec::from_iter(elements), EFFORT_MAX);
+    let elements: BTreeSet<Value> = part.iter().filter_map(element).collect();
+    let mut effort = EFFORT_MAX.max(16 * part.len());
     // This ends with an error once the effort is spent. Then the smallest part so far is used.
-    let _ = smallest(elements.clone(), &mut |fewer| {
-        effort = effort.checked_sub(calls.len()).ok_or(())?;
-        let is_impossible = is_impossible(&of(fewer));
+    let _ = smallest(Vec::from_iter(elements), &mut |fewer| {
+        effort = effort.checked_sub(part.len()).ok_or(())?;
+        let is_kept = |call: &&_| element(call).is_none_or(|one| fewer.binary_search(&one).is_ok());
+        let smaller: Vec<_> = part.iter().filter(is_kept).cloned().collect();
+        let is_impossible = is_impossible(&smaller);
         if is_impossible {
-            elements = fewer.to_vec();
+            part = smaller;
         }
         Ok::<bool, ()>(is_impossible)
     });
-    let mut part = of(&elements);
-    if !part.iter().any(|call| matches!(call.op, Op::Enqueue(_))) {
-        part.retain(|call| call.completed.is_some());
-    }
+
+    // At most one of them removes each element, and the earliest can replace any other.
+    let enqueues = part.iter().filter(|call| matches!(call.op, Op::Enqueue(_))).count();
+    let mut open = 0;
+    part.retain(|call| {
+        open += usize::from(element(call).is_none());
+        element(call).is_some() || open <= enqueues
+    });
     part
 }

@@ -11,6 +11,7 @@ mod objects;
 mod oracle;
 mod promises;
 mod random;
+mod repeated;
 mod small;
 mod verify_awkward;
 mod verify_causes;

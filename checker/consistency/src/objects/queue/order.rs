@@ -15,6 +15,9 @@
 //!
 //! What can follow depends only on the set of taken calls. The search remembers the sets that led
 //! nowhere. There are few, because they differ only in calls that overlap.
+//!
+//! Only repeated elements and unknown outcomes need branches. Of the other steps, one is as good as
+//! any: see [`Search::certain_step`] and [`Search::removals`].
 
 use std::cmp::Reverse;
 
@@ -34,7 +37,7 @@ pub(super) enum Order {
     Unknown,
 }
 
-/// Maximum number of sets to remember.
+/// Maximum number of sets to remember, in addition to one for each call.
 const FAILED_MAX: usize = 1 << 18;
 
 /// An `enqueue` and the `dequeue` of its element, as indexes of calls. The `enqueue` is `None` if
@@ -59,7 +62,7 @@ pub(super) fn find(calls: &[CallOf<Queue>]) -> Order {
         }
         failed.insert(search.now.set);
         let Some((step, before, others)) = steps.pop() else { return Order::Impossible };
-        if failed.len() > FAILED_MAX {
+        if failed.len() > FAILED_MAX + calls.len() {
             return Order::Unknown;
         }
         search.put_back(step, before);
@@ -87,9 +90,39 @@ struct Search<'a> {
     links: Vec<[usize; 2]>,
     /// The lines of calls with an unknown outcome, by element; [`Value::MISSING`] for `dequeue`.
     open: HashMap<Value, usize>,
+    /// For each call, the counts of its element.
+    counts: Vec<Counts>,
     /// A random number for each call.
     numbers: Vec<u128>,
     now: Position,
+}
+
+/// Numbers of the calls in the whole history that enqueue an element, and that returned it.
+#[derive(Clone, Copy, Default)]
+struct Counts {
+    enqueued: u32,
+    returned: u32,
+}
+
+/// The element that `call` enqueues or returned; [`Value::MISSING`] if there is none.
+fn element(call: &CallOf<Queue>) -> Value {
+    match call.op {
+        Op::Enqueue(element) => element,
+        _ => call.completed.map_or(Value::MISSING, |(_, element)| element),
+    }
+}
+
+/// For each call, the counts of its element.
+fn counts(calls: &[CallOf<Queue>]) -> Vec<Counts> {
+    let mut all: HashMap<Value, Counts> = HashMap::new();
+    for call in calls {
+        let counts = all.entry(element(call)).or_default();
+        match call.op {
+            Op::Enqueue(_) => counts.enqueued += 1,
+            _ => counts.returned += 1,
+        }
+    }
+    calls.iter().map(|call| all[&element(call)]).collect()
 }
 
 #[derive(Clone, Copy)]
@@ -113,16 +146,15 @@ impl Search<'_> {
             taken: Vec::new(),
             links: vec![[ENQUEUE; 2], [DEQUEUE; 2]],
             open: HashMap::new(),
+            counts: counts(calls),
             numbers: calls.iter().map(|_| random.u128(..)).collect(),
             now: Position { set: 0, dequeued: 0, left: 0 },
         };
         for (at, call) in calls.iter().enumerate() {
             let is_enqueue = matches!(call.op, Op::Enqueue(_));
             let line = match (&call.op, at.checked_sub(1).map(|before| &calls[before].op)) {
-                (op, _) if call.completed.is_none() => {
-                    let element =
-                        if let Op::Enqueue(element) = op { *element } else { Value::MISSING };
-                    *search.open.entry(element).or_insert(search.lines.len())
+                _ if call.completed.is_none() => {
+                    *search.open.entry(element(call)).or_insert(search.lines.len())
                 }
                 (Op::Drain(drain, _), Some(Op::Drain(before, _))) if drain == before => {
                     search.line_of[at - 1]
@@ -210,38 +242,74 @@ impl Search<'_> {
 
     /// Returns the steps that can be next, the most urgent last.
     fn options(&self) -> Vec<Step> {
-        let (enqueues, enqueued) = self.first(ENQUEUE);
+        let (mut enqueues, enqueued) = self.first(ENQUEUE);
         let (dequeues, dequeued) = self.first(DEQUEUE);
         let invoked = |at: usize| self.calls[at].invoked;
-        let element = |at: usize| self.calls[at].completed.map_or(Value::MISSING, |(_, one)| one);
-        let (empty, dequeues): (Vec<usize>, Vec<usize>) =
-            dequeues.into_iter().partition(|&at| element(at) == Value::MISSING);
+        let element = |at: usize| element(&self.calls[at]);
+        let is_empty = |at: usize| element(at) == Value::MISSING;
         // If the queue can be empty now, no later step can require that this call comes later.
-        if let Some(at) =
-            empty.into_iter().find(|&at| invoked(at).max(self.now.dequeued) < enqueued)
-        {
+        let fits_now = |at: usize| is_empty(at) && invoked(at).max(self.now.dequeued) < enqueued;
+        if let Some(&at) = dequeues.iter().find(|&&at| fits_now(at)) {
             return vec![(None, at)];
         }
+
         let open = |element, before| {
             let next = self.open.get(&element).and_then(|&line| self.next(line));
             next.filter(|&at| invoked(at) < before)
         };
-        let mut options: Vec<Step> = Vec::new();
-        for dequeue in dequeues {
-            let enqueue = Op::Enqueue(element(dequeue));
-            let fitting = enqueues.iter().copied().filter(|&at| self.calls[at].op == enqueue);
-            let fitting = fitting.chain(open(element(dequeue), enqueued));
-            options.extend(fitting.map(|at| (Some(at), dequeue)));
-        }
-        // A `dequeue` with an unknown outcome may have removed any element.
+        enqueues.retain(|&at| invoked(at) < dequeued);
+        // Equal calls of `enqueue` can be exchanged, so the first to complete is taken first.
+        let step = |dequeue: usize| {
+            if is_empty(dequeue) {
+                return None;
+            }
+            let fitting = enqueues.iter().copied().filter(|&at| element(at) == element(dequeue));
+            let first = fitting.min_by_key(|&at| self.end(at));
+            let enqueue = first.or_else(|| open(element(dequeue), enqueued.min(dequeued)))?;
+            Some((Some(enqueue), dequeue))
+        };
+        let mut options = match self.certain_step(&dequeues, step) {
+            Some(step) if !self.may_delay_empty(&dequeues, step) => return vec![step],
+            certain => Vec::from_iter(certain),
+        };
+        let repeated = dequeues.iter().copied().filter(|&at| self.counts[at].enqueued > 1);
+        options.extend(repeated.filter_map(step));
         if let Some(dequeue) = open(Value::MISSING, dequeued) {
-            options.extend(enqueues.iter().map(|&at| (Some(at), dequeue)));
+            options.extend(self.removals(enqueues).into_iter().map(|at| (Some(at), dequeue)));
         }
-        options.retain(|(enqueue, _)| enqueue.is_some_and(|at| invoked(at) < dequeued));
         options.sort_by_key(|&(enqueue, dequeue)| {
             Reverse((self.end(dequeue), enqueue.map(|at| self.end(at))))
         });
         options
+    }
+
+    /// Returns the first possible `step` of `dequeues` whose element was enqueued once. Every legal
+    /// order has this step. Taking it early only raises [`Position::dequeued`], and any other step
+    /// of this kind would raise it as much.
+    fn certain_step(
+        &self,
+        dequeues: &[usize],
+        step: impl Fn(usize) -> Option<Step>,
+    ) -> Option<Step> {
+        dequeues.iter().copied().filter(|&at| self.counts[at].enqueued == 1).find_map(step)
+    }
+
+    /// Whether a call that finds the queue empty takes effect later if this step precedes it.
+    fn may_delay_empty(&self, dequeues: &[usize], (_, dequeue): Step) -> bool {
+        let mut earlier =
+            dequeues.iter().take_while(|&&at| at != dequeue).map(|&at| &self.calls[at]);
+        earlier.any(|call| matches!(call.op, Op::Drain(..)) || element(call) == Value::MISSING)
+    }
+
+    /// Returns those of `enqueues` whose element a `dequeue` with an unknown outcome may remove next.
+    /// Equal elements can be exchanged, and so can all that no call returned. Of each such kind,
+    /// the first to complete suffices.
+    fn removals(&self, mut enqueues: Vec<usize>) -> Vec<usize> {
+        let kind = |at: usize| (self.counts[at].returned > 0).then(|| element(&self.calls[at]));
+        enqueues.retain(|&at| self.counts[at].enqueued > self.counts[at].returned);
+        enqueues.sort_unstable_by_key(|&at| (kind(at), self.end(at)));
+        enqueues.dedup_by_key(|at| kind(*at));
+        enqueues
     }
 
     /// Returns the order that follows from `steps`. Each call takes effect at the latest invocation
