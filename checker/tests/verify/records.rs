@@ -291,3 +291,27 @@ fn completion_need_not_repeat_its_operation() {
     expect("", history, 0, &["2 ops"]);
     expect("", &history.replace("\"result\":1", "\"result\":null"), 1, &["key k: stale read"]);
 }
+
+#[test]
+fn result_that_is_not_checked_is_named() {
+    let start = r#"{"op":"put","key":"k","value":"a","call":1,"return":2}
+        {"op":"get","key":"k","value":"a","found":true,"call":3,"return":4}"#;
+    assert!(!verify_input(["-"], start.as_bytes()).out.contains("ignored"));
+    for (fields, name) in [
+        (r#""op":"delete","key":"k","found":false"#, "found"),
+        (r#""op":"delete","key":"k","output":{"exists":true}"#, "exists"),
+        (r#""op":"delete","key":"k","result":false"#, "result"),
+        (r#""op":"delete","key":"k","status":"not_found""#, "status"),
+        (r#""op":"put","key":"k","value":"b","old":"c""#, "old"),
+        (r#""op":"put","key":"k","value":"b","swapped":true"#, "swapped"),
+        (r#""op":"get","key":"other","found":true"#, "found"),
+    ] {
+        let history = format!("{start}\n{{{fields},\"call\":5,\"return\":6}}\n");
+        expect("", &history, 0, &[&format!("fields ignored: {name}")]);
+    }
+    let history = events("0 invoke write 1 1; 0 ok write 1 2; 0 invoke read null 3; 0 ok read 1 4");
+    for name in ["found", "success"] {
+        let history = history.replace(":4}", &format!(":4,\"{name}\":false}}"));
+        expect("", &history, 0, &[&format!("fields ignored: {name}")]);
+    }
+}

@@ -17,6 +17,8 @@ use super::roles::{self, Meaning, Role};
 use super::time::Time;
 use super::{Clients, ReadError, edn};
 
+mod unchecked;
+
 /// An event with its exact time.
 pub(super) type Timed<'a> = (Event<'a>, Option<Time>);
 
@@ -405,10 +407,12 @@ impl Maps {
         let is_read = event.kind == Kind::Ok && returns_value(event.function);
         let lacks_steps =
             event.kind == Kind::Ok && event.is_transaction() && !has_read_results(event.value);
-        for &name in &found.unknown {
+        for name in found.unknown.iter().copied().chain(found.unchecked(event)) {
             if self.ignored.len() < NAMES_MAX && !self.ignored.contains(name) {
                 self.ignored.insert(name.to_string());
             }
+        }
+        for &name in &found.unknown {
             let has_steps = lacks_steps && found.steps == Some(name);
             if has_steps || is_read && is_empty(event) {
                 if self.suspects.len() < NAMES_MAX && self.suspects.iter().all(|one| one.0 != name)

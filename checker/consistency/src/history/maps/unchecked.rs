@@ -1,0 +1,58 @@
+//! Finds the fields that have a known name, but whose result no check uses for this operation.
+
+use super::super::event::{Datum, Event, Kind};
+use super::super::outcome;
+use super::super::roles::Role;
+use super::{Found, is_empty, is_read, returns_value};
+
+/// The roles of the fields that can hold a result or a condition.
+const RESULTS: [Role; 9] = [
+    Role::Found,
+    Role::Swapped,
+    Role::Old,
+    Role::New,
+    Role::Output,
+    Role::Status,
+    Role::Success,
+    Role::Unknown,
+    Role::Error,
+];
+
+impl<'a> Found<'a> {
+    /// The names of the fields whose content is missing from `event`, the result of the conversion.
+    pub(super) fn unchecked(&self, event: &Event<'_>) -> impl Iterator<Item = &'a str> {
+        RESULTS.into_iter().filter_map(move |role| {
+            let (name, _, datum) = self.known[role as usize]?;
+            is_unchecked(role, datum, event).then_some(name)
+        })
+    }
+}
+
+fn is_unchecked(role: Role, datum: Datum<'_>, event: &Event<'_>) -> bool {
+    if matches!(datum, Datum::Nil | Datum::String("")) || event.kind == Kind::Fail {
+        return false;
+    }
+    let function = event.function;
+    let is_ok = event.kind == Kind::Ok;
+    let is_false = matches!(datum, Datum::Other("false") | Datum::Int(0));
+    // Structures have all their fields, so the zero value of a field for `cas` means nothing.
+    let is_misplaced = function != "cas" && !is_false;
+    match role {
+        Role::Old => is_misplaced,
+        Role::New => is_misplaced && datum != event.value,
+        _ if event.kind == Kind::Invoke => false,
+        Role::Found if returns_value(function) => is_ok && is_false != is_empty(event),
+        Role::Found => is_ok,
+        Role::Swapped => is_ok && (is_misplaced || function == "cas" && is_false),
+        // The output of a delete may show whether the key existed.
+        Role::Output => function == "delete" && matches!(datum, Datum::Other("true" | "false")),
+        _ if outcome::is_missing(datum) => !is_read(function) || is_ok && !is_empty(event),
+        // The type `ok` of an event overrides these fields.
+        Role::Status | Role::Success => {
+            let is_failure = outcome::kind(datum).is_some_and(|kind| kind != Kind::Ok);
+            is_ok && (is_failure || datum == Datum::Other("false"))
+        }
+        Role::Unknown => is_ok && datum == Datum::Other("true"),
+        _ => false,
+    }
+}
