@@ -102,12 +102,14 @@ fn levels_that_need_times_are_refused_without_invocations() {
 }
 
 #[test]
-fn register_written_twice_is_left_undecided() {
+fn register_written_twice_is_left_undecided_if_no_guess_fits() {
     let repeated = events(&[
         (0, "invoke", r#"[["w","x",1]]"#),
         (0, "ok", r#"[["w","x",1]]"#),
         (1, "invoke", r#"[["w","x",1],["r","y",null]]"#),
         (1, "ok", r#"[["w","x",1],["r","y",null]]"#),
+        (0, "invoke", r#"[["r","x",null]]"#),
+        (0, "ok", r#"[["r","x",null]]"#),
     ]);
     let (code, text) = verify(&[], &repeated);
     assert_eq!(code, Some(2), "{text}");

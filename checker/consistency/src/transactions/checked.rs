@@ -112,4 +112,15 @@ impl Checked {
             |level: Level| holding.iter().any(|&other| other != level && other.implies(level));
         holding.iter().copied().filter(|&level| !is_implied(level)).collect()
     }
+
+    /// Takes the proofs of undecided levels from `guessed`, the result for the same history with
+    /// unique values.
+    pub(super) fn adopt_proofs(&mut self, guessed: Checked) {
+        for ((_, status), (_, proof)) in self.levels.iter_mut().zip(guessed.levels) {
+            if *status == Status::Unknown && matches!(proof, Status::Holds(_)) {
+                *status = proof;
+                self.is_vacuous |= guessed.is_vacuous;
+            }
+        }
+    }
 }

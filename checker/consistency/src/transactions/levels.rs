@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use super::anomaly::Anomaly;
 use super::checked::{Checked, Status, Violation};
@@ -11,6 +12,7 @@ use super::graph::Kind;
 use super::level::Level;
 use super::limits::{Effort, FEW_TRANSACTIONS, Limits};
 use super::orders::{Order, Orders};
+use super::repeated::{self, Guess};
 use super::replay::Moment;
 use super::weak::Weak;
 use super::{dependencies, replay};
@@ -18,11 +20,14 @@ use crate::history::Transactions;
 use crate::history::transactions::{Access, Objects, Outcome, Step};
 use crate::linearizability::{Bounds, Unproven};
 
+/// Up to this number of steps, all levels are checked for cycles, because that takes little time.
+const FEW_STEPS: usize = 100_000;
+
 /// Checks `transactions` at all consistency levels, and returns a verdict for each.
 /// `bounds`: the time for all levels together, and the memory of each search.
 /// Fails if the proof of a verdict is wrong, which is a bug of the checker.
 pub fn check(transactions: &Transactions, bounds: &Bounds) -> Result<Checked, Unproven> {
-    check_levels(transactions, None, bounds)
+    check_with_guesses(transactions, None, bounds)
 }
 
 /// As [`check`], but only the level `required` may use up `bounds`. Other levels are unknown if they
@@ -32,7 +37,42 @@ pub fn check_for(
     required: Level,
     bounds: &Bounds,
 ) -> Result<Checked, Unproven> {
-    check_levels(transactions, Some(required), bounds)
+    check_with_guesses(transactions, Some(required), bounds)
+}
+
+/// As [`check_levels`]. If values repeat, that finds only violations, and guesses prove levels.
+fn check_with_guesses(
+    transactions: &Transactions,
+    required: Option<Level>,
+    bounds: &Bounds,
+) -> Result<Checked, Unproven> {
+    if transactions.ambiguous.is_empty() {
+        return check_levels(transactions, required, bounds);
+    }
+    let started = Instant::now();
+    let share = |parts: u32| Bounds {
+        time: bounds.time.map(|time| time.saturating_sub(started.elapsed()) / parts),
+        ..*bounds
+    };
+    let check_guess = |guess, parts| {
+        check_levels(&repeated::renamed(transactions, guess), required, &share(parts))
+    };
+    let is_undecided = |checked: &Checked| {
+        let mut unknown = checked.levels.iter().filter(|(_, status)| *status == Status::Unknown);
+        unknown.any(|&(level, _)| required.is_none_or(|required| required == level))
+    };
+
+    // Half of the time is kept for finding violations.
+    let guessed = check_guess(Guess::LastInvoked, 2)?;
+    if guessed.violations.is_empty() && !is_undecided(&guessed) {
+        return Ok(guessed);
+    }
+    let mut checked = check_levels(transactions, required, &share(1))?;
+    checked.adopt_proofs(guessed);
+    if is_undecided(&checked) {
+        checked.adopt_proofs(check_guess(Guess::LastCompleted, 1)?);
+    }
+    Ok(checked)
 }
 
 fn check_levels(
@@ -40,7 +80,8 @@ fn check_levels(
     required: Option<Level>,
     bounds: &Bounds,
 ) -> Result<Checked, Unproven> {
-    let mut levels = Levels::new(transactions, required, Limits::new(bounds));
+    let limits = Limits::new(bounds, transactions.steps.len());
+    let mut levels = Levels::new(transactions, required, limits);
     // The strongest first, because it implies weaker levels. Levels with the order of each process
     // leave fewer orders of writes open, and their schedules are good guesses for the others.
     let has_processes = |level: &Level| level.rules().kinds.has(Kind::Process);
@@ -133,7 +174,11 @@ impl<'a> Levels<'a> {
             self.impossible.push((level, suspects.clone()));
             return Ok(());
         }
-        self.start(level);
+        if self.is_too_expensive(level) {
+            self.is_complete = false;
+            return Ok(());
+        }
+        self.limits.start(if self.is_optional(level) { Effort::Spare } else { self.effort(level) });
         let order = match level.is_weak() {
             true => self.orders.find_weak(self.transactions, self.weak(), level, &self.limits),
             false => {
@@ -172,15 +217,46 @@ impl<'a> Levels<'a> {
         self.holding.iter().any(|(stronger, _)| stronger.implies(level))
     }
 
-    /// Sets the limits for the work on `level`.
-    fn start(&self, level: Level) {
-        let effort = match self.required {
+    /// Whether the search for an order at `level` gets only spare work.
+    fn is_optional(&self, level: Level) -> bool {
+        let Some(required) = self.required else { return false };
+        if level == required || self.transactions.all.len() <= FEW_TRANSACTIONS {
+            return false;
+        }
+        if !needs_solver(level) {
+            return !required.implies(level) && self.transactions.steps.len() > FEW_STEPS;
+        }
+        // With the order of processes or of real time, the required level is often easier to prove.
+        let is_variant = needs_solver(required)
+            && level.implies(required)
+            && level.rules().is_snapshot == required.rules().is_snapshot;
+        let can_decide = is_variant || required.implies(level);
+        !can_decide || self.is_decided(required) || self.cyclic.contains(&required)
+    }
+
+    /// Whether `level` is not even checked for cycles. The levels that the required one implies
+    /// always are, because their cycles are its plainest violations.
+    fn is_too_expensive(&self, level: Level) -> bool {
+        let steps = self.transactions.steps.len();
+        let is_needless = |required: Level| self.is_decided(required) && !required.implies(level);
+        self.is_optional(level)
+            && steps > FEW_STEPS
+            && self.limits.spare() < steps as u64
+            && self.required.is_some_and(is_needless)
+    }
+
+    fn is_decided(&self, level: Level) -> bool {
+        self.is_proven(level) || self.is_violated(level)
+    }
+
+    /// The effort for a counterexample at `level`, and for a search that is not optional.
+    fn effort(&self, level: Level) -> Effort {
+        match self.required {
             None => Effort::Full,
             Some(required) if required == level => Effort::Full,
             Some(required) if needs_solver(required) || required.implies(level) => Effort::Moderate,
             Some(_) => Effort::Slight,
-        };
-        self.limits.start(effort, self.transactions.steps.len());
+        }
     }
 
     fn finish(mut self) -> Result<Checked, Unproven> {
@@ -210,7 +286,9 @@ impl<'a> Levels<'a> {
             if self.is_violated(level) {
                 continue;
             }
-            self.start(level);
+            let is_spare = self.is_optional(level)
+                && self.required.is_some_and(|required| !required.implies(level));
+            self.limits.start(if is_spare { Effort::Spare } else { self.effort(level) });
             let found = Counterexample::find(self.transactions, &suspects, level, &self.limits);
             let Some(counterexample) = found else { continue };
             if !counterexample.is_confirmed(self.transactions) {

@@ -10,6 +10,13 @@ use crate::linearizability::{Bounds, Limit};
 /// shortest explanations.
 pub(super) const FEW_TRANSACTIONS: usize = 2_500;
 
+/// Spare work for each step of the history. Reading a step and finding its dependencies, which the
+/// required level needs in any case, takes about as long.
+const SPARE_PER_STEP: u64 = 2;
+
+/// Minimum spare work, which takes a fraction of a second.
+const SPARE_MIN: u64 = 1_000_000;
+
 /// How hard the checker tries to decide a level.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Effort {
@@ -19,6 +26,8 @@ pub(super) enum Effort {
     Moderate,
     /// With work in proportion to the history.
     Slight,
+    /// With the work that other levels of this effort have left: see [`Limits::spare`].
+    Spare,
 }
 
 /// The limits of one check.
@@ -28,28 +37,52 @@ pub(super) struct Limits {
     effort: Cell<Effort>,
     /// The work that is left for the current level, roughly in visits of a point.
     work: Rc<Cell<u64>>,
+    /// Number of steps of the history.
+    steps: u64,
+    /// The result of [`Self::spare`] at the start of the current level.
+    spare_at_start: Cell<u64>,
     /// The first limit that was reached.
     pub reached: Cell<Option<Limit>>,
 }
 
 impl Limits {
-    pub fn new(bounds: &Bounds) -> Limits {
+    /// `steps`: the size of the history.
+    pub fn new(bounds: &Bounds, steps: usize) -> Limits {
+        let steps = steps as u64;
         Limits {
             deadline: bounds.time.and_then(|time| Instant::now().checked_add(time)),
             memory_bytes: bounds.memory_bytes,
             effort: Cell::new(Effort::Full),
             work: Rc::new(Cell::new(u64::MAX)),
+            steps,
+            spare_at_start: Cell::new(SPARE_MIN.max(SPARE_PER_STEP * steps)),
             reached: Cell::new(None),
         }
     }
 
-    /// Starts the work on a level. `steps`: the size of the history.
-    pub fn start(&self, effort: Effort, steps: usize) {
+    /// Starts the work on a level.
+    pub fn start(&self, effort: Effort) {
+        let spare = self.spare();
+        self.spare_at_start.set(spare);
         self.effort.set(effort);
         self.work.set(match effort {
-            Effort::Slight => 5_000_000 + 20 * steps as u64,
+            // Each level passes over the whole history before it counts any work.
+            Effort::Spare => spare.saturating_sub(self.steps),
+            Effort::Slight => 5_000_000 + 20 * self.steps,
             Effort::Full | Effort::Moderate => u64::MAX,
         });
+    }
+
+    /// The work that is left for all levels on which the verdict does not depend. It grows by the
+    /// work on the other levels.
+    pub fn spare(&self) -> u64 {
+        match self.effort() {
+            Effort::Spare => self.work.get(),
+            Effort::Slight => self.spare_at_start.get(),
+            Effort::Full | Effort::Moderate => {
+                self.spare_at_start.get() + (u64::MAX - self.work.get())
+            }
+        }
     }
 
     pub fn effort(&self) -> Effort {
@@ -91,4 +124,22 @@ impl Limits {
 fn spend(left: &Cell<u64>, work: u64) -> bool {
     left.set(left.get().saturating_sub(work));
     left.get() > 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_levels_share_as_much_work_as_the_required_one_took() {
+        let steps = 1_000_000;
+        let limits = Limits::new(&Bounds { time: None, ..Bounds::default() }, steps);
+        assert!(limits.spend(5 * steps));
+        limits.start(Effort::Spare);
+        assert!(limits.spend(3 * steps));
+        limits.start(Effort::Spare);
+        assert!(!limits.spend(3 * steps));
+        limits.start(Effort::Full);
+        assert!(limits.spend(100 * steps));
+    }
 }

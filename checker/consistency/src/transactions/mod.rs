@@ -52,6 +52,7 @@ mod reason;
 mod refutation;
 mod registers;
 mod repair;
+mod repeated;
 mod replay;
 mod schedule;
 mod solver;

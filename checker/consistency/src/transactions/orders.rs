@@ -123,6 +123,9 @@ impl Orders {
         likely: &[u32],
         limits: &Limits,
     ) -> Solution {
+        if limits.effort() == Effort::Spare && limits.spare() == 0 {
+            return Solution::Unknown;
+        }
         let times = timeline::estimate(transactions, &self.graph);
         let places = timeline::places(view, components, &times);
         let repaired = repair::solve(view, &self.unordered, places, limits);
@@ -131,7 +134,9 @@ impl Orders {
         let is_worthwhile = match (&repaired, limits.effort()) {
             (Solution::Possible(_), _) => false,
             // The solver finds contradictions among fewer transactions.
-            (Solution::Impossible(_), _) | (Solution::Unknown, Effort::Slight) => is_cheap(),
+            (Solution::Impossible(_), _) | (Solution::Unknown, Effort::Slight | Effort::Spare) => {
+                is_cheap()
+            }
             (Solution::Unknown, Effort::Moderate) => bytes() <= MODERATE_BYTES,
             (Solution::Unknown, Effort::Full) => true,
         };

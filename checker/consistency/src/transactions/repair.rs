@@ -101,7 +101,7 @@ pub(super) fn solve(
     let choices_max = repair.versions.len() * if is_small { 4 } else { 16 } + 100;
     let mut work_left = match limits.effort() {
         Effort::Full => usize::MAX,
-        Effort::Moderate | Effort::Slight => 20_000_000 + 500 * points,
+        Effort::Moderate | Effort::Slight | Effort::Spare => 20_000_000 + 500 * points,
     };
     while let Some(Reverse((_, version))) = repair.queue.pop() {
         repair.is_queued[version as usize] = false;

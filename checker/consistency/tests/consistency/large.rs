@@ -85,3 +85,18 @@ fn exceeded_limit_is_named() {
         assert_eq!((checked.status(level), checked.limit), (Some(&Status::Unknown), Some(limit)));
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn other_levels_of_a_long_history_get_limited_work() {
+    let mut text = String::new();
+    for transaction in 1..=3_000 {
+        text += &format!("r(0,0,0,{transaction})\n").repeat(130);
+    }
+    // A session misses its own write, so the levels that are tried first use up the spare work.
+    text += "w(1,1,1,3001)\nr(1,0,1,3002)\n";
+    let bounds = Bounds { time: None, ..Bounds::default() };
+    let checked = check_for(&read(&text), Level::ReadCommitted, &bounds).expect("it is proven");
+    assert!(checked.holds(Level::ReadCommitted));
+    assert_eq!(checked.status(Level::Serializable), Some(&Status::Unknown));
+}

@@ -70,3 +70,24 @@ fn unread_aborted_and_unknown_transactions_decide_nothing() {
         }
     }
 }
+
+#[test]
+fn guesses_about_repeated_values_prove_only_what_is_possible() {
+    let mut random = Rng::with_seed(random::seed(7));
+    let [mut possible, mut proven] = [0; 2];
+    for _ in 0..random::count(1_200) {
+        let mut history = Small::draw(Objects::Registers, &mut random);
+        history.repeat_values(random.u32(1..4));
+        let checked = checked(&history);
+        // The definitions of the other levels identify a write by its value.
+        for level in Level::all().filter(|level| level.implies(Level::Serializable)) {
+            let Some(status) = checked.status(level) else { continue };
+            let is_possible = history.is_possible(level) == Some(true);
+            let is_right = *status == Status::Unknown || checked.holds(level) == is_possible;
+            assert!(is_right, "{}\n{}{checked:?}", level.name(), history.text());
+            possible += usize::from(is_possible);
+            proven += usize::from(checked.holds(level));
+        }
+    }
+    assert!(proven > possible * 9 / 10, "{proven} of {possible}");
+}

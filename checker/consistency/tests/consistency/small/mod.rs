@@ -205,6 +205,19 @@ impl Small {
         }
     }
 
+    /// Maps all values to `count` different ones.
+    pub fn repeat_values(&mut self, count: u32) {
+        for step in self.transactions.iter_mut().flat_map(|transaction| &mut transaction.steps) {
+            let values = match step {
+                Step::Write(_, value) => std::slice::from_mut(value),
+                Step::Read(_, values) => values,
+            };
+            for value in values {
+                *value = 1 + *value % count;
+            }
+        }
+    }
+
     /// Adds a transaction with a write that no transaction reads.
     pub fn add_unread(&mut self, outcome: Outcome) {
         let process = 100 + self.transactions.len();
