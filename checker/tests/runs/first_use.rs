@@ -49,7 +49,7 @@ fn single_node_is_killed_and_paused_without_namespaces() {
     let printed = text(&output);
     assert_eq!(output.status.code(), Some(0), "{printed}");
     assert!(
-        ["no sandbox here", "  kill: ", "  pause: ", "found another value"]
+        ["no sandbox here", "  kill: ", "  pause: ", "cas did not match"]
             .iter()
             .all(|part| printed.contains(part)),
         "{printed}"
