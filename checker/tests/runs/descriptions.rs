@@ -238,6 +238,19 @@ fn bad_command_is_explained_in_one_line() {
 
 #[test]
 #[ignore = "slow"]
+fn exit_quotes_the_process_that_ended_and_not_its_talkative_neighbour() {
+    let Some(project) = Project::new() else { return };
+    let neighbour = "port = 8080\nprocesses.watch = 'while echo fatal: no db; do sleep 0.01; done'";
+    for (command, quoted) in [("echo bad format; ", "db: bad format"), ("", "its process db")] {
+        let ending = format!("processes.db = '{command}sleep 0.3; exit 1'");
+        project.describe(&[neighbour, &ending, STARTER]);
+        let (code, said) = project.checker("try db.toml");
+        assert!(code == 1 && said.contains(quoted) && !said.contains("no db"), "{said}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn function_that_never_succeeds_is_not_a_crash() {
     let Some(project) = Project::new() else { return };
     project.describe(&[QUEUE, TIMEOUTS]);

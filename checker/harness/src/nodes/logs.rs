@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::ENDED_PROCESS;
 use quorate_terminal::printable::is_unprintable;
 
 use super::fatal_error::{self, Sign, TAIL_LINES};
@@ -79,7 +80,7 @@ fn read_end(path: &Path, start: u64) -> io::Result<Vec<u8>> {
 
 /// See [`Nodes::log_tail`].
 pub fn tail_of_log(log: &str) -> String {
-    let escaped = Vec::from_iter(log.lines().map(escape));
+    let escaped = Vec::from_iter(lines_of_ended_process(log).into_iter().map(escape));
     let lines = Vec::from_iter(escaped.iter().map(String::as_str));
     let first = lines.len().saturating_sub(TAIL_LINES);
     let tail = lines[first..].join("\n");
@@ -97,6 +98,17 @@ pub fn tail_of_log(log: &str) -> String {
     } else {
         with_error
     }
+}
+
+/// If one of several processes has ended, only its lines: the others go on logging, also about its end.
+fn lines_of_ended_process(log: &str) -> Vec<&str> {
+    let Some(notice) = log.lines().rfind(|line| line.starts_with(ENDED_PROCESS)) else {
+        return log.lines().collect();
+    };
+    let prefix = format!("{}:", &notice[ENDED_PROCESS.len()..]);
+    let lines =
+        Vec::from_iter(log.lines().filter(|line| Line::new(0, line).text.starts_with(&prefix)));
+    if lines.is_empty() { vec![notice] } else { lines }
 }
 
 /// The fatal error in a [tail](tail_of_log), as one line without times. `has_exit_code`: whether the

@@ -1,7 +1,7 @@
 //! Process 1 of a node: starts its commands, adds the time to each line of their output, and ends
 //! with the first of them.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
 use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::process::CommandExt;
@@ -44,6 +44,9 @@ const NOT_STARTED: u8 = 127;
 
 /// The variable with the file to which Antithesis' SDKs write their assertions.
 pub const SDK_FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+
+/// In the log of a node with several commands, the start of the line that names the one that has ended.
+pub const ENDED_PROCESS: &str = "checker: the node ends with its process ";
 
 /// In virtual time, the time with which a line starts is wrong or rounded if it is older than this.
 const OWN_TIME_AGE_MAX: Duration = Duration::from_micros(5);
@@ -106,7 +109,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     });
     let limit_bytes = std::env::var(OUTPUT_BYTES).ok().and_then(|text| text.parse().ok());
     let (is_open, all_closed) = mpsc::channel();
-    let mut started = BTreeSet::new();
+    let mut started = BTreeMap::new();
     for pair in commands.chunks_exact(2) {
         let (output, write) = io::pipe()?;
         guest::mark_log(write.as_fd());
@@ -121,7 +124,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let program = shell.get_program().display().to_string();
         let child =
             shell.spawn().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
-        started.insert(child.id());
+        started.insert(child.id(), &pair[0]);
         let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
         let is_open: Sender<()> = is_open.clone();
         thread::spawn(move || {
@@ -137,9 +140,12 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     loop {
         // Also waits for processes whose parent has ended.
         let Some((pid, status)) = wait(WaitOptions::empty())? else { continue };
-        if started.contains(&(pid.as_raw_nonzero().get() as u32)) {
+        if let Some(name) = started.get(&(pid.as_raw_nonzero().get() as u32)) {
             let is_last = wait(WaitOptions::NOHANG).is_err_and(|error| error == Errno::CHILD);
             let _ = all_closed.recv_timeout(if is_last { COPYING_MAX } else { LAST_OUTPUT });
+            if started.len() > 1 {
+                let _ = io::stderr().write_all(format!("{ENDED_PROCESS}{name}\n").as_bytes());
+            }
             let signal = || 128 + status.terminating_signal().unwrap_or(0);
             return Ok(status.exit_status().unwrap_or_else(signal) as u8);
         }
