@@ -131,8 +131,14 @@ fn schedule_uses_the_faults_of_the_file_by_name_and_by_alias() {
 
     fs::write(cluster.file("steps.txt"), "kill n1 for 100ms\nkill n2 n3 for 3s").expect("ours");
     let printed = cluster.expect(line, 0, &[]);
-    let (_, after) = printed.split_once("heal crash n2 n3").expect("a line");
-    assert!(after.contains("writes return"), "one heal must not start all nodes: {printed}");
+    // The steps start after 1 s. The line of a heal follows its last command, so writes may return before it.
+    let (_, outage) = printed.rsplit_once("writes stop").expect("a line");
+    let returned = outage.lines().find_map(|line| line.split_once(" s    writes return"));
+    let returned_s = returned.map(|(time, _)| time.trim().parse::<f64>().expect("seconds"));
+    assert!(
+        returned_s.is_none_or(|time| time >= 4.0),
+        "one heal must not start all nodes: {printed}"
+    );
 
     fs::write(cluster.file("steps.txt"), "partition n1").expect("ours");
     cluster.expect(line, 254, &["line 1: a running cluster has only the faults of --faults"]);
