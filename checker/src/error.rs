@@ -110,6 +110,11 @@ impl fmt::Display for Error {
                     "{error}. None are needed for --endpoints, or to kill and pause a single node; see docs/start/install.md"
                 )
             }
+            Error::Cluster(nodes::Error::Io { path, error })
+                if error.kind() == io::ErrorKind::StorageFull =>
+            {
+                write!(f, "{}: {}", path.display(), with_remedy(error))
+            }
             Error::Cluster(error) => write!(f, "{error}"),
             Error::Io { what, error } => write!(f, "{what}: {}", with_remedy(error)),
             Error::History(error) => write!(f, "cannot read the recorded history: {error}"),
@@ -122,7 +127,7 @@ impl std::error::Error for Error {}
 /// Describes an error of the operating system, with the remedy if it has a usual one.
 pub fn with_remedy(error: &io::Error) -> String {
     match error.kind() {
-        io::ErrorKind::StorageFull => format!("{error}; free some space, or use another --store"),
+        io::ErrorKind::StorageFull => format!("{error}; {}", storage::FULL_STORE_REMEDY),
         io::ErrorKind::AddrInUse => String::from(
             "no free UDP port; stop programs that use ports, use fewer --nodes or --concurrency, or \
              widen net.ipv4.ip_local_port_range",

@@ -7,6 +7,8 @@ use serde::de::DeserializeOwned;
 
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
+pub(crate) const FULL_STORE_REMEDY: &str = "free some space, or use another --store";
+
 /// An error in a file or directory of the store.
 #[derive(Debug)]
 pub struct Error {
@@ -32,6 +34,10 @@ impl Error {
             io::ErrorKind::NotFound => {
                 let advice = "use the directory of a finished run, such as store/latest";
                 Error::malformed(path, format!("{error}; {advice}"))
+            }
+            io::ErrorKind::StorageFull => {
+                let why = format!("{error}; {FULL_STORE_REMEDY}");
+                Error { path: path.to_path_buf(), why, code: CHECKER_FAILED }
             }
             _ => Error { path: path.to_path_buf(), why: error.to_string(), code: CHECKER_FAILED },
         }

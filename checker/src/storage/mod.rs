@@ -41,6 +41,7 @@ pub(crate) use copy::copy;
 pub(crate) use determinism::{CHECKPOINTS, Calls, TRACE};
 pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
+pub(crate) use error::FULL_STORE_REMEDY;
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
 pub(crate) use results::Cause;

@@ -201,3 +201,15 @@ fn accepted_cause_hides_no_similar_one_that_follows() {
     write_store(&shell, "", "lags forgets", &entry("x", "violation stale-read", "accept = true"));
     shell.expect(line, 1, &["heal kill", "\"violation lost-data\""]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn full_store_is_named_with_its_remedy() {
+    let Some(shell) = with_store(".", "forgets", "") else { return };
+    for size_kib in [4, 8, 24] {
+        let mount = format!("mkdir -p small && mount -t tmpfs -o size={size_kib}k none small");
+        let run = format!("checker run db.toml {SHORT} --nemesis kill --store small/store");
+        let line = format!("unshare --map-root-user --mount sh -c '{mount} && {run}'");
+        shell.expect(&line, 255, &["No space left", "use another --store"]);
+    }
+}

@@ -19,6 +19,7 @@ use serde_json::json;
 use super::watchdog::{HEARTBEAT, RUN_OVER};
 use crate::capture::Recorder;
 use crate::described::Source;
+use crate::error::with_remedy;
 use crate::plan::Plan;
 use crate::run::{FailedRun, RunOptions, budgets, local};
 use crate::stdio::{self, located};
@@ -102,7 +103,7 @@ pub fn probe() -> Result<(), String> {
 pub fn schedule(line: &ScheduleLine) -> u8 {
     let ended =
         if process::id() == 1 { run(line).map(Some) } else { enter(line.turn).map(|()| None) };
-    let Some(ended) = ended.map_err(|error| error.to_string()).transpose() else { return 0 };
+    let Some(ended) = ended.map_err(|error| with_remedy(&error)).transpose() else { return 0 };
     let is_frozen = ended.as_ref().is_ok_and(|ended| ended.summary.frozen.is_some());
     if stdio::print(format_args!("{}\n", json!(ended))).is_ok() && is_frozen {
         // The nodes end with this process.
