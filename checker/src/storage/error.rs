@@ -30,17 +30,15 @@ impl Error {
     }
 
     pub(crate) fn io(path: &Path, error: io::Error) -> Error {
-        match error.kind() {
+        let (why, code) = match error.kind() {
             io::ErrorKind::NotFound => {
                 let advice = "use the directory of a finished run, such as store/latest";
-                Error::malformed(path, format!("{error}; {advice}"))
+                (format!("{error}; {advice}"), BAD_ARGUMENTS)
             }
-            io::ErrorKind::StorageFull => {
-                let why = format!("{error}; {FULL_STORE_REMEDY}");
-                Error { path: path.to_path_buf(), why, code: CHECKER_FAILED }
-            }
-            _ => Error { path: path.to_path_buf(), why: error.to_string(), code: CHECKER_FAILED },
-        }
+            io::ErrorKind::StorageFull => (format!("{error}; {FULL_STORE_REMEDY}"), CHECKER_FAILED),
+            _ => (error.to_string(), CHECKER_FAILED),
+        };
+        Error { path: path.to_path_buf(), why, code }
     }
 
     pub(crate) fn malformed(path: &Path, why: impl fmt::Display) -> Error {
