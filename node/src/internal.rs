@@ -12,12 +12,12 @@ pub use crate::command_line::kv::{KvOptions, LeaderCommand, MemberCommand};
 pub use crate::command_line::{Member, NodeCommand, NodeLine, Run, Salvage, refuse_start};
 pub use crate::config::create::{init_with, write_client_secret};
 pub use crate::config::rotation::{Step, rotate};
+pub use crate::driver::admission::Admission;
+pub use crate::driver::clients::{announcement, redirect};
+pub use crate::driver::observed::{Embedder, History, Observed};
+pub use crate::driver::peers::{Outgoing, Peers, Screened, Sender};
+pub use crate::driver::service::{barrier, known_leader};
 pub use crate::identity::stored::Stored;
-pub use crate::server::admission::Admission;
-pub use crate::server::clients::{announcement, redirect};
-pub use crate::server::observed::{Embedder, History, Observed};
-pub use crate::server::peers::{Outgoing, Peers, Screened, Sender};
-pub use crate::server::service::{barrier, known_leader};
 pub use quorate_client::internal::directory::Directory;
 pub use quorate_client::internal::transport::{Event, Transport};
 pub use quorate_client::internal::*;
@@ -28,7 +28,7 @@ pub const REQUEST_BYTES_MAX: usize = 7 << 20;
 
 /// The rules for a replica that may not vote yet.
 pub mod recovery {
-    pub use crate::server::recovery::{Handling, may_answer, may_send, receive, tick};
+    pub use crate::driver::recovery::{Handling, may_answer, may_send, receive, tick};
 }
 
 pub mod survivors {

@@ -3,7 +3,7 @@
 //! the library that they, `quorate-etcd` and the simulator use.
 //!
 //! Applications should use the library `quorate-client` instead. The event loop of a node is in
-//! `server.rs` and `server/driver.rs`, and `kv` starts in `bin/kv/main.rs`.
+//! `server.rs` and `driver.rs`, and `kv` starts in `bin/kv/main.rs`.
 //!
 //! ```text
 //!            datagrams, timers                      messages, timers
@@ -33,6 +33,7 @@ pub mod backup;
 mod command_line;
 mod compat;
 pub mod config;
+mod driver;
 mod formats;
 mod history;
 pub mod identity;

@@ -16,55 +16,31 @@
 //! disk), `clients.rs`, `service.rs` (which replica handles a request), `peers.rs` (the other
 //! nodes), `startup.rs`.
 
-mod addresses;
-pub(crate) mod admission;
-mod applier;
-mod buffers;
-pub(crate) mod clients;
-mod copies;
-mod departure;
-mod driver;
+pub(crate) mod applier;
 mod failure;
 mod format;
-mod gate;
-mod groups;
-mod leaders;
-mod logging;
+pub(crate) mod logging;
 pub(crate) mod memory;
-pub(crate) mod observed;
-pub(crate) mod peers;
-mod pending_writes;
 pub(crate) mod probe;
-mod recorder;
-pub(crate) mod recovery;
-mod refusals;
-mod restores;
-mod room;
+pub(crate) mod recorder;
 mod salvage;
-mod sample;
-mod saver;
-mod senders;
-pub(crate) mod service;
-mod space;
-mod stall;
+pub(crate) mod saver;
 mod startup;
-mod status;
 pub(crate) mod survivors;
-mod timers;
-mod worker;
+pub(crate) mod worker;
 
 pub use failure::Failure;
 pub use format::format;
 pub use logging::start as start_logging;
-pub(crate) use observed::{Embedder, Observed};
 pub use salvage::{Salvaged, salvage};
 
 use crate::command_line::{Member, Run};
 use crate::config::Cluster;
+use crate::driver::departure::Departure;
+use crate::driver::observed::{self, Embedder, Observed};
+use crate::driver::{Driver, buffers, status};
 use crate::identity::DiskId;
 use crate::socket::Socket;
-use departure::Departure;
-use driver::Driver;
 use mio::net::UnixStream;
 use mio::{Events, Interest, Poll, Token, Waker};
 use probe::{Probe, Sampler};

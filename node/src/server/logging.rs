@@ -1,7 +1,7 @@
 //! The event log of the node, on standard error.
 
-use super::buffers::LOG_LINES_MAX;
 use crate::command_line::{LogFormat, Run};
+use crate::driver::buffers::LOG_LINES_MAX;
 use std::sync::OnceLock;
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
 

@@ -1,7 +1,7 @@
 //! The way of a [`Sample`] from the loop of the node to the thread of a scraper.
 
-use super::sample::Sample;
-use super::status::Process;
+use crate::driver::sample::Sample;
+use crate::driver::status::Process;
 use crate::kv::mvcc::LEVEL_MAX;
 use crate::metrics::{Kind, Page, process};
 use crate::protocol::NodeId;

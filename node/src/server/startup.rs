@@ -1,17 +1,17 @@
 //! Starts a node: reads the cluster file, the data directory, the log and the snapshots.
 
-use super::admission::Admission;
-use super::driver::Driver;
 use super::failure::Failure;
-use super::groups::{Group, Groups};
 use super::memory;
-use super::observed::History;
-use super::peers::Peers;
-use super::status::Process;
-use super::timers::Timers;
 use super::{applier, format, recorder, saver};
 use crate::command_line::{Member, Run};
 use crate::config::{Cluster, Secret};
+use crate::driver::Driver;
+use crate::driver::admission::Admission;
+use crate::driver::groups::{Group, Groups};
+use crate::driver::observed::History;
+use crate::driver::peers::Peers;
+use crate::driver::status::Process;
+use crate::driver::timers::Timers;
 use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;
 use crate::placement::Table;

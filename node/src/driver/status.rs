@@ -1,13 +1,13 @@
 //! Collects the [`Status`] of the node, and its view of the members of a group.
 
-use super::Embedder;
 use super::admission::Admission;
 use super::groups::{Group, Groups};
-use super::logging;
+use super::observed::Embedder;
 use crate::backup::mark;
 use crate::identity::DiskId;
 use crate::kv::mvcc::LEVEL_MAX;
 use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine};
+use crate::server::logging;
 use crate::snapshot;
 use crate::socket::{KernelDrops, Traffic};
 use crate::wire::{Drops, MESSAGE_BYTES_MAX};

@@ -1,8 +1,8 @@
 //! The last actions of a node that stops: it hands over its leaderships, so that writes continue without
 //! an election, and lets a program that embeds it finish its calls.
 
-use super::Embedder;
 use super::groups::{Group, Groups};
+use super::observed::Embedder;
 use std::time::{Duration, Instant};
 
 /// The longest time for which a node waits for the new leaders, and for those calls.

@@ -2,10 +2,10 @@
 
 use super::gate::Gate;
 use super::groups::{Group, Groups};
-use super::logging;
 use super::status::BY_KERNEL;
 use crate::metrics::{Histogram, Kind, Page};
 use crate::protocol::{GroupId, NodeId, Status};
+use crate::server::logging;
 use crate::socket::Traffic;
 use crate::wire::Drops;
 use std::collections::BTreeMap;

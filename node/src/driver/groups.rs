@@ -1,10 +1,8 @@
 //! The replicas of this node, their timers, and the disk they share.
 
-use super::applier::{self, Applied, Applier, COST_PER_TURN};
 use super::leaders::Leaders;
 use super::recovery::{self, Handling};
 use super::room::Room;
-use super::saver::{Order, Saved, Saver, Saves};
 use super::space::{Space, Usage};
 use super::stall::Stall;
 use super::timers::Timers;
@@ -13,6 +11,8 @@ use crate::protocol::{
     Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Output,
     Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
+use crate::server::applier::{self, Applied, Applier, COST_PER_TURN};
+use crate::server::saver::{Order, Saved, Saver, Saves};
 use crate::wal::{Position, Wal, WriteNumber};
 use std::collections::VecDeque;
 use std::io;

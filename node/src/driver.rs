@@ -1,27 +1,51 @@
 //! The parts of a turn: datagrams are received, the replicas act, and datagrams are sent.
 
-use super::clients::Clients;
-use super::copies::Copies;
-use super::gate::{Gate, peer_of};
-use super::groups::Groups;
-use super::peers::{Outgoing, Peers, Screened, Sender};
-use super::pending_writes::PendingWrites;
-use super::recorder::Recorder;
-use super::refusals::Refusals;
-use super::restores::{Call, Restores};
-use super::sample::Sample;
-use super::service::{self, Service, renumbered};
-use super::status::{self, Process};
+mod addresses;
+pub mod admission;
+pub mod buffers;
+pub mod clients;
+mod copies;
+pub mod departure;
+mod gate;
+pub mod groups;
+mod leaders;
+pub mod observed;
+pub mod peers;
+mod pending_writes;
+pub mod recovery;
+mod refusals;
+mod restores;
+mod room;
+pub mod sample;
+mod senders;
+pub mod service;
+mod space;
+mod stall;
+pub mod status;
+pub mod timers;
+
 use crate::config::{Cluster, Secret};
 use crate::kv::mvcc::Entry;
 use crate::protocol::{Body, Envelope, Index, Members, NodeId, Outcome};
+use crate::server::recorder::Recorder;
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
     CLIENT, Dropped, Drops, Mismatch, Packer, Packet, PacketKind, Reply, Request, RequestBody,
     Response, ResponseBody, Token, Tokens,
 };
+use clients::Clients;
+use copies::Copies;
+use gate::{Gate, peer_of};
+use groups::Groups;
+use peers::{Outgoing, Peers, Screened, Sender};
+use pending_writes::PendingWrites;
 use quorate_client::internal::{ClusterId, DUPLICATE, Format, Greeting, Notice, challenge_in};
 use quorate_client::internal::{PeerLink, Received, Refresher, is_unresolved};
+use refusals::Refusals;
+use restores::{Call, Restores};
+use sample::Sample;
+use service::{Service, renumbered};
+use status::Process;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Finds the replica that handles a client's request, or the reason why there is none.
 
-use super::Embedder;
 use super::groups::Groups;
+use super::observed::Embedder;
 use crate::config::{Cluster, ID_MAX};
 use crate::kv::Store;
 use crate::kv::mvcc::{Entry, PART_BYTES_MAX, Receipt, TimerQuery};
