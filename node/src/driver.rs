@@ -1,62 +1,105 @@
-//! The parts of a turn: datagrams are received, the replicas act, and datagrams are sent.
+//! A node without clock, socket, thread or file. It makes all decisions, so the simulator, which runs it on another
+//! [`Host`], sees all behaviour of a real node. Only the nonces of packets are drawn at random, and decide nothing.
+//!
+//! A caller repeats this turn, at the latest at [`Driver::next_timer`], and when a job or a write has ended:
+//!
+//! 1. [`Driver::start_turn`] sets the time.
+//! 2. [`Driver::datagram`] takes each datagram that has arrived.
+//! 3. [`Driver::act`] takes the results of jobs, runs the timers, and starts writes and jobs.
+//! 4. [`Driver::transmit`] returns the datagrams to send.
+//!
+//! Everything that arrives during a turn is handled together in the next one, so batches grow with the load.
+//!
+//! Reading order: this file, `host.rs`, `groups.rs` (the replicas and their log), `requests.rs` and `clients.rs`,
+//! `peers.rs` (the other nodes).
+
+#![allow(missing_docs, reason = "only the simulator sees these items from outside")]
 
 mod addresses;
-pub mod admission;
+mod admission;
 pub mod buffers;
-pub mod clients;
+mod clients;
 mod copies;
 pub mod departure;
 mod gate;
 pub mod groups;
+pub mod host;
 mod leaders;
 pub mod observed;
-pub mod peers;
+mod peers;
 mod pending_writes;
-pub mod recovery;
+mod recovery;
 mod refusals;
+mod requests;
 mod restores;
 mod room;
 pub mod sample;
+pub mod saves;
 mod senders;
 pub mod service;
 mod space;
 mod stall;
 pub mod status;
-pub mod timers;
+mod timers;
 
 use crate::config::{Cluster, Secret};
-use crate::kv::mvcc::Entry;
-use crate::protocol::{Body, Envelope, Index, Members, NodeId, Outcome};
-use crate::server::recorder::Recorder;
-use crate::socket::{Socket, Traffic};
-use crate::wire::{
-    CLIENT, Dropped, Drops, Mismatch, Packer, Packet, PacketKind, Reply, Request, RequestBody,
-    Response, ResponseBody, Token, Tokens,
-};
+use crate::identity::Stored;
+use crate::kv::Store;
+use crate::protocol::{Envelope, Members, NodeId, Outcome, Output, Replica, Synced};
+use crate::wal::batcher::Batcher;
+use crate::wire::{Dropped, Drops, Mismatch, Packet, PacketKind, ResponseBody, Run, Tokens};
+use admission::Admission;
 use clients::Clients;
 use copies::Copies;
 use gate::{Gate, peer_of};
-use groups::Groups;
+use groups::{Group, Groups};
+use host::{Host, Job, JobResult};
+use observed::Observed;
 use peers::{Outgoing, Peers, Screened, Sender};
 use pending_writes::PendingWrites;
-use quorate_client::internal::{ClusterId, DUPLICATE, Format, Greeting, Notice, challenge_in};
-use quorate_client::internal::{PeerLink, Received, Refresher, is_unresolved};
+use quorate_client::internal::{
+    ClusterId, DUPLICATE, Format, Greeting, Notice, PeerLink, is_unresolved,
+};
 use refusals::Refusals;
 use restores::{Call, Restores};
 use sample::Sample;
-use service::{Service, renumbered};
+use service::Service;
+use space::Space;
 use status::Process;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use timers::Timers;
 use tracing::{debug, warn};
 
-/// The longest time for which a node that stops waits for the identity file, whose disk may be full.
-/// If it is not written, damage to the last records of the log may go unnoticed.
-const LAST_RECORD: Duration = Duration::from_secs(1);
+/// The content of a data directory, after the start of its node has become durable.
+pub struct Recovered {
+    pub identity: Stored,
+    pub log: Batcher,
+    /// Each replica, its output, and its first write.
+    pub replicas: Vec<(Replica<Store>, Output<Store>, Synced)>,
+}
 
-/// A node without its socket.
+/// What neither the cluster file nor the data directory determines.
+#[derive(Clone, Copy, Debug)]
+pub struct Settings {
+    /// The size of the history, unless it is that of the cluster.
+    pub history_bytes: Option<u64>,
+    /// The time between two checks for space that can be freed.
+    pub space_interval: Duration,
+    /// False only in the simulator, for links as they are to nodes of a release without streams.
+    pub uses_streams: bool,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings { history_bytes: None, space_interval: space::INTERVAL, uses_streams: true }
+    }
+}
+
+/// The state of a running node.
+#[derive(Clone)]
 pub struct Driver {
     /// The identity and start of this process.
     pub process: Process,
@@ -69,10 +112,8 @@ pub struct Driver {
     datagram_bytes: usize,
     service: Service,
     peers: Peers,
-    refresher: Refresher,
     refusals: Refusals,
     restores: Restores,
-    recorder: Recorder,
     /// The replicas.
     pub groups: Groups,
     /// The links to other nodes, by ascending id.
@@ -88,11 +129,11 @@ pub struct Driver {
     challenges: Vec<(SocketAddr, Vec<u8>)>,
     /// Counts of dropped datagrams.
     pub drops: Drops,
-    /// The counts of the socket after the last turn.
-    traffic: Traffic,
+    uses_streams: bool,
 }
 
 /// The datagrams from and to another node.
+#[derive(Clone)]
 struct Link {
     node: NodeId,
     peer: PeerLink,
@@ -101,20 +142,40 @@ struct Link {
 }
 
 impl Driver {
-    /// Creates a node without a socket. `token_key`: see [`Tokens::new`].
+    /// Starts a node. Panics if `cluster` does not name it.
     pub fn new(
-        process: Process,
+        host: &mut dyn Host,
         cluster: &Cluster,
         secret: Option<&Secret>,
-        token_key: [u8; blake3::KEY_LEN],
-        peers: Peers,
-        recorder: Recorder,
-        groups: Groups,
+        recovered: Recovered,
+        settings: Settings,
+        now: Instant,
     ) -> Driver {
-        let node = process.node;
+        let Recovered { identity, log, replicas } = recovered;
+        let node = identity.record.node();
+        let starts = replicas.iter().map(|(replica, ..)| replica.status().boot).max();
+        let boot =
+            identity.record.disk.boot(starts.expect("a node without groups has no data directory"));
+        let address = cluster.node(node).expect("the caller has checked the id").address;
+        let process = Process { node, address, boot, started: now, embedder: None };
+
+        let timers = Timers::new(cluster.timing, replicas.len(), host.random().into());
+        let groups = replicas.into_iter().map(|(mut replica, output, synced)| {
+            replica.allow_cost(host.cost_per_turn());
+            Group::new(replica, output, synced)
+        });
+        let space = Space::new(settings.space_interval, now);
+        let mut groups =
+            Groups::new(groups.collect(), cluster.group_count, timers, log, space, now);
+        groups.history_bytes = settings.history_bytes;
+
+        let founders = cluster.nodes.iter().map(|founder| founder.id).filter(|id| *id != node);
+        let wait = Duration::from_millis(cluster.timing.election_ms());
+        let peers = Peers::new(Admission::new(identity, founders, wait, now), boot, wait, now);
+
+        let token_key = std::array::from_fn(|_| host.random() as u8);
         let datagram_bytes = cluster.limits.datagram_bytes;
         let mut driver = Driver {
-            refresher: Refresher::new(cluster, process.bound),
             refusals: Refusals::new(process.started),
             restores: Restores::new(cluster),
             gate: Gate::new(cluster, secret, node, process.started),
@@ -126,7 +187,6 @@ impl Driver {
             datagram_bytes,
             service: Service::new(cluster),
             peers,
-            recorder,
             groups,
             envelopes: Vec::new(),
             clients: Clients::new(datagram_bytes),
@@ -135,7 +195,7 @@ impl Driver {
             report: None,
             challenges: Vec::new(),
             drops: Drops::default(),
-            traffic: Traffic::default(),
+            uses_streams: settings.uses_streams,
         };
         for node in cluster.all_nodes() {
             let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
@@ -154,7 +214,8 @@ impl Driver {
             && node != process.node
         {
             gate.keyring.add(node);
-            let peer = PeerLink::new(gate.keys(), node, process.boot, *datagram_bytes);
+            let mut peer = PeerLink::new(gate.keys(), node, process.boot, *datagram_bytes);
+            peer.uses_streams = self.uses_streams;
             links.insert(at, Link { node, peer, located: None });
         }
     }
@@ -209,13 +270,19 @@ impl Driver {
     }
 
     /// Handles a datagram from any address.
-    pub fn datagram(&mut self, datagram: &[u8], from: SocketAddr, received: Instant) {
+    pub fn datagram(
+        &mut self,
+        host: &mut dyn Host,
+        datagram: &[u8],
+        from: SocketAddr,
+        received: Instant,
+    ) {
         self.received = received;
         let mut frames = std::mem::take(&mut self.frames);
         match self.gate.keyring.open(datagram, &mut frames) {
-            Ok((packet, secret)) => self.packet((&packet, secret), datagram, from),
+            Ok((packet, secret)) => self.packet(host, (&packet, secret), datagram, from),
             Err(Dropped::Source) if self.add_sender(datagram) => {
-                self.datagram(datagram, from, received)
+                self.datagram(host, datagram, from, received)
             }
             Err(reason) => self.dropped(datagram, from, reason),
         }
@@ -225,6 +292,7 @@ impl Driver {
     /// Handles an authentic packet. `secret`: the position of its secret.
     fn packet(
         &mut self,
+        host: &mut dyn Host,
         (packet, secret): (&Packet<'_>, usize),
         datagram: &[u8],
         from: SocketAddr,
@@ -235,8 +303,8 @@ impl Driver {
             return self.refusals.refuse((datagram, from), peer, Mismatch::Encryption, now);
         }
         let is_ours = match packet.kind {
-            PacketKind::Node | PacketKind::Introduction => self.of_node(packet, from),
-            PacketKind::Request => self.requests((packet, secret), (datagram, from)),
+            PacketKind::Node | PacketKind::Introduction => self.of_node(host, packet, from),
+            PacketKind::Request => self.requests(host, (packet, secret), (datagram, from)),
             PacketKind::Response | PacketKind::Challenge => {
                 return self.drops.count(Dropped::Malformed);
             }
@@ -248,7 +316,7 @@ impl Driver {
     }
 
     /// Handles a packet of another node. Returns false if it belongs to another life of the cluster.
-    fn of_node(&mut self, packet: &Packet<'_>, address: SocketAddr) -> bool {
+    fn of_node(&mut self, host: &mut dyn Host, packet: &Packet<'_>, address: SocketAddr) -> bool {
         let Packet { source: node, boot, format, .. } = *packet;
         let (sender, is_greeting) =
             (Sender { node, boot, format, address }, packet.kind == PacketKind::Introduction);
@@ -275,7 +343,7 @@ impl Driver {
                 let link = &mut self.links[at.expect("there are keys only for links and clients")];
                 link.peer.receive(packet, self.received, &mut self.drops, &mut self.envelopes);
                 for envelope in self.envelopes.drain(..) {
-                    self.groups.message(envelope, link.peer.pull_bytes());
+                    self.groups.message(host, envelope, link.peer.pull_bytes());
                 }
             }
         }
@@ -314,37 +382,52 @@ impl Driver {
     }
 
     /// Runs the replicas. After an error the node must stop.
-    pub fn act(&mut self) -> io::Result<()> {
+    pub fn act(&mut self, host: &mut dyn Host) -> io::Result<()> {
         let now = self.groups.now();
-        while let Some(stored) = self.recorder.result()? {
-            self.peers.admission.written(stored);
-            for (founder, disk) in self.peers.admission.recorded() {
-                self.groups.identify(founder, disk);
-            }
+        while let Some(result) = host.next_result()? {
+            self.job_done(host, result);
         }
         if self.peers.misses_a_member(now) {
-            self.refresher.start(now);
+            host.start(Job::Resolve);
         }
-        while let Some((node, addresses)) = self.refresher.result() {
-            self.add_link(node);
-            self.peers.set_written(node, addresses);
-        }
-        let random = || getrandom::u32().expect("the start has drawn random numbers, too");
-        self.peers.act(now, random, || self.groups.is_connected());
-        self.groups.take_part(|members| self.peers.admission.takes_part_in(members));
+        self.peers.act(now, || host.random(), || self.groups.is_connected());
+        self.groups.take_part(host, |members| self.peers.admission.takes_part_in(members));
         if let Some(stored) = self.peers.admission.take_write() {
-            self.recorder.give((Some(stored), self.groups.synced()));
+            host.start(Job::Record(stored, self.groups.log().synced()));
         }
         self.report_addresses();
-        self.copies.tidy(&mut self.groups);
-        self.groups.act(|replica| {
+        self.copies.tidy(host, now);
+
+        self.groups.run_timers(host, |replica| {
             self.links.iter().for_each(|link| link.peer.note_transit(replica, now));
-        })?;
+        });
+        self.groups.persist(host)?;
         self.restores.forget_marks();
         if self.groups.log_changes() {
             self.update_members();
         }
+        if let Some(embedder) = &self.process.embedder {
+            embedder.observe(&Observed::of(self.groups.at(0).replica(), self.cluster_id()));
+        }
+        self.queue_output(host);
         Ok(())
+    }
+
+    fn job_done(&mut self, host: &mut dyn Host, result: JobResult) {
+        match result {
+            JobResult::Saved(saved) => self.groups.saved(host, saved),
+            JobResult::Applied(applied) => self.groups.applied(host, applied),
+            JobResult::Recorded(stored) => {
+                self.peers.admission.written(stored);
+                for (founder, disk) in self.peers.admission.recorded() {
+                    self.groups.identify(founder, disk);
+                }
+            }
+            JobResult::Resolved(node, addresses) => {
+                self.add_link(node);
+                self.peers.set_written(node, addresses);
+            }
+        }
     }
 
     /// Passes changed addresses on to the embedder. It has no probes, so it could not follow a member that moves.
@@ -359,21 +442,20 @@ impl Driver {
         }
     }
 
-    /// Syncs and closes the log, and records its end.
-    pub fn close(self) -> io::Result<()> {
-        let end = self.groups.close()?;
-        self.recorder.give((None, end));
-        self.recorder.finish(LAST_RECORD)
-    }
-
     /// Returns the id of the cluster; none until it has formed.
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.peers.admission.cluster_id()
     }
 
     /// Returns the numbers for the metrics.
-    pub fn sample(&mut self) -> Sample {
-        Sample::of(&mut self.groups, &self.gate, (self.traffic, self.drops), self.clients.count())
+    pub fn sample(&mut self, host: &dyn Host) -> Sample {
+        Sample::of(
+            &mut self.groups,
+            &self.gate,
+            host.statistics(),
+            self.drops,
+            self.clients.count(),
+        )
     }
 
     /// Whether the node must stop, because its data directory is an older copy after all.
@@ -381,18 +463,11 @@ impl Driver {
         self.peers.admission.is_superseded()
     }
 
-    /// Sends the output of this turn.
-    pub fn send(&mut self, socket: &mut Socket) {
-        let Driver {
-            groups, peers, links, clients, gate, process, restores, pending_writes, ..
-        } = self;
-        let (keys, mut datagram) = (gate.keys(), Vec::new());
-        peers.send(groups.now(), |Outgoing { to, address, greeting, format, is_duplicate }| {
-            let number = if is_duplicate { DUPLICATE } else { 0 };
-            greeting.encode(keys, to, (format, process.boot, number), &mut datagram);
-            socket.send_one(address, &datagram);
-        });
+    /// Passes the messages and replies of the replicas to their links.
+    fn queue_output(&mut self, host: &mut dyn Host) {
+        let Driver { groups, peers, links, clients, restores, pending_writes, .. } = self;
         groups.drain(
+            host,
             |envelope| {
                 // A member without a known address cannot be reached.
                 if let Ok(at) = links.binary_search_by_key(&envelope.to, |link| link.node)
@@ -417,22 +492,39 @@ impl Driver {
                 clients.reply(given.client, given.number, replica.config().group, body);
             },
         );
-        let run_max = socket.run_max();
-        // Not the time of the turn, or the work in it would count as a part of each round trip.
-        let now = Instant::now();
-        for Link { node, peer, .. } in links {
+    }
+
+    /// Passes the datagrams that are due to `send`, in runs of at most `run_max`. `now` should be later than the start
+    /// of the turn, or the work in it would count as a part of each round trip.
+    pub fn transmit(
+        &mut self,
+        now: Instant,
+        run_max: usize,
+        send: &mut dyn FnMut(SocketAddr, &Run<'_>),
+    ) {
+        let Driver { peers, gate, process, .. } = self;
+        let mut send_one = |address, contents: &[u8]| {
+            send(address, &Run { contents, datagram_bytes: contents.len() })
+        };
+        let mut datagram = Vec::new();
+        peers.send(now, |Outgoing { to, address, greeting, format, is_duplicate }| {
+            let number = if is_duplicate { DUPLICATE } else { 0 };
+            greeting.encode(gate.keys(), to, (format, process.boot, number), &mut datagram);
+            send_one(address, &datagram);
+        });
+        for (address, datagram) in self.challenges.drain(..) {
+            send_one(address, &datagram);
+        }
+        self.refusals.send(send_one);
+
+        for Link { node, peer, .. } in &mut self.links {
             for run in peer.transmit(now, run_max) {
                 if let Some((address, _)) = peers.route(*node) {
-                    socket.send(address, &run);
+                    send(address, &run);
                 }
             }
         }
-        clients.flush(now, run_max, |address, run| socket.send(address, run));
-        for (address, datagram) in self.challenges.drain(..) {
-            socket.send_one(address, &datagram);
-        }
-        self.refusals.send(|address, datagram| socket.send_one(address, datagram));
-        self.traffic = socket.traffic;
+        self.clients.flush(now, run_max, send);
     }
 
     /// Returns when a replica or a stream must act.
@@ -444,177 +536,5 @@ impl Driver {
     /// Whether more can be sent without waiting for an event.
     pub fn has_more(&self) -> bool {
         self.clients.has_replies()
-    }
-
-    /// Handles a client's packet. Returns false if the client belongs to another life of the cluster.
-    /// `secret`: the position of its secret, which the replies get, too.
-    fn requests(
-        &mut self,
-        (packet, secret): (&Packet<'_>, usize),
-        received: (&[u8], SocketAddr),
-    ) -> bool {
-        let (client_count, cluster_id) = (self.clients.count(), self.peers.admission.cluster_id());
-        let format = match packet.format {
-            Format::Four { cluster_id: theirs, .. } if ClusterId::differ(cluster_id, theirs) => {
-                return false;
-            }
-            Format::Three if packet.token != Some(Token::OFFER) => Format::Three,
-            _ => Format::of(cluster_id),
-        };
-        let Some(place) = self.admit(packet, received, (format, secret)) else { return true };
-        let Driver {
-            process,
-            service,
-            peers,
-            groups,
-            copies,
-            report,
-            drops,
-            gate,
-            restores,
-            pending_writes,
-            ..
-        } = self;
-        let (admission, (reassembly, mut responder)) = (&peers.admission, self.clients.at(place));
-        // All nodes of a cluster must renumber alike, and those of format 3 do not.
-        let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
-        responder.set_format(format, is_renumbered);
-        responder.set_keys(&gate.keyring.keys()[secret]);
-        let (mut is_first, embedder) = (true, process.embedder.as_deref());
-        let is_full = service::is_full(embedder, groups.at(0).replica());
-        let streamed = responder.receive(packet, self.received, drops);
-        let direct = packet.frames().map(|frame| (frame, false));
-        for (frame, is_streamed) in direct.chain(streamed.iter().map(|owned| (owned.frame(), true)))
-        {
-            let request = match reassembly.receive(packet.boot, frame) {
-                Ok(Received::Whole(frame)) => frame.request().map_err(Dropped::from),
-                Ok(Received::Fragment) => continue,
-                Ok(Received::Gaps(missing)) => {
-                    responder.report(&missing);
-                    continue;
-                }
-                Ok(Received::Report(missing)) => {
-                    responder.repair(&missing);
-                    continue;
-                }
-                Err(reason) => Err(reason),
-            };
-            let Request { client, number, group, body } = match request {
-                Ok(request) => request,
-                Err(reason) => {
-                    drops.count(reason);
-                    continue;
-                }
-            };
-            let mut forward = |groups: &mut Groups, body: Body<'_>, call| match service
-                .find(group, &body, groups)
-            {
-                Ok(at) if restores.refuses_at_once(groups.at(at).replica(), client, call) => {
-                    Some((group, ResponseBody::Busy))
-                }
-                Ok(at) => {
-                    if std::mem::take(&mut is_first) {
-                        responder.announce(packet.format, client, group);
-                    }
-                    if let Body::Write(entry) = body
-                        && !pending_writes.admit((client, number), entry, groups.now())
-                    {
-                        return None;
-                    }
-                    groups.request(at, responder.register(client, call, is_streamed), number, body);
-                    None
-                }
-                Err(response) => Some(response),
-            };
-            let response = match body {
-                RequestBody::Read(key) => forward(groups, Body::Read(key), Call::of_read(key)),
-                RequestBody::Write(bytes) => match Entry::decode(bytes) {
-                    Ok(Entry::Barrier) => forward(groups, Body::Read(&[]), Call::Barrier),
-                    Ok(Entry::Timer(query)) => Some((group, service::timer(embedder, query))),
-                    Ok(entry) if Restores::forbids(&entry, client, groups.replica(group)) => {
-                        Some((group, ResponseBody::Reply(Reply::Malformed)))
-                    }
-                    Ok(entry)
-                        if is_full
-                            && entry.needs_space()
-                            && Call::of_write(&entry) == Call::Ordinary =>
-                    {
-                        Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }))
-                    }
-                    entry => {
-                        let call = entry.as_ref().map_or(Call::Ordinary, Call::of_write);
-                        let renumbered = is_renumbered.then(|| renumbered(bytes, client)).flatten();
-                        forward(groups, Body::Write(renumbered.as_deref().unwrap_or(bytes)), call)
-                    }
-                },
-                RequestBody::Route(key) => Some(service.route(key, groups)),
-                RequestBody::HandOver(to) => {
-                    Some((group, ResponseBody::Redirect(groups.hand_over_to(group, to))))
-                }
-                RequestBody::Page { index, from } => {
-                    Some((group, copies.read(groups, group, (Index(index), from))))
-                }
-                RequestBody::Members(change) => {
-                    let body = match (groups.position(group), service.roster(change)) {
-                        (Some(at), Ok(next)) => {
-                            let refusal = next.and_then(|next| groups.change(at, &next));
-                            let members = status::members(admission, at, groups, refusal);
-                            ResponseBody::Status(members.to_string().into())
-                        }
-                        _ => ResponseBody::Reply(Reply::Malformed),
-                    };
-                    Some((group, body))
-                }
-                RequestBody::Status => {
-                    let report = report.get_or_insert_with(|| {
-                        let (counts, encryption) =
-                            ((self.traffic, &*drops), gate.report(groups.now()));
-                        status::report(process, admission, groups, client_count, counts, encryption)
-                            .into()
-                    });
-                    Some((group, ResponseBody::Status(report.clone())))
-                }
-            };
-            if let Some((group, body)) = response {
-                responder.give(Response { client, number, group, body });
-            }
-        }
-        self.clients.settle(place);
-        true
-    }
-
-    /// Verifies the address of a client's packet. Returns the place of the client, or none if the
-    /// packet is dropped. `format`, `secret`: those of a challenge.
-    fn admit(
-        &mut self,
-        packet: &Packet<'_>,
-        (received, from): (&[u8], SocketAddr),
-        (format, secret): (Format, usize),
-    ) -> Option<usize> {
-        // Above zero: see `Tokens::token`.
-        let now_us = 1 + self.process.started.elapsed().as_micros() as u64;
-        let token_time = Token::OFFERS_STREAMS | now_us;
-        let Driver { gate, process, datagram_bytes, tokens, clients, .. } = self;
-        let keys = &gate.keyring.keys()[secret];
-        // The address may have had an earlier packer, whose packet numbers must not be used again.
-        let fresh = || Packer::new(keys, CLIENT, process.boot, now_us, *datagram_bytes);
-        let admitted = tokens
-            .verify(packet, from, token_time)
-            .and_then(|token_us| clients.admit(from, (token_us, packet.number), fresh));
-        let reason = match admitted {
-            Ok(place) => return Some(place),
-            Err(reason) => reason,
-        };
-        self.drops.count(reason);
-        if reason == Dropped::Unverified {
-            debug!(%from, "challenged a client at an address not verified yet");
-            let (token, mut datagram) = (tokens.token(from, token_time), Vec::new());
-            challenge_in(format, keys, process.boot, token, packet.number, &mut datagram);
-            // A malformed request can be smaller than a challenge, which must not amplify it.
-            if datagram.len() <= received.len() {
-                self.challenges.push((from, datagram));
-            }
-        }
-        None
     }
 }

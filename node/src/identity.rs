@@ -201,8 +201,13 @@ impl<S: Storage> DataDir<S> {
     /// exists, so that a missing log will be noticed. `log`: a position up to which the log is
     /// durable.
     pub fn record_start(&mut self, log: Position) -> io::Result<()> {
+        self.record_start_with(log, getrandom::u32().map_err(io::Error::other)?)
+    }
+
+    /// As [`DataDir::record_start`], with a random number from the caller.
+    pub(crate) fn record_start_with(&mut self, log: Position, random: u32) -> io::Result<()> {
         let mut record = Record { log: Some(log), ..self.record().clone() };
-        record.renew()?;
+        record.renew_with(random);
         self.write(record)
     }
 

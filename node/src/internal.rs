@@ -12,11 +12,8 @@ pub use crate::command_line::kv::{KvOptions, LeaderCommand, MemberCommand};
 pub use crate::command_line::{Member, NodeCommand, NodeLine, Run, Salvage, refuse_start};
 pub use crate::config::create::{init_with, write_client_secret};
 pub use crate::config::rotation::{Step, rotate};
-pub use crate::driver::admission::Admission;
-pub use crate::driver::clients::{announcement, redirect};
 pub use crate::driver::observed::{Embedder, History, Observed};
-pub use crate::driver::peers::{Outgoing, Peers, Screened, Sender};
-pub use crate::driver::service::{barrier, known_leader};
+pub use crate::driver::service::barrier;
 pub use crate::identity::stored::Stored;
 pub use quorate_client::internal::directory::Directory;
 pub use quorate_client::internal::transport::{Event, Transport};
@@ -26,9 +23,15 @@ pub use quorate_terminal::{BAD_ARGUMENTS, Stop, counted};
 /// The highest limit for a write through etcd's API, and so for a value. It fits an entry and a block of a backup.
 pub const REQUEST_BYTES_MAX: usize = 7 << 20;
 
-/// The rules for a replica that may not vote yet.
-pub mod recovery {
-    pub use crate::driver::recovery::{Handling, may_answer, may_send, receive, tick};
+/// A node, for a host other than the server.
+pub mod driver {
+    pub use crate::driver::host::*;
+    pub use crate::driver::saves::{Order, Saved};
+    pub use crate::driver::{Driver, Recovered, Settings};
+    pub use crate::server::saver::carry_out;
+    pub use crate::server::startup::recover;
+    pub use crate::wal::batcher::Batch;
+    pub use crate::wal::segments::{Progress, Segments};
 }
 
 pub mod survivors {

@@ -1,33 +1,23 @@
-//! The node process: feeds its replicas with datagrams, timeouts and completed writes.
+//! The node process: feeds its driver with datagrams and the time, and carries out its jobs.
 //!
-//! ```text
-//!   wait ──► receive ──► timers ──► settle ──► log ──► send ──► wait
-//!             │            │                   │        │
-//!        Input::Message  Input::Timeout   records to    one packer per peer and client,
-//!        Input::Request                   the disk      sealed once a turn
-//!             ▲                                │
-//!             └── Input::Synced, SnapshotSaved ┘  other threads write, and wake the loop
-//! ```
-//! One thread owns everything except the disk and standard error, which the threads `wal`,
-//! `snapshots`, `identity` and `log` write, and costly entries, which the thread `apply` applies. Everything that arrived during a turn is handled
-//! together in the next one, so batches grow with the load: fewer datagrams, fewer syncs.
+//! One thread runs the driver and the socket. The threads `wal`, `snapshots`, `identity` and `log` write the disk and
+//! standard error, and the thread `apply` applies costly entries. They wake the loop when they have a result.
 //!
-//! Reading order: this file, `driver.rs` (the parts of a turn), `groups.rs` (the replicas and their
-//! disk), `clients.rs`, `service.rs` (which replica handles a request), `peers.rs` (the other
-//! nodes), `startup.rs`.
+//! Reading order: this file, `machine.rs`, `startup.rs`; then `driver.rs`, which makes all decisions.
 
-pub(crate) mod applier;
+mod applier;
 mod failure;
 mod format;
-pub(crate) mod logging;
+mod logging;
+mod machine;
 pub(crate) mod memory;
 pub(crate) mod probe;
-pub(crate) mod recorder;
+mod recorder;
 mod salvage;
 pub(crate) mod saver;
-mod startup;
+pub(crate) mod startup;
 pub(crate) mod survivors;
-pub(crate) mod worker;
+mod worker;
 
 pub use failure::Failure;
 pub use format::format;
@@ -37,13 +27,15 @@ pub use salvage::{Salvaged, salvage};
 use crate::command_line::{Member, Run};
 use crate::config::Cluster;
 use crate::driver::departure::Departure;
-use crate::driver::observed::{self, Embedder, Observed};
-use crate::driver::{Driver, buffers, status};
+use crate::driver::observed::{self, Embedder};
+use crate::driver::{Driver, Settings, buffers, status};
 use crate::identity::DiskId;
 use crate::socket::Socket;
+use machine::Machine;
 use mio::net::UnixStream;
 use mio::{Events, Interest, Poll, Token, Waker};
 use probe::{Probe, Sampler};
+use quorate_client::internal::Refresher;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use std::io::{self, Read};
@@ -67,7 +59,9 @@ pub struct Server {
     poll: Poll,
     events: Events,
     socket: Socket,
+    bound: SocketAddr,
     driver: Driver,
+    machine: Machine,
     cluster: Cluster,
     waker: Arc<Waker>,
     sampler: Option<Sampler>,
@@ -102,14 +96,15 @@ impl Server {
         socket.reply_from_asked_addresses(buffers::CLIENTS_MAX);
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker) = (secret.as_ref(), Arc::new(waker));
-        let driver = startup::open(
-            member,
-            (run, history),
-            &cluster,
-            secret,
-            waker.clone(),
-            (address, &mut socket),
-        )?;
+        let (files, recovered) =
+            startup::open(member, run, history, &cluster, secret, &mut socket)?;
+        let refresher = Refresher::new(&cluster, address);
+        let mut machine = Machine::new(files, run.sync, refresher, socket.kernel_drops(), &waker)
+            .map_err(machine("cannot start a thread"))?;
+        let history_bytes = history.and_then(|history| history.size_bytes);
+        let settings = Settings { history_bytes, ..Settings::default() };
+        let driver =
+            Driver::new(&mut machine, &cluster, secret, recovered, settings, Instant::now());
         let boot = DiskId::starts(driver.process.boot);
         info!(node = member.id.0, cluster = cluster.name, %address, boot, "started");
         if let Some(bytes) = socket.capped_buffer_bytes() {
@@ -123,7 +118,9 @@ impl Server {
             poll,
             events,
             socket,
+            bound: address,
             driver,
+            machine,
             cluster,
             waker,
             sampler: None,
@@ -147,43 +144,46 @@ impl Server {
                 return Err(Failure::Superseded);
             }
             let Driver { groups, process, .. } = &mut self.driver;
-            if departure.as_mut().is_some_and(|it| it.is_over(groups, process.embedder.as_deref()))
-            {
+            if departure.as_mut().is_some_and(|it| {
+                it.is_over(&mut self.machine, groups, process.embedder.as_deref())
+            }) {
                 break;
             }
-            if self.wait()?
-                && departure.replace(Departure::start(&mut self.driver.groups)).is_some()
-            {
-                break;
+            if self.wait()? {
+                if departure.is_some() {
+                    break;
+                }
+                self.driver.start_turn(Instant::now());
+                departure = Some(Departure::start(&mut self.machine, &mut self.driver.groups));
             }
         }
-        let Driver { process, drops, .. } = &self.driver;
-        let by_us = drops.iter().map(|(reason, count)| (reason.name(), count));
-        let by_kernel = process.kernel_drops.count().map(|count| (status::BY_KERNEL, count));
+        let by_us = self.driver.drops.iter().map(|(reason, count)| (reason.name(), count));
+        let by_kernel = self.machine.kernel_drops.count().map(|count| (status::BY_KERNEL, count));
         for (reason, count) in by_us.chain(by_kernel).filter(|(_, count)| *count > 0) {
             info!(reason, count, "dropped");
         }
-        self.driver.close().map_err(disk)?;
+        self.machine.close().map_err(disk)?;
         info!("stopped");
         Ok(())
     }
 
     /// Handles the received datagrams, runs the replicas, and sends their output.
     fn turn(&mut self) -> io::Result<()> {
-        let Server { socket, driver, sampler, .. } = self;
+        let Server { socket, driver, machine, sampler, .. } = self;
         let started = Instant::now();
         driver.start_turn(started);
         socket.receive_with_time(|datagram, from, received| {
-            driver.datagram(datagram, from, received)
+            driver.datagram(machine, datagram, from, received)
         });
         let received = started.elapsed();
-        driver.act()?;
-        if let Some(embedder) = &driver.process.embedder {
-            embedder.observe(&Observed::of(driver.groups.at(0).replica(), driver.cluster_id()));
-        }
+        driver.act(machine)?;
+        machine.set_urgent(driver.groups.is_crowded());
         let acted = started.elapsed();
-        driver.send(socket);
-        sampler.iter().for_each(|sampler| sampler.serve(|| driver.sample()));
+        driver.transmit(Instant::now(), socket.run_max(), &mut |address, run| {
+            socket.send(address, run)
+        });
+        machine.traffic = socket.traffic;
+        sampler.iter().for_each(|sampler| sampler.serve(|| driver.sample(machine)));
         if started.elapsed() > SLOW {
             debug!(?received, ?acted, sent = ?started.elapsed(), "slow turn");
         }
@@ -236,8 +236,12 @@ impl Server {
 
     /// Returns the probe for the metrics of this node. An earlier one stops working.
     pub fn probe(&mut self) -> Probe {
-        let (probe, sampler) =
-            probe::connect(&self.driver.process, &self.cluster.name, self.waker.clone());
+        let (probe, sampler) = probe::connect(
+            &self.driver.process,
+            &self.machine,
+            &self.cluster.name,
+            self.waker.clone(),
+        );
         self.sampler = Some(sampler);
         probe
     }
@@ -250,7 +254,7 @@ impl Server {
     /// Returns the address of the node's socket.
     #[doc(hidden)]
     pub fn bound(&self) -> SocketAddr {
-        self.driver.process.bound
+        self.bound
     }
 }
 

@@ -33,7 +33,7 @@ const HEADER_BYTES: usize = 22;
 /// Saves and loads the images in a data directory. Another thread may save images with a clone.
 #[derive(Clone)]
 pub struct Images<S: Storage> {
-    storage: S,
+    pub(crate) storage: S,
     dir: PathBuf,
     /// Whether images must be saved without pauses, because the logs are filling up.
     pub is_urgent: Arc<AtomicBool>,

@@ -178,17 +178,21 @@ fn log_without_writes_shrinks_to_its_entries_and_then_rests() {
         let (disk, workload) = written(options, 300, true);
         let (Opened { mut wal, .. }, _) = start(&disk, options).expect("a sound disk");
         let before = segments(&disk);
-        wal.shrink();
-        (0..10).for_each(|_| wal.continue_shrinking().expect("a sound disk"));
-        assert!(!wal.is_shrinking());
+        wal.batcher().shrink();
+        (0..10).for_each(|_| continue_shrinking(&mut wal));
+        assert!(!wal.batcher().is_shrinking());
         while let Some(file) = wal.superseded().expect("a sound disk") {
             disk.remove(&file).expect("it is there");
         }
         assert!(segments(&disk).iter().all(|number| !before.contains(number)));
         // Two headers, some marks, and for each group a checkpoint and the frame of a copy.
         let size = wal.size();
-        assert!(size.size_bytes < wal.live_bytes() + 800, "{size:?}, {}", wal.live_bytes());
-        wal.continue_shrinking().expect("a sound disk");
+        assert!(
+            size.size_bytes < wal.batcher().live_bytes() + 800,
+            "{size:?}, {}",
+            wal.batcher().live_bytes()
+        );
+        continue_shrinking(&mut wal);
         assert_eq!(wal.size(), size);
         wal.close().expect("a sound disk");
         let (found, _) = start(&disk.after(Crash::Nothing), options).expect("a sound disk");
@@ -343,4 +347,9 @@ fn error_of_the_thread_wakes_the_caller() {
     wal.append(group, &[Record::Boot(1)]);
     assert_eq!(wal.write().expect_err("sticky").to_string(), "test: an error");
     assert_eq!(wal.close().expect_err("sticky").to_string(), "test: an error");
+}
+
+fn continue_shrinking(wal: &mut Wal<impl node::storage::Storage>) {
+    wal.batcher().continue_shrinking();
+    wal.write().and_then(|_| wal.durable()).expect("a sound disk");
 }

@@ -157,11 +157,11 @@ impl<M: Machine> World<M> {
         if self.oracle.ignores(events) {
             return Ok(());
         }
-        let hosts = self.nodes.iter().zip(1..).map(|(node, id)| Host {
-            id: NodeId(id),
-            disk: DiskId::FOUNDER,
-            node,
-        });
+        let hosts = self
+            .nodes
+            .iter()
+            .zip(1..)
+            .map(|(node, id)| Host::of(NodeId(id), DiskId::FOUNDER, node));
         let hosts: Vec<Host<'_, M>> = hosts.collect();
         let mut oracle = Oracle::clone(&self.oracle);
         // The oracle reads the logs with the code under test.

@@ -1,13 +1,16 @@
 //! Passes each step to the oracle and to the reference of level 2, and checks the history of the clients.
 
-use super::border::node_at;
-use super::node::Node;
+use super::node::{Node, node_at};
+use super::trace::Subject;
 use super::world::World;
+use node::internal::driver::Applied;
 use node::kv::Store;
-use node::protocol::Index;
+use node::protocol::invariants::Observed;
+use node::protocol::{Index, Input, Output, Replica};
 use quorate_consistency::check::{Verdict, check};
 use quorate_consistency::linearizability::Bounds;
 use quorate_core::oracle::{self, Host};
+use std::mem;
 
 pub type Violation = String;
 
@@ -16,11 +19,101 @@ pub type Violation = String;
 const BOUNDS: Bounds = Bounds { configurations: 3_000_000, memory_bytes: 1 << 30, time: None };
 
 impl World {
-    /// Checks and forgets the events of a node's latest step or start.
-    pub(super) fn check_events(&mut self, at: usize) -> Result<(), Violation> {
+    /// Calls `step` with an output that lacks the messages and answers of earlier steps. Keeps its violation for the
+    /// end of the turn, and takes no further steps after one.
+    pub(super) fn check_alone(
+        &mut self,
+        output: &mut Output<Store>,
+        step: impl FnOnce(&mut World, &mut Output<Store>) -> Result<(), Violation>,
+    ) {
+        if self.violation.is_some() {
+            return;
+        }
+        let earlier_messages = set_aside(&mut output.messages);
+        let earlier_answers = set_aside(&mut output.answers);
+        self.violation = step(self, output).err();
+        self.tally.elections += u64::from(output.elected.take().is_some());
+        self.tally.suspicions += output.suspicions.drain(..).count() as u64;
+        prepend(earlier_messages, &mut output.messages);
+        prepend(earlier_answers, &mut output.answers);
+    }
+
+    /// Takes and checks a step of the replica of a node.
+    pub(super) fn checked_step(
+        &mut self,
+        at: usize,
+        replica: &mut Replica<Store>,
+        input: Input<'_>,
+        output: &mut Output<Store>,
+    ) -> Result<(), Violation> {
+        self.trace.input(self.queue.now_us(), at, &input);
+        if let Input::Message(envelope) = &input {
+            self.copy_message(at, envelope);
+        }
+        let durable = &self.nodes[at].disk.records.durable;
+        let stepped = self.events.step_replica(replica, durable, input, output);
+        let (before, _) = stepped
+            .map_err(|violation| format!("{}: {}", node_at(at), self.record_dispute(&violation)))?;
+        self.check_change(at, before, replica, output)
+    }
+
+    /// As [`World::checked_step`], for the result of a costly entry.
+    pub(super) fn checked_install(
+        &mut self,
+        at: usize,
+        replica: &mut Replica<Store>,
+        applied: Applied,
+        output: &mut Output<Store>,
+    ) -> Result<(), Violation> {
+        self.trace.note(self.queue.now_us(), Subject::Routine, || {
+            format!("{} has applied entry {} in another thread", node_at(at), applied.index)
+        });
+        let before = Observed::of(replica);
+        replica.applied_elsewhere(applied.index, applied.result, output);
+        self.events.record_call(&before, replica, output);
+        self.check_change(at, before, replica, output)
+    }
+
+    /// Checks a replica that has just started from its disk.
+    pub(super) fn check_start(
+        &mut self,
+        at: usize,
+        replica: &Replica<Store>,
+    ) -> Result<(), Violation> {
+        self.events.record_start(replica);
+        self.check_events(at, replica)?;
+        self.compare_with_reference(at, replica, Observed::of(replica).applied)
+    }
+
+    fn check_change(
+        &mut self,
+        at: usize,
+        before: Observed,
+        replica: &Replica<Store>,
+        output: &Output<Store>,
+    ) -> Result<(), Violation> {
+        let after = Observed::of(replica);
+        self.trace.changes(self.queue.now_us(), node_at(at), (before, after), output.elected);
+        self.check_events(at, replica)?;
+        if before.applied != after.applied {
+            self.compare_with_reference(at, replica, before.applied)?;
+        }
+        if let Some(reference) = &mut self.reference
+            && (before.decided, before.applied) != (after.decided, after.applied)
+        {
+            self.tally.cases.add_all(&mem::take(&mut reference.cases));
+        }
+        Ok(())
+    }
+
+    /// Checks and forgets the events of a replica's latest step or start.
+    fn check_events(&mut self, at: usize, replica: &Replica<Store>) -> Result<(), Violation> {
         if !self.nodes[at].is_former && !self.oracle.ignores(&self.events) {
             let known = self.oracle.decided().len();
-            let checked = self.oracle.check_events(node_at(at), &self.events, &hosts(&self.nodes));
+            let mut hosts = hosts(&self.nodes);
+            let own = hosts.iter_mut().find(|host| host.id == node_at(at));
+            own.expect("it is of the present life").replica = Some(replica);
+            let checked = self.oracle.check_events(node_at(at), &self.events, &hosts);
             checked.map_err(|violation| self.record_dispute(&violation))?;
             if let Some(reference) = &mut self.reference {
                 for decided in &self.oracle.decided()[known..] {
@@ -32,17 +125,17 @@ impl World {
         Ok(())
     }
 
-    /// Compares the state of a node, which has just applied the entries `from..to`, with the reference.
-    pub(super) fn compare_with_reference(
+    /// Compares the state of a node, which has just applied the entries from `from` on, with the reference.
+    fn compare_with_reference(
         &mut self,
         at: usize,
+        replica: &Replica<Store>,
         from: Index,
-        to: Index,
     ) -> Result<(), Violation> {
-        let (Some(replica), Some(reference)) = (self.nodes[at].replica(), &mut self.reference)
-        else {
+        let (false, Some(reference)) = (self.nodes[at].is_former, &mut self.reference) else {
             return Ok(());
         };
+        let to = Observed::of(replica).applied;
         let compared = reference.compare(replica.machine(), (from, to));
         compared.map_err(|wrong| format!("after {to} entries, {} has {wrong}", node_at(at)))
     }
@@ -50,7 +143,9 @@ impl World {
     /// Checks the whole logs of all nodes.
     pub(super) fn sweep(&mut self) -> Result<(), Violation> {
         let hosts = hosts(&self.nodes);
-        let checked = hosts.iter().try_for_each(|host| oracle::check_node(host.node));
+        let mut running =
+            self.nodes.iter().filter_map(|node| Some((node.replica()?, &node.disk.records)));
+        let checked = running.try_for_each(|(replica, disk)| oracle::check_replica(replica, disk));
         let checked = checked.and_then(|()| self.oracle.check_cluster(&hosts));
         checked.map_err(|violation| self.record_dispute(&violation))
     }
@@ -63,7 +158,7 @@ impl World {
         }
         self.tally.operations += self.history.len() as u64;
 
-        let verdict = check(std::mem::take(&mut self.history), None, &BOUNDS)
+        let verdict = check(mem::take(&mut self.history), None, &BOUNDS)
             .map_err(|unproven| unproven.to_string())?;
         if let Verdict::Invalid { operations, .. } = &verdict {
             self.dispute.until_us = operations.iter().filter_map(|done| done.completed).max();
@@ -85,6 +180,23 @@ impl World {
 fn hosts(nodes: &[Node]) -> Vec<Host<'_, Store>> {
     let present = nodes.iter().enumerate().filter(|(_, node)| !node.is_former);
     present
-        .map(|(at, node)| Host { id: node_at(at), disk: node.disk_id(), node: &node.memory })
+        .map(|(at, node)| Host {
+            id: node_at(at),
+            disk: node.disk_id(),
+            replica: node.replica(),
+            durable: &node.disk.records.durable,
+        })
         .collect()
+}
+
+/// Takes the items. An empty list keeps its memory.
+fn set_aside<T>(items: &mut Vec<T>) -> Vec<T> {
+    if items.is_empty() { Vec::new() } else { mem::take(items) }
+}
+
+fn prepend<T>(mut earlier: Vec<T>, items: &mut Vec<T>) {
+    if !earlier.is_empty() {
+        earlier.append(items);
+        *items = earlier;
+    }
 }

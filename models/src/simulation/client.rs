@@ -1,14 +1,14 @@
 //! Simulated clients. Each is a sequential program on the real client library, which opens its sessions,
 //! searches the leader, repeats requests and decides their outcomes. The program records its operations.
 
-use super::border::node_at;
-use super::exchange::{Request, Response};
-use super::link::{File, Link, measured};
+use super::datagrams::Datagram;
+use super::link::{File, Link, Sent, measured};
+use super::node::{node_at, position};
 use super::plan::Plan;
 use fastrand::Rng;
-use node::client::{self, Cause, Cluster, Done, Failure, Outcome};
+use node::client::{self, Cause, Done, Failure, Outcome};
 use node::internal::ClusterId;
-use node::internal::Transport;
+use node::internal::{Event, Transport};
 use node::internal::{Proposer, Sizes, Unfinished};
 use node::kv::Reply;
 use node::kv::mvcc::{Receipt, Upgrade};
@@ -16,8 +16,9 @@ use node::protocol::NodeId;
 use node::wire::ResponseBody;
 use quorate_consistency::check::{self, Operation, Seen};
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::sync::LazyLock;
+use std::mem;
+use std::net::SocketAddr;
+use std::rc::Rc;
 use std::time::Instant;
 
 /// An action on a key, whose value is none if the key is missing.
@@ -28,12 +29,6 @@ pub type Recorded = (u8, Operation<Option<u64>>);
 
 /// The time limit of an operation that is never given up.
 const ENDLESS_US: u64 = 1 << 40;
-
-/// A cluster with one group and the default limits. Its nodes do not matter.
-static ONE_GROUP: LazyLock<Cluster> = LazyLock::new(|| {
-    let text = br#"{"cluster": "simulated", "nodes": [{"id": 1, "address": "127.0.0.1:1"}]}"#;
-    Cluster::parse(Path::new("cluster.json"), text).expect("it is valid")
-});
 
 /// One client. After an indeterminate operation, it continues as a new process.
 #[derive(Clone)]
@@ -84,7 +79,9 @@ pub enum Call {
 /// What the simulation must do for a client.
 #[derive(Default)]
 pub struct Step {
-    pub requests: Vec<Request>,
+    pub events: Vec<(NodeId, Event)>,
+    pub requests: Vec<Sent>,
+    pub datagrams: Vec<(SocketAddr, Rc<[u8]>)>,
     /// When to report a timeout.
     pub timeout_us: Option<u64>,
     pub end: Option<End>,
@@ -110,13 +107,16 @@ impl Counter {
 }
 
 impl Client {
-    /// A client that starts with this cluster file. `own`: a new number.
-    pub fn new(own: u64, link: Link, file: &File, sizes: Sizes) -> Client {
-        let (nodes, now_us): (Vec<NodeId>, _) = (file.keys().copied().collect(), link.now_us);
+    /// A client that starts with this cluster file.
+    pub fn new(link: Link, file: &File, sizes: Sizes) -> Client {
+        let nodes = Vec::from_iter(file.keys().copied());
+        let now_us = link.virtual_us(link.now());
+        let own = link.client;
+        let cluster = link.cluster.clone();
         let mut client = Client {
             own,
             process: own,
-            proposer: Proposer::simulated(link, &ONE_GROUP, own, &nodes, sizes),
+            proposer: Proposer::simulated(link, &cluster, own, &nodes, sizes),
             file: File::new(),
             listed: BTreeSet::new(),
             sizes,
@@ -153,10 +153,10 @@ impl Client {
         now_us: u64,
         ids: &mut Counter,
     ) -> Option<Recorded> {
-        let &mut Link { epoch, is_stubborn, .. } = self.proposer.transport();
-        let link = Link::new(epoch, now_us, is_stubborn);
-        let started = Client::new(ids.next(), link, file.unwrap_or(&self.file), self.sizes);
-        let old = std::mem::replace(self, Client { until_us: self.until_us, ..started });
+        let Link { epoch, cluster, .. } = self.proposer.transport();
+        let link = Link::new(ids.next(), cluster.clone(), *epoch, now_us);
+        let started = Client::new(link, file.unwrap_or(&self.file), self.sizes);
+        let old = mem::replace(self, Client { until_us: self.until_us, ..started });
         old.pending?.indeterminate(old.process)
     }
 
@@ -168,7 +168,7 @@ impl Client {
 
     /// Starts the convergence phase: the client continues until `until_us`, and gives up no new operation.
     pub fn continue_until(&mut self, until_us: u64) {
-        (self.until_us, self.proposer.transport().is_stubborn) = (Some(until_us), false);
+        self.until_us = Some(until_us);
     }
 
     /// Describes the operation in progress, for messages; none if the client is idle.
@@ -233,31 +233,40 @@ impl Client {
         self.timeout_us.take_if(|at| *at == now_us).is_some()
     }
 
-    /// Takes a response, which may belong to an earlier operation. Returns the end of the operation if the user
+    /// Takes a datagram for the next turn.
+    pub fn receive(&mut self, datagram: Datagram) {
+        self.proposer.transport().socket().inbox.push(datagram);
+    }
+
+    /// Notes an event, which may belong to an earlier operation. Returns the end of the operation if the user
     /// gives it up: the client was refused, or lost its session after its time. Clients could otherwise evict
     /// each other's sessions without end.
-    pub fn receive(&mut self, response: Response, now_us: u64, ids: &mut Counter) -> Option<End> {
-        self.set_time(now_us);
-        if let Some(ResponseBody::Joined { nodes, .. }) = &response.body {
-            self.listed.extend(nodes.iter().map(|(node, _)| *node));
-        }
-        let pending =
-            self.pending.as_mut().filter(|pending| pending.requests.contains(&response.id));
-        let is_expired = response.body == Some(ResponseBody::Reply(Reply::Expired));
-        let is_result =
-            matches!(&response.body, Some(ResponseBody::Reply(it)) if *it != Reply::Overfull);
-        let is_ours = self.proposer.transport().arrive(response);
+    fn notice(&mut self, event: &Event, now_us: u64, ids: &mut Counter) -> Option<End> {
+        let is_ours = !matches!(event, Event::Refusal(_));
         self.was_refused |= !is_ours;
-        let pending = pending?;
-        if is_ours && is_result {
-            pending.since_us = now_us;
+        let mut is_expired = false;
+        if let Event::Response(response) = event {
+            if let ResponseBody::Joined { nodes, .. } = &response.body {
+                self.listed.extend(nodes.iter().map(|(node, _)| *node));
+            }
+            let pending = self
+                .pending
+                .as_mut()
+                .filter(|pending| pending.requests.contains(&response.number))?;
+            if let ResponseBody::Reply(reply) = &response.body
+                && *reply != Reply::Overfull
+            {
+                pending.since_us = now_us;
+                is_expired = *reply == Reply::Expired;
+            }
         }
         let is_late = self.until_us.is_some_and(|until_us| now_us >= until_us);
-        if self.is_persistent || is_ours && !(is_expired && is_late) {
+        if self.pending.is_none() || self.is_persistent || is_ours && !(is_expired && is_late) {
             return None;
         }
+
         let directory = self.proposer.transport().directory().clone();
-        let listed = std::mem::take(&mut self.listed);
+        let listed = mem::take(&mut self.listed);
         let recorded = self.restart(None, now_us, ids);
         // Only a refused program must start again. Another one still knows where the cluster has moved.
         if is_ours {
@@ -273,23 +282,31 @@ impl Client {
         self.set_time(now_us);
         let next = self.proposer.turn();
         let link = self.proposer.transport();
-        let (requests, next_us) = (std::mem::take(&mut link.outbox), link.virtual_us(next));
+        let next_us = link.virtual_us(next).max(now_us + 1);
+        let events = mem::take(&mut link.events);
+        let requests = mem::take(&mut link.sent);
+        let datagrams = mem::take(&mut link.socket().outbox);
         let end = match (self.proposer.finished(), self.proposer.completed()) {
             (None, None) => None,
             (Some((_, result)), None) => self.pending.take().map(|_| End::Called(result)),
             (None, Some((_, outcome))) => Some(End::Done(self.complete(outcome, now_us, ids)?)),
             (Some(_), Some(_)) => return Err("two operations of one client have ended".into()),
         };
+        if let Some(given_up) = events.iter().find_map(|(_, event)| self.notice(event, now_us, ids))
+        {
+            return Ok(Step { events, end: Some(given_up), ..Step::default() });
+        }
+
         let mut timeout_us = None;
         if let Some(pending) = &mut self.pending {
             for request in &requests {
-                pending.requests.insert(request.id);
-                pending.attempts = (pending.attempts.0 + 1, request.node);
+                pending.requests.insert(request.number);
+                pending.attempts = (pending.attempts.0 + 1, position(request.node));
             }
             timeout_us = Some(next_us).filter(|next| self.timeout_us.is_none_or(|at| *next < at));
             self.timeout_us = timeout_us.or(self.timeout_us);
         }
-        Ok(Step { requests, timeout_us, end })
+        Ok(Step { events, requests, datagrams, timeout_us, end })
     }
 
     fn begin(&mut self, action: Option<(u8, Action)>, plan: &Plan, now_us: u64, random: &mut Rng) {
@@ -322,7 +339,7 @@ impl Client {
         let (key, action) = pending.action.expect("requests of level 2 have receipts");
         let action = match (action, outcome) {
             (_, Outcome::Indeterminate(why)) if why != Cause::UnexpectedReply => {
-                return Ok(pending.indeterminate(std::mem::replace(&mut self.process, ids.next())));
+                return Ok(pending.indeterminate(mem::replace(&mut self.process, ids.next())));
             }
             // If such a write takes effect nevertheless, a read finds a value that was never written.
             (_, Outcome::Fail(Failure::NotSent(_) | Failure::Unswapped)) => return Ok(None),
@@ -353,7 +370,7 @@ impl Client {
 
     fn set_time(&mut self, now_us: u64) -> Instant {
         let link = self.proposer.transport();
-        link.now_us = now_us;
+        link.socket().now = link.epoch + measured(now_us);
         link.now()
     }
 }

@@ -5,18 +5,14 @@
 //!
 //! Finally, many writes at once must be decided at full speed, and all replicas must agree.
 
-use super::border::position;
 use super::checks::Violation;
 use super::client::{Client, End};
-use super::exchange::{Body, Request};
 use super::link::WAIT_US_MAX;
-use super::node::Node;
+use super::node::{Node, position};
 use super::plan::Fault;
-use super::queue::Event;
 use super::world::World;
-use node::internal::Format;
 use node::kv::Command;
-use node::protocol::{Index, NodeId, Replica};
+use node::protocol::{Body, Index, NodeId, Replica};
 use quorate_core::oracle::replica_text;
 
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
@@ -69,6 +65,7 @@ impl World {
     /// Heals links and nodes. Stuck disks stay stuck.
     pub(super) fn end_faults(&mut self) -> Result<(), Violation> {
         self.converging = true;
+        self.plan.turn_us = 0;
         self.links.heal(50..FAST_US, 0);
         (self.plan.sync_us, self.plan.save_us) = (50..FAST_US, 100..1_000);
         self.plan.level_2.iter_mut().for_each(|level_2| level_2.apply_us = 50..FAST_US);
@@ -76,7 +73,8 @@ impl World {
         for node in 0..self.plan.nodes {
             let healed = &mut self.nodes[node];
             (healed.paused_until_us, healed.slow_disk_until_us) = (0, 0);
-            (healed.clock_percent, healed.failing_sync_us) = (None, None);
+            healed.clock.set_percent(100, self.queue.now_us());
+            healed.failing_sync_us = None;
             self.resume(node);
             self.restart(node)?;
         }
@@ -248,14 +246,13 @@ impl World {
         let room_bytes = free.fold(limits.undecided_bytes_max.min(limits.snapshot_bytes), u64::min);
         let count = (room_bytes / bytes).min(limits.undecided_max).min(400) / 2;
         let turns = 2 + count * bytes / limits.window_bytes.max(bytes);
-        for _ in 0..count {
-            let (id, body, address) =
-                (self.ids.next(), Body::Write(entry.clone()), self.nodes[leader].address);
-            let request =
-                Request { node: leader, address, format: Format::of(None), client: 0, id, body };
-            self.queue.after(0, Event::Request(request));
-        }
         let goal = Index(self.decided_count() + count);
+        self.take_turn(leader, |driver, host| {
+            for number in 0..count {
+                // No client has this call, so the replies are dropped.
+                driver.groups.request(host, 0, u64::MAX, number, Body::Write(&entry));
+            }
+        })?;
         let until_us = self.queue.now_us() + turns * 3 * FAST_US;
         while self.voters().any(|replica| replica.status().accepted < goal) {
             if self.queue.now_us() > until_us {

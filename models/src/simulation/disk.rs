@@ -1,27 +1,180 @@
-//! The parts of a simulated disk that [`node::memory::Disk`] lacks: an identity file, torn records and flipped
-//! bits. A torn record is lost, and a node refuses to start with a corrupt one. This assumes that
-//! checksums detect both, which `node/tests/wal_crash` tests on real files.
+//! The data directory of a simulated node: the real files, and the state that they must contain.
 
+use super::files::{Files, directory};
+use fastrand::Rng;
+use node::identity::DataDir;
 use node::internal::Stored;
+use node::internal::driver::{Batch, Progress, Recovered, Segments, recover};
+use node::kv::Store;
+use node::protocol::{Config, Durable, GroupId, Index};
+use node::storage::Storage;
+use node::wal::format::{HEADER_BYTES, MARK_BYTES};
+use node::wal::{Options, read_groups};
+use node::{memory, snapshot};
 
-/// The disk of one node, except for its records and snapshots.
-#[derive(Clone)]
+/// The only group of a simulated cluster.
+const GROUP: GroupId = GroupId(0);
+
+const NEVER_FAILS: &str = "writes to files in memory succeed";
+
+/// The disk of one node.
 pub struct Disk {
+    pub files: Files,
+    /// None while the node is down.
+    segments: Option<Segments<Files>>,
+    segment_bytes: u64,
+    /// The offset of the last batch in the last segment.
+    last_batch: usize,
     /// The content of the identity file.
     pub identity: Stored,
-    /// The number of records on the disk.
-    pub records: usize,
-    /// Whether the last crash left a part of another record.
-    pub torn: bool,
+    /// The records as the replica has written them, for the oracle.
+    pub records: memory::Disk,
     /// Whether a bit was flipped. A correct node refuses to start from this disk.
     pub damaged: bool,
-    /// The flipped bit, if it is in a record and not in the snapshot.
-    pub corrupt: Option<String>,
+}
+
+impl Clone for Disk {
+    fn clone(&self) -> Disk {
+        let files = self.files.copy();
+        let mut segments = self.segments.clone();
+        if let Some(segments) = &mut segments {
+            segments.set_storage(files.clone());
+        }
+        Disk {
+            files,
+            segments,
+            identity: self.identity.clone(),
+            records: self.records.clone(),
+            ..*self
+        }
+    }
 }
 
 impl Disk {
     /// Creates a formatted disk.
-    pub fn new(identity: Stored) -> Disk {
-        Disk { identity, records: 0, torn: false, damaged: false, corrupt: None }
+    pub fn new(identity: Stored, segment_bytes: u64) -> Disk {
+        let files = Files::default();
+        identity.write(&files, directory()).expect(NEVER_FAILS);
+        Disk {
+            files,
+            segments: None,
+            segment_bytes,
+            last_batch: HEADER_BYTES,
+            identity,
+            records: memory::Disk::default(),
+            damaged: false,
+        }
+    }
+
+    /// Reads the files as a starting node does. Fails if it refuses them, or if they differ from the records.
+    pub fn open(
+        &mut self,
+        config: Config,
+        initial: &Store,
+        random: u32,
+    ) -> Result<Recovered, String> {
+        let loaded = DataDir::load(self.files.clone(), directory(), &self.identity.record.identity);
+        let mut dir = loaded.map_err(|refused| refused.to_string())?;
+        let (segments, recovered) = recover(
+            self.files.clone(),
+            directory(),
+            &mut dir,
+            self.options(),
+            vec![config],
+            initial,
+            random,
+        )
+        .map_err(|failure| failure.to_string())?;
+
+        let found = recovered.log.states().remove(&GROUP).unwrap_or_default();
+        let synced = std::mem::replace(&mut self.records.durable, found.clone());
+        let votes = |state: &Durable| (state.promise(), state.accepted(), state.snapshot());
+        if !self.damaged && (votes(&found), found.log()) != (votes(&synced), synced.log()) {
+            return Err(format!(
+                "its log has {:?}, but it has synced {:?}",
+                found.summary(),
+                synced.summary()
+            ));
+        }
+        self.identity = recovered.identity.clone();
+        self.segments = Some(segments);
+        self.last_batch = HEADER_BYTES;
+        Ok(recovered)
+    }
+
+    /// Replaces the identity file.
+    pub fn record(&mut self, identity: Stored) {
+        identity.write(&self.files, directory()).expect(NEVER_FAILS);
+        self.identity = identity;
+    }
+
+    /// Writes and syncs a batch.
+    pub fn commit(&mut self, batch: &mut Batch) {
+        let size_bytes = batch.size_bytes();
+        self.segments.as_mut().expect("the node runs").commit(batch).expect(NEVER_FAILS);
+        self.last_batch = self.progress().synced.offset as usize - size_bytes;
+    }
+
+    pub fn progress(&self) -> Progress {
+        self.segments.as_ref().expect("the node runs").progress()
+    }
+
+    /// Writes only the start of a batch. Returns the number of unsynced records that survive.
+    pub fn tear(&mut self, batch: &mut Batch, random: &mut Rng) -> Result<usize, String> {
+        // Not within the mark: its bytes are random, so the result would not follow from the seed.
+        let kept_bytes = if random.u8(0..3) == 0 {
+            batch.size_bytes()
+        } else {
+            random.usize(MARK_BYTES..=batch.size_bytes())
+        };
+        self.files.tear_next_append(kept_bytes);
+        self.commit(batch);
+
+        let mut groups = read_groups(&self.files, directory(), self.options())
+            .map_err(|refused| refused.to_string())?;
+        let found = groups.remove(&GROUP).unwrap_or_default();
+        let mut state = self.records.durable.clone();
+        let mut unsynced = self.records.unsynced.iter().flat_map(|write| &write.records);
+        let mut kept = 0;
+        while state != found {
+            let record = unsynced.next().ok_or("a torn log has no prefix of its records")?;
+            state.replay(record).map_err(|contradiction| contradiction.to_string())?;
+            kept += 1;
+        }
+        Ok(kept)
+    }
+
+    /// Closes the log. Of the unsynced records, only the first `kept` survive.
+    pub fn close(&mut self, kept: usize) -> Result<(), memory::Broken> {
+        self.segments = None;
+        let mut stopped =
+            memory::Node::<Store> { replica: None, disk: std::mem::take(&mut self.records) };
+        stopped.crash(kept)?;
+        self.records = stopped.disk;
+        Ok(())
+    }
+
+    /// Flips a bit of the snapshot or of the log. The last batch is left alone: damage there looks like a torn write,
+    /// so that is the one place where a flipped bit can undo a promise.
+    pub fn flip_bit(&mut self, random: &mut Rng) {
+        let index = self.records.durable.snapshot();
+        let (name, end) = if index > Index::ZERO && random.bool() {
+            (snapshot::name(GROUP, index), usize::MAX)
+        } else {
+            let names = self.files.list(directory()).expect(NEVER_FAILS);
+            let last = names.into_iter().rfind(|name| name.starts_with("wal-"));
+            (last.expect("the node has run"), self.last_batch)
+        };
+        let flipped = self.files.edit(&name, |content| {
+            let at = random.usize(0..end.min(content.len()));
+            content[at] ^= 1 << random.u8(0..8);
+        });
+        flipped.expect("the snapshot that the log names exists");
+        self.damaged = true;
+    }
+
+    fn options(&self) -> Options {
+        let record = &self.identity.record;
+        Options { segment_bytes: self.segment_bytes, ..Options::new(record.node(), record.log) }
     }
 }

@@ -67,7 +67,7 @@ impl World {
         let drawn = self.random.choice(&voters).copied();
         let victim = self.leader().filter(|_| self.random.bool()).or(drawn).filter(|_| has_spare);
         let mut timeouts = if self.plan.changes_members() { 4 } else { 1 };
-        if self.plan.packets.is_some() && self.random.u8(0..4) > 0 {
+        if self.plan.bottleneck.is_some() && self.random.u8(0..4) > 0 {
             return self.tolerate_narrow_links(victim);
         }
         match (self.random.u8(0..12), victim) {

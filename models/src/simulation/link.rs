@@ -1,37 +1,51 @@
-//! The clock and the socket of a simulated client. Everything above them is the real client library.
+//! The clock and the socket of a simulated client, below the real client library; and what passes through its link.
 
-use super::border::position;
-use super::exchange::{Body, Request, Response};
-use node::internal::{Directory, Event, Transport};
+use super::datagrams::Datagram;
+use node::config::Cluster;
+use node::internal::transport::Upload;
+use node::internal::{self, Directory, Endpoint, Event, Transport};
 use node::protocol::NodeId;
-use node::wire::{self, GroupId, Mismatch, RequestBody};
+use node::wire::{Request, RequestBody, Run};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 /// How much faster the clock of a client runs. Its shortest timeout is then 10 ms, so it retries while
 /// a write is still under way.
 const SPEED: u32 = 10;
+
 /// The longest time that a search waits for one node.
 pub const WAIT_US_MAX: u64 = 800_000 / SPEED as u64;
-/// The number of times in a row that a stubborn link sends a request to the same node.
-const STUBBORN_ATTEMPTS: u32 = 4;
 
 /// A copy of the cluster file: the address of each node that it names.
 pub type File = BTreeMap<NodeId, SocketAddr>;
 
 #[derive(Clone)]
+pub struct Socket {
+    pub now: Instant,
+    pub inbox: Vec<Datagram>,
+    pub outbox: Vec<(SocketAddr, Rc<[u8]>)>,
+}
+
+/// The real link of a client, with a record of its requests and events.
+#[derive(Clone)]
 pub struct Link {
+    /// The number of the client.
+    pub client: u64,
+    pub cluster: Rc<Cluster>,
     pub epoch: Instant,
-    pub now_us: u64,
-    directory: Directory,
-    /// Whether repeated requests go to the node that got the first copy and has not replied, wherever the
-    /// client sends them. So one leader decides a command several times.
-    pub is_stubborn: bool,
-    /// The number and the node of the last request, and its copies since the last response.
-    last: Option<(u64, NodeId, u32)>,
-    pub outbox: Vec<Request>,
-    inbox: Vec<(NodeId, Event)>,
+    real: internal::Link<Socket>,
+    pub sent: Vec<Sent>,
+    pub events: Vec<(NodeId, Event)>,
+}
+
+#[derive(Clone)]
+pub struct Sent {
+    pub node: NodeId,
+    pub number: u64,
+    /// None unless the request is a write.
+    pub entry: Option<Vec<u8>>,
 }
 
 /// Returns a virtual time as the clock of a client measures it.
@@ -39,10 +53,21 @@ pub fn measured(time_us: u64) -> Duration {
     Duration::from_micros(time_us) * SPEED
 }
 
+/// Returns the client and its count of requests, which the number of a simulated request contains.
+pub fn request_name(number: u64) -> (u64, u64) {
+    ((number >> 40) % (1 << 20), (number >> 20) % (1 << 20))
+}
+
 impl Link {
-    pub fn new(epoch: Instant, now_us: u64, is_stubborn: bool) -> Link {
-        let (directory, outbox, inbox) = Default::default();
-        Link { epoch, now_us, directory, is_stubborn, last: None, outbox, inbox }
+    pub fn new(client: u64, cluster: Rc<Cluster>, epoch: Instant, now_us: u64) -> Link {
+        let socket =
+            Socket { now: epoch + measured(now_us), inbox: Vec::new(), outbox: Vec::new() };
+        let real = internal::Link::with_endpoint(socket, &cluster, None, [client; 3]);
+        Link { client, cluster, epoch, real, sent: Vec::new(), events: Vec::new() }
+    }
+
+    pub fn socket(&mut self) -> &mut Socket {
+        &mut self.real.endpoint
     }
 
     /// Returns the virtual time at which the clock of the client reaches `time`.
@@ -50,63 +75,97 @@ impl Link {
         let since = time.saturating_duration_since(self.epoch);
         since.as_nanos().div_ceil(1_000 * u128::from(SPEED)) as u64
     }
-
-    /// Takes a datagram. Returns false if its node belongs to another life of the cluster.
-    pub fn arrive(&mut self, Response { from, client, id, body }: Response) -> bool {
-        let (node, _, format) = from;
-        let Some(body) = body.filter(|_| self.directory.screen(node, format)) else {
-            self.inbox.push((node, Event::Refusal(Mismatch::ClusterId)));
-            return false;
-        };
-        self.directory.learn(from, &body, self.now());
-        self.last = None;
-        let response = wire::Response { client, number: id, group: GroupId(0), body };
-        self.inbox.push((node, Event::Response(response)));
-        true
-    }
 }
 
-impl Transport for Link {
+impl Endpoint for Socket {
     fn now(&self) -> Instant {
-        self.epoch + measured(self.now_us)
+        self.now
     }
 
-    fn directory(&mut self) -> &mut Directory {
-        &mut self.directory
+    fn run_max(&self) -> usize {
+        1
     }
 
-    fn add(&mut self, _: NodeId) {}
-
-    fn send(&mut self, node: NodeId, request: &wire::Request<'_>, now: Instant, _: bool) -> bool {
-        let &wire::Request { client, number: id, body, .. } = request;
-        let (node, copies) = match self.last {
-            Some((last, to, copies))
-                if self.is_stubborn && last == id && copies < STUBBORN_ATTEMPTS =>
-            {
-                (to, copies + 1)
-            }
-            _ => (node, 1),
-        };
-        self.last = Some((id, node, copies));
-        let Some(address) = self.directory.select(node, now) else { return false };
-        let body = match body {
-            RequestBody::Write(entry) => Body::Write(entry.to_vec()),
-            RequestBody::Read(key) => Body::Read(key.to_vec()),
-            RequestBody::Route(_) => Body::Route,
-            other => unreachable!("no simulated client sends {other:?}"),
-        };
-        let format = self.directory.format(node);
-        self.outbox.push(Request { node: position(node), address, format, client, id, body });
-        true
+    fn send(&mut self, to: SocketAddr, run: &Run<'_>) {
+        self.outbox.push((to, run.contents.into()));
     }
 
-    fn flush(&mut self) {}
-
-    fn receive(&mut self, _: Instant, mut take: impl FnMut(NodeId, Event)) {
-        self.inbox.drain(..).for_each(|(node, event)| take(node, event));
+    fn receive(&mut self, mut take: impl FnMut(&[u8], SocketAddr, Instant)) {
+        for datagram in self.inbox.drain(..) {
+            take(&datagram.bytes, datagram.from, self.now);
+        }
     }
 
     fn has_more(&self) -> bool {
         false
+    }
+
+    /// Only the operator changes what a client knows of the cluster file.
+    fn resolve(&mut self, _: Instant) {}
+
+    fn next_resolved(&mut self) -> Option<(NodeId, Vec<SocketAddr>)> {
+        None
+    }
+}
+
+impl Transport for Link {
+    fn send(
+        &mut self,
+        node: NodeId,
+        request: &Request<'_>,
+        now: Instant,
+        after_loss: bool,
+    ) -> bool {
+        let entry =
+            if let RequestBody::Write(entry) = request.body { Some(entry.to_vec()) } else { None };
+        self.sent.push(Sent { node, number: request.number, entry });
+        self.real.send(node, request, now, after_loss)
+    }
+
+    fn receive(&mut self, now: Instant, mut take: impl FnMut(NodeId, Event)) {
+        self.real.receive(now, |node, event| {
+            self.events.push((node, event.clone()));
+            take(node, event);
+        });
+    }
+
+    fn now(&self) -> Instant {
+        self.real.now()
+    }
+
+    fn directory(&mut self) -> &mut Directory {
+        self.real.directory()
+    }
+
+    fn add(&mut self, node: NodeId) {
+        self.real.add(node);
+    }
+
+    fn has_room(&self, node: NodeId, size_bytes: usize) -> bool {
+        self.real.has_room(node, size_bytes)
+    }
+
+    fn upload(&self, node: NodeId, number: u64) -> Upload {
+        self.real.upload(node, number)
+    }
+
+    fn is_downloading(&self, now: Instant) -> bool {
+        self.real.is_downloading(now)
+    }
+
+    fn has_congestion_control(&self, leader: Option<NodeId>) -> bool {
+        self.real.has_congestion_control(leader)
+    }
+
+    fn next_timer(&self) -> Option<Instant> {
+        self.real.next_timer()
+    }
+
+    fn flush(&mut self) {
+        self.real.flush();
+    }
+
+    fn has_more(&self) -> bool {
+        self.real.has_more()
     }
 }

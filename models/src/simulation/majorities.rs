@@ -1,9 +1,9 @@
 //! Every majority serves: after the faults, each majority of the last roster must decide writes while all
 //! other nodes stay down. Each is tried on its own copy of the world, before any member has caught up.
 
-use super::border::position;
 use super::checks::Violation;
 use super::convergence::HEALED_TIMEOUTS_MAX;
+use super::node::position;
 use super::plan::Fault;
 use super::world::World;
 use std::mem;

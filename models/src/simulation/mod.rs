@@ -1,7 +1,10 @@
 //! The simulator runs whole clusters in virtual time. A seed determines a run down to the last
-//! step. Reading order: `plan.rs` draws the parameters of a run, `world.rs` runs it, `network.rs`,
-//! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `checks.rs` checks it.
-//! `level_2/` adds transactions, watches and leases, and `packets.rs` the streams between nodes.
+//! step. Nodes and clients are the real ones, down to the bytes of their packets and files. Only the network, the
+//! disks, the threads and the time are simulated.
+//!
+//! Reading order: `plan.rs` draws the parameters of a run, and `world.rs` runs it. `turns.rs` and `host.rs` run the
+//! nodes, `client.rs` the clients, and `nemesis.rs` the faults. `checks.rs` checks each step. `level_2/` adds
+//! transactions, watches and leases.
 //!
 //! A run has these phases:
 //!
@@ -22,13 +25,14 @@
 //!    must never decrease. If the cluster was re-created or restored, a `quorate-etcd` node left
 //!    over from the old cluster must get no result from the new cluster.
 
-mod border;
 mod checks;
 mod client;
 mod convergence;
+mod datagrams;
 mod disk;
 mod excerpt;
-mod exchange;
+mod files;
+mod host;
 mod lasting;
 mod level_2;
 mod link;
@@ -36,16 +40,17 @@ mod majorities;
 mod nemesis;
 mod network;
 mod node;
+mod operations;
 mod operator;
-mod packets;
 mod partial;
 mod plan;
 mod queue;
 mod restores;
 mod rosters;
-mod steps;
+mod starts;
 mod tally;
 mod trace;
+mod turns;
 mod world;
 
 pub use partial::Scenario;
@@ -78,7 +83,10 @@ pub struct Run<T> {
 
 impl<T> Run<T> {
     fn of(mut world: World, run: impl FnOnce(&mut World) -> Result<T, Violation>) -> Run<T> {
-        let result = guarded(|| run(&mut world)).unwrap_or_else(|panic| Err(panic.to_string()));
+        let result = guarded(|| run(&mut world)).unwrap_or_else(|panic| {
+            // The driver finishes its turn after a violation, and may fail on that.
+            Err(world.violation.take().unwrap_or(panic.to_string()))
+        });
         Run { result, dispute: world.dispute, trace: world.trace.into_lines() }
     }
 

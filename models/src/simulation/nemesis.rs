@@ -1,15 +1,11 @@
 //! The nemesis: draws faults, injects them, ends them.
 
-use super::border::{Content, Datagram};
 use super::checks::Violation;
 use super::network::Active;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
-use node::protocol::{Input, Message, Replica};
-
-/// The maximum number of replies kept for each node.
-const COPIES_MAX: usize = 200;
+use node::protocol::Replica;
 
 impl World {
     /// Injects a fault, and schedules its end and the next fault.
@@ -69,7 +65,7 @@ impl World {
                     self.tally.effective(fault);
                 }
                 let to = successor.filter(|_| self.random.bool());
-                self.step(leader, Input::HandOver(to))
+                self.take_turn(leader, |driver, host| driver.groups.hand_over(host, 0, to))
             }
             Fault::FailedSync => {
                 self.nodes[victim].failing_sync_us = Some(for_us);
@@ -111,7 +107,9 @@ impl World {
             }
             Fault::Depose => {
                 let Some(leader) = self.leader() else { return Ok(()) };
-                self.nodes[leader].clock_percent = Some(self.plan.clock_percent.start);
+                self.nodes[leader]
+                    .clock
+                    .set_percent(self.plan.clock_percent.start, self.queue.now_us());
                 let deposed_us = for_us + 3 * self.plan.election_timeout_us();
                 self.replay_replies(leader, deposed_us);
                 // The leader is isolated alone, or with too few other nodes for a quorum.
@@ -135,34 +133,18 @@ impl World {
         }
     }
 
-    /// Keeps copies of some replies, to deliver them again after several changes of leader.
-    pub(super) fn keep_copy(&mut self, datagram: &Datagram) {
-        let reply = match &datagram.content {
-            Content::Message(envelope) => matches!(
-                envelope.message,
-                Message::Confirmed { .. }
-                    | Message::Accepted { .. }
-                    | Message::Promise(_)
-                    | Message::Hello(_)
-                    | Message::HeartbeatReply { .. }
-            ),
-            Content::Greeting(_) | Content::Packet(_) => true,
-        };
-        if !reply || self.converging || self.plan.network.replay == 0 || self.random.u8(0..8) > 0 {
-            return;
-        }
-        let old_replies = &mut self.nodes[datagram.to.0].old_replies;
-        if old_replies.len() == COPIES_MAX {
-            old_replies.swap_remove(self.random.usize(0..COPIES_MAX));
-        }
-        old_replies.push(datagram.clone());
+    /// Limits the rate of all links, until the returned id ends the fault.
+    pub(super) fn limit_links(&mut self, fault: Fault) -> u64 {
+        let id = self.ids.next();
+        self.links.limit(id, fault, self.plan.bottleneck.expect("only such plans have the fault"));
+        id
     }
 
     /// Delivers old replies to a leader again, while it may be deposed.
     fn replay_replies(&mut self, leader: usize, within_us: u64) {
-        for datagram in &self.nodes[leader].old_replies {
+        for copy in &self.nodes[leader].old_replies {
             let late_us = self.random.u64(0..within_us);
-            self.queue.after(late_us, Event::Deliver(datagram.clone()));
+            self.queue.after(late_us, Event::Repeat(leader, Box::new(copy.clone())));
             self.tally.replayed += 1;
         }
     }
@@ -246,7 +228,7 @@ impl World {
     }
 
     fn set_clock(&mut self, victim: usize, fault: Fault, percent: u64) -> Result<(), Violation> {
-        self.nodes[victim].clock_percent = Some(percent);
+        self.nodes[victim].clock.set_percent(percent, self.queue.now_us());
         self.tally.effective(fault);
         Ok(())
     }
@@ -277,7 +259,7 @@ impl World {
         self.crash(victim)?;
         self.never_formed |= !self.has_formed();
         match fault {
-            Fault::FlipBit => _ = self.nodes[victim].flip_bit(&mut self.random),
+            Fault::FlipBit => self.nodes[victim].disk.flip_bit(&mut self.random),
             _ => self.wipe(victim),
         }
         if self.nodes[victim].has_lost_its_disk() {

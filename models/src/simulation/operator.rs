@@ -1,23 +1,17 @@
 //! What operators do to a cluster. During the faults, nodes get other addresses. After it has converged, the
 //! cluster may move to other nodes, be [formatted again](super::restores), or get back removed nodes or an older copy of a directory.
 
-use super::border::{node_at, position};
 use super::checks::Violation;
 use super::convergence::HEALED_TIMEOUTS_MAX;
+use super::datagrams::node_address;
 use super::link::File;
-use super::node::Node;
+use super::node::{node_at, position};
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
-use std::net::SocketAddr;
 
 /// The number of hosts on which a node may run. It is small, so that nodes return to earlier addresses.
 const HOSTS: u8 = 3;
-
-/// Returns the address of the node at position `at` on one of its hosts.
-pub fn address(at: usize, host: u8) -> SocketAddr {
-    ([10, 0, host, at as u8 + 1], 7001).into()
-}
 
 impl World {
     /// Returns a correct cluster file with the nodes at these positions.
@@ -28,7 +22,7 @@ impl World {
     /// Moves a node to another address, with its disk. It gets a correct cluster file, and so do some of the
     /// others. The roster keeps the old address.
     pub(super) fn move_node(&mut self, victim: usize, down_us: u64) -> Result<(), Violation> {
-        let to = address(victim, self.random.u8(0..HOSTS));
+        let to = node_address(victim, self.random.u8(0..HOSTS));
         if to == self.nodes[victim].address {
             return Ok(());
         }
@@ -145,7 +139,7 @@ impl World {
         self.check_history()?;
         let unaware = others.split_off(others.len().div_ceil(2));
         unaware.iter().chain([&victim]).try_for_each(|at| self.crash(*at))?;
-        let Node { memory, disk, .. } = self.nodes[victim].clone();
+        let disk = self.nodes[victim].disk.clone();
         if disk.identity.record.next != disk.identity.record.version {
             // The copy would have the same next version as the original.
             return Ok(());
@@ -156,7 +150,7 @@ impl World {
         self.note(|| format!("nemesis: starts an older copy of n{}", victim + 1));
         // No protocol is safe while the copy votes, so only its fate is checked.
         self.nodes.iter_mut().for_each(|node| node.is_former = true);
-        (self.nodes[victim].memory, self.nodes[victim].disk) = (memory, disk);
+        self.nodes[victim].disk = disk;
         let late_us = self.random.u64(0..4 * self.plan.deadline_unit_us());
         others.iter().try_for_each(|at| self.pause(*at, Fault::OlderCopy, late_us))?;
         self.restart(victim)?;

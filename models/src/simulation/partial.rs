@@ -56,7 +56,8 @@ impl Scenario {
         plan.clients = 12;
         (plan.think_us, plan.client_timeout_us, plan.attempts_max) = (0..2_000, 10_000, u32::MAX);
         (plan.faults, plan.late_us, plan.level_2) = (vec![], 0, None);
-        if plan.packets.take().is_some() {
+        plan.turn_us = 0;
+        if plan.bottleneck.take().is_some() {
             plan.value_bytes = 0;
         }
         plan

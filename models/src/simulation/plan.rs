@@ -2,12 +2,15 @@
 //! runs have few faults, others have many. Times are microseconds of virtual time.
 
 use fastrand::Rng;
+use node::config::{self, Cluster, Timing};
 use node::internal::Sizes;
+use node::internal::driver::Settings;
 use node::kv::mvcc::{PART_BYTES_MAX, Receipt, Stamp};
 use node::protocol::{Config, GroupId, Members, NodeId};
 use node::session::Limits;
 use node::wire::{DATAGRAM_BYTES, DATAGRAM_BYTES_MIN};
 use std::ops::Range;
+use std::time::Duration;
 
 /// The parameters of one run.
 #[derive(Clone, Debug)]
@@ -28,7 +31,7 @@ pub struct Plan {
     /// The interval of heartbeats, by an exact clock.
     pub tick_us: u64,
     /// The interval of retransmissions, by an exact clock.
-    pub retransmit_us: u64,
+    pub retransmit_ms: u64,
     /// The rates of faulty clocks, in percent.
     pub clock_percent: Range<u64>,
     pub clients: usize,
@@ -57,16 +60,14 @@ pub struct Plan {
     pub fault_phase_us: u64,
     /// None if the cluster stays at level 1.
     pub level_2: Option<Level2>,
-    /// None if each message between nodes is one datagram, whatever its size.
-    pub packets: Option<Packets>,
-}
-
-/// The parameters of a run whose nodes send real packets to each other.
-#[derive(Clone, Debug)]
-pub struct Packets {
+    pub settings: Settings,
     pub datagram_bytes: usize,
-    /// The limits of each link, while a fault narrows them.
-    pub bottleneck: Bottleneck,
+    /// The size of a file of the log.
+    pub segment_bytes: u64,
+    /// The duration of a node's turn. All that arrives meanwhile shares the next one.
+    pub turn_us: u64,
+    /// The limits of each link, while a fault narrows them. None if no fault does.
+    pub bottleneck: Option<Bottleneck>,
 }
 
 /// The limits of one direction of a link.
@@ -301,8 +302,8 @@ impl Fault {
     }
 }
 
-/// One in this many plans has [`Packets`]. They take several times as long as others.
-const PACKETS_EVERY: u8 = 16;
+/// One in this many plans has a [`Bottleneck`]. Their large values take several times as long as others.
+const BOTTLENECK_EVERY: u8 = 16;
 /// The maximum number of pieces in which a snapshot is sent.
 const PIECES_MAX: usize = 160;
 /// The size of a session in a snapshot, with the reply to its last request.
@@ -326,7 +327,6 @@ impl Plan {
         // Large snapshots are sent in many pieces.
         let large = random.u8(0..6) == 0;
         let value_bytes = if large { logarithmic(random, 10..400) as usize } else { 0 };
-        limits.group = GroupId(random.u32(0..4));
         limits.message_bytes = logarithmic(random, 16..4_000) as usize;
         limits.window_bytes = logarithmic(random, 16..20_000);
         limits.undecided_max = logarithmic(random, 2..10_000);
@@ -374,7 +374,7 @@ impl Plan {
             sync_us: range(random, 20..300, 60..20_000),
             save_us: range(random, 100..2_000, 1_000..300_000),
             tick_us: 20_000,
-            retransmit_us: random.u64(4_000..12_000),
+            retransmit_ms: random.u64(4..=12),
             clock_percent: if faulty_clocks { 25..300 } else { 95..106 },
             clients,
             keys: if large { random.u8(10..60) } else { random.u8(1..=4) },
@@ -390,7 +390,15 @@ impl Plan {
             late_us: if random.u8(0..16) == 0 { random.u64(0..2_000_000) } else { 0 },
             fault_phase_us: random.u64(1_000_000..8_000_000),
             level_2: None,
-            packets: None,
+            settings: Settings {
+                space_interval: Duration::from_millis(logarithmic(random, 20..1_000)),
+                uses_streams: random.u8(0..3) > 0,
+                ..Settings::default()
+            },
+            datagram_bytes: *choose(random, &[DATAGRAM_BYTES_MIN, DATAGRAM_BYTES]),
+            segment_bytes: logarithmic(random, 1_000..30_000),
+            turn_us: if random.bool() { 0 } else { logarithmic(random, 10..2_000) },
+            bottleneck: None,
         };
         // A separate generator draws the requests of operators, so that they change nothing else in a run.
         let mut random = Rng::with_seed(random.get_seed());
@@ -410,15 +418,15 @@ impl Plan {
         if random.bool() || always.upgrades {
             plan = plan.with_upgrade(&mut random);
         }
-        if random.u8(0..PACKETS_EVERY) == 0 { plan.with_packets(&mut random) } else { plan }
+        if random.u8(0..BOTTLENECK_EVERY) == 0 { plan.with_bottleneck(&mut random) } else { plan }
     }
 
-    /// Adds real packets and limited links. At level 1, each value overflows the queue of such a link.
-    fn with_packets(mut self, random: &mut Rng) -> Plan {
-        let datagram_bytes = *choose(random, &[DATAGRAM_BYTES_MIN, DATAGRAM_BYTES]);
-        let queue_bytes = datagram_bytes * random.usize(4..8);
+    /// Adds limited links. At level 1, each value overflows the queue of such a link.
+    fn with_bottleneck(mut self, random: &mut Rng) -> Plan {
+        let queue_bytes = self.datagram_bytes * random.usize(4..8);
         let bottleneck = Bottleneck { rate_mbit: logarithmic(random, 10..200), queue_bytes };
-        self.packets = Some(Packets { datagram_bytes, bottleneck });
+        self.bottleneck = Some(bottleneck);
+        self.settings.uses_streams = true;
         self.faults.push((Fault::Bandwidth, random.u32(1..8)));
         if self.level_2.is_some() {
             return self;
@@ -473,6 +481,26 @@ impl Plan {
     pub fn limits(nodes: usize) -> Config {
         let members = Members::new((1..=nodes as u16).map(NodeId));
         Config::new(GroupId(0), NodeId(1), members)
+    }
+
+    /// The cluster file, with the founders but without their addresses.
+    pub fn cluster(&self) -> Cluster {
+        let founder = |id| config::Node { id, address: ([0_u8; 4], 0).into() };
+        Cluster {
+            file: "cluster.json".into(),
+            name: "simulated".into(),
+            secret_file: None,
+            group_count: 1,
+            replication: self.limits.members.count(),
+            nodes: self.limits.members.iter().map(founder).collect(),
+            joined: Vec::new(),
+            timing: Timing {
+                heartbeat_ms: self.tick_us / 1_000,
+                retransmit_ms: self.retransmit_ms,
+                election_ticks: self.limits.election_ticks,
+            },
+            limits: config::Limits { datagram_bytes: self.datagram_bytes, ..Default::default() },
+        }
     }
 
     /// The configuration of the replica at `position`.

@@ -1,9 +1,8 @@
 //! The event queue, which determines virtual time.
 
-use super::border::Datagram;
-use super::exchange::{Request, Response};
-use super::level_2::Applied;
-use node::protocol::{Image, Index, Timer};
+use super::datagrams::{Datagram, MessageCopy};
+use node::internal::driver::Applied;
+use node::protocol::invariants::Observed;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -12,15 +11,13 @@ use std::collections::BinaryHeap;
 #[derive(Clone)]
 pub enum Event {
     Deliver(Datagram),
-    Timeout { node: usize, incarnation: u64, timer: Timer },
-    LinkTimeout(usize),
+    Repeat(usize, Box<MessageCopy>),
+    Turn(usize),
     Synced { node: usize, incarnation: u64 },
-    Saved { node: usize, incarnation: u64, index: Index, image: Image },
+    Saved { node: usize, incarnation: u64 },
     Recorded { node: usize, incarnation: u64 },
-    Applied { node: usize, incarnation: u64, applied: Box<Applied> },
+    Applied { node: usize, incarnation: u64, applied: Box<(Applied, Observed)> },
     Watch(usize),
-    Request(Request),
-    Response(Response),
     NextOperation(usize),
     ClientTimeout(usize),
     NextFault,

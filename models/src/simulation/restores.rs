@@ -198,8 +198,7 @@ impl World {
         });
         let founders = self.plan.limits.members.count();
         let voters = self.voter_positions();
-        let borders = voters.iter().filter_map(|at| self.nodes[*at].border.as_ref());
-        let cluster_id = borders.filter_map(|border| border.peers.admission.cluster_id()).next();
+        let cluster_id = voters.iter().find_map(|at| self.nodes[*at].driver.as_ref()?.cluster_id());
         // A majority of the old members would go on to serve, as a cluster of its own.
         let mut spared = self.roster().members.quorum() - 1;
         for at in 0..self.plan.nodes {

@@ -1,15 +1,14 @@
 //! Changes of members: the nemesis draws new members, replaces disks, and shuts down those that are no
 //! longer members.
 
-use super::border::node_at;
 use super::checks::Violation;
-use super::node::Node;
-use super::operator::address;
+use super::datagrams::node_address;
+use super::node::{Node, node_at};
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
 use node::kv::Store;
-use node::protocol::{Index, Input, Log, Member, Members, Refusal, Roster};
+use node::protocol::{Index, Log, Member, Members, Refusal, Roster};
 use quorate_core::oracle::Oracle;
 
 /// The number of times that a change is requested before it is given up.
@@ -61,7 +60,7 @@ impl World {
             let (node, disk, own) =
                 (node_at(*at), self.nodes[*at].disk_id(), self.nodes[*at].address);
             // As with `kv member`: a member keeps its listed address, and a founder that has not moved has none.
-            let is_known = *at < self.founders.count() && own == address(*at, 0);
+            let is_known = *at < self.founders.count() && own == node_address(*at, 0);
             let listed = members.position_of_disk(node, disk).map(|at| members.list()[at].address);
             Member {
                 node,
@@ -97,7 +96,7 @@ impl World {
         }
         if roster.members != members {
             self.note(|| format!("nemesis: requests {roster} from n{}", at + 1));
-            self.step(at, Input::Change(&roster))?;
+            self.take_turn(at, |driver, host| _ = driver.groups.change(host, 0, &roster))?;
         }
         Ok(())
     }
@@ -114,7 +113,7 @@ impl World {
         let members = &replica.config().members;
         let has_entered = |position: &usize| {
             let node = &self.nodes[usize::from(members.at(*position).0) - 1];
-            node.memory.disk.durable.promise().roster() >= number
+            node.disk.records.durable.promise().roster() >= number
         };
         if !members.is_quorum((0..members.count()).filter(has_entered).collect()) {
             return Err(format!("n{} leads before a quorum has entered roster {number}", at + 1));
@@ -171,7 +170,7 @@ impl World {
         };
         self.led != number
             || self.nodes.iter().any(|node| {
-                ends_sealed(node.memory.disk.durable.log())
+                ends_sealed(node.disk.records.durable.log())
                     || node.replica().is_some_and(|replica| ends_sealed(replica.log()))
             })
     }

@@ -1,5 +1,6 @@
 //! Records the steps of a run: always as a hash, and as text on request.
 
+use super::link::request_name;
 use crate::hash::WordHasher;
 use node::kv::Store;
 use node::protocol::invariants::Observed;
@@ -146,7 +147,8 @@ fn describe(node: NodeId, input: &Input<'_>) -> (Subject, String) {
         Input::Change(roster) => (Subject::Fault, format!("{node} changes to {roster}")),
         Input::HandOver(None) => (Subject::Fault, format!("{node} is drained")),
         Input::HandOver(Some(to)) => (Subject::Fault, format!("{node} hands over to {to}")),
-        Input::Request(Request { client, number, body, .. }) => {
+        Input::Request(Request { number, body, .. }) => {
+            let (client, number) = request_name(*number);
             let request = match body {
                 Body::Read(key) => format!("get {}", key.escape_ascii()),
                 Body::Write(entry) => entry_text::<Store>(entry),

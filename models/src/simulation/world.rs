@@ -1,24 +1,25 @@
 //! One simulated cluster with its clients and its nemesis, in virtual time.
 
-use super::border::node_at;
 use super::checks::Violation;
 use super::client::{Client, Counter};
+use super::datagrams::{node_address, node_of};
 use super::excerpt::Dispute;
 use super::level_2::{Callers, Reference};
 use super::link::{File, Link};
 use super::network::{Active, Links};
-use super::node::Node;
-use super::operator::address;
+use super::node::{Node, node_at};
 use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
-use super::tally::Tally;
+use super::tally::{Case, Tally};
 use super::trace::{Subject, Trace};
 use crate::watchdog;
 use fastrand::Rng;
+use node::config::Cluster;
 use node::kv::Store;
-use node::protocol::{Ballot, Config, Input, Members, Output, Replica, Timer};
+use node::protocol::{Ballot, Config, Members, Replica};
 use quorate_consistency::check::Operation;
 use quorate_core::oracle::{Events, Oracle};
+use std::rc::Rc;
 use std::time::Instant;
 
 /// The state of a run.
@@ -31,8 +32,8 @@ pub struct World {
     pub(super) links: Links,
     pub(super) clients: Vec<Client>,
     pub(super) callers: Callers,
-    /// The requests that were barriers, by their clients and ids.
-    pub(super) barriers: std::collections::BTreeSet<(u64, u64)>,
+    /// The cluster file, without addresses.
+    pub(super) cluster: Rc<Cluster>,
     pub(super) ids: Counter,
     pub(super) oracle: Oracle<Store>,
     /// The events of the step that is not checked yet.
@@ -44,7 +45,8 @@ pub struct World {
     pub(super) dispute: Dispute,
     pub(super) tally: Tally,
     pub(super) trace: Trace,
-    pub(super) output: Output<Store>,
+    /// A violation in the present turn.
+    pub(super) violation: Option<Violation>,
     /// The instant that stands for time zero. Only differences to it are used.
     pub(super) epoch: Instant,
     /// The members of the first roster, with their disks.
@@ -65,15 +67,17 @@ const EVENTS_MAX: u64 = 3_000_000;
 
 impl World {
     /// Creates a cluster whose nodes have not started yet. `is_traced`: whether to record its steps as text.
-    pub fn new(mut plan: Plan, mut random: Rng, is_traced: bool) -> World {
+    pub fn new(mut plan: Plan, random: Rng, is_traced: bool) -> World {
         let founders = plan.limits.members.count();
         plan.known = (0..founders).collect();
         let (file, epoch): (File, _) =
-            ((0..founders).map(|at| (node_at(at), address(at, 0))).collect(), Instant::now());
+            ((0..founders).map(|at| (node_at(at), node_address(at, 0))).collect(), Instant::now());
         let links = Links::new(plan.nodes, plan.network.clone());
         let mut ids = Counter::default();
         let sizes = plan.client_sizes();
-        let client = |_| Client::new(ids.next(), Link::new(epoch, 0, random.bool()), &file, sizes);
+        let cluster = Rc::new(plan.cluster());
+        let client =
+            |_| Client::new(Link::new(ids.next(), cluster.clone(), epoch, 0), &file, sizes);
         let clients = (0..plan.clients).map(client).collect();
         let mut world = World {
             queue: Queue::new(),
@@ -81,7 +85,7 @@ impl World {
             links,
             clients,
             callers: Callers::default(),
-            barriers: Default::default(),
+            cluster,
             ids,
             oracle: Oracle::new(&[], Store::default()),
             events: Events::default(),
@@ -90,7 +94,7 @@ impl World {
             dispute: Dispute::default(),
             tally: Tally::default(),
             trace: Trace::new(is_traced),
-            output: Output::default(),
+            violation: None,
             epoch,
             founders: plan.limits.members.clone(),
             led: 0,
@@ -99,7 +103,7 @@ impl World {
             plan,
             random,
         };
-        let nodes = (0..world.plan.nodes).map(|at| world.new_node(at, address(at, 0), &file));
+        let nodes = (0..world.plan.nodes).map(|at| world.new_node(at, node_address(at, 0), &file));
         world.nodes = nodes.collect();
         world.record_founders();
         world.start_callers();
@@ -237,50 +241,25 @@ impl World {
     fn happen(&mut self, event: Event) -> Result<(), Violation> {
         match event {
             Event::Deliver(datagram) => self.deliver(datagram),
-            Event::Timeout { node, incarnation, timer }
-                if incarnation == self.nodes[node].incarnation =>
-            {
-                self.nodes[node].armed[timer as usize] = false;
-                self.note_transit(node);
-                self.step(node, Input::Timeout(timer))?;
-                if timer == Timer::Heartbeat {
-                    self.tick(node)?;
-                    self.count_lease_time(node)?;
-                    self.free_history(node);
-                }
-                Ok(())
-            }
+            Event::Repeat(node, copy) => self.repeat_message(node, *copy),
+            Event::Turn(node) => self.turn_due(node),
             Event::Recorded { node, incarnation }
-                if incarnation == self.nodes[node].incarnation =>
+            | Event::Synced { node, incarnation }
+            | Event::Saved { node, incarnation }
+            | Event::Applied { node, incarnation, .. }
+                if incarnation != self.nodes[node].incarnation =>
             {
-                self.recorded(node)
-            }
-            Event::Synced { node, incarnation } if incarnation == self.nodes[node].incarnation => {
-                if let Some(down_us) = self.nodes[node].failing_sync_us {
-                    return self.fail_sync(node, down_us);
-                }
-                self.sync(node)
-            }
-            Event::Saved { node, incarnation, index, image }
-                if incarnation == self.nodes[node].incarnation =>
-            {
-                self.nodes[node].memory.disk.store(index, image.clone());
-                self.step(node, Input::SnapshotSaved { index, image })
-            }
-            Event::Timeout { .. }
-            | Event::Recorded { .. }
-            | Event::Synced { .. }
-            | Event::Saved { .. } => Ok(()),
-            Event::Applied { node, incarnation, applied } => {
-                self.take_applied(node, incarnation, *applied)
-            }
-            Event::LinkTimeout(node) => {
-                self.time_out_links(node);
+                self.tally.cases.add(Case::OffloadCrashed, matches!(event, Event::Applied { .. }));
                 Ok(())
             }
+            Event::Recorded { node, .. } => self.finish_record(node),
+            Event::Synced { node, .. } => match self.nodes[node].failing_sync_us {
+                Some(down_us) => self.fail_sync(node, down_us),
+                None => self.finish_sync(node),
+            },
+            Event::Saved { node, .. } => self.finish_order(node),
+            Event::Applied { node, applied, .. } => self.finish_applying(node, *applied),
             Event::Watch(watcher) => self.poll_watch(watcher),
-            Event::Request(request) => self.requested(request),
-            Event::Response(response) => self.responded(response),
             Event::NextOperation(client) => {
                 let now_us = self.queue.now_us();
                 if !self.clients[client].may_start(now_us) {
@@ -338,10 +317,12 @@ impl World {
     /// Holds back an event for a paused node or of a stuck disk. Returns all other events.
     fn wait_while_paused(&mut self, event: Event) -> Option<Event> {
         let node = match &event {
-            Event::Deliver(datagram) => datagram.to.0,
-            Event::Request(request) => request.node,
-            Event::LinkTimeout(node)
-            | Event::Timeout { node, .. }
+            Event::Deliver(datagram) => match node_of(datagram.to) {
+                Some(node) => node,
+                None => return Some(event),
+            },
+            Event::Turn(node)
+            | Event::Repeat(node, _)
             | Event::Synced { node, .. }
             | Event::Saved { node, .. }
             | Event::Applied { node, .. }

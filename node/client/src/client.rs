@@ -20,8 +20,9 @@
 //! node refuses the secret.
 
 pub(crate) mod directory;
+pub(crate) mod endpoint;
 mod latency;
-mod link;
+pub(crate) mod link;
 mod outcome;
 mod pipeline;
 pub(crate) mod proposer;

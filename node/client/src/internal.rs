@@ -2,6 +2,8 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
+pub use crate::client::endpoint::Endpoint;
+pub use crate::client::link::Link;
 pub use crate::client::proposer::{Proposer, Question, Sizes, Unfinished};
 pub use crate::config::cluster::replication_default;
 pub use crate::config::hosts::{

@@ -91,16 +91,7 @@ impl<M: StateMachine> Node<M> {
         out: &mut Output<M>,
     ) -> Result<(Observed, Observed), Broken> {
         let replica = self.replica.as_mut().expect("only a node that is up takes steps");
-        let before = Observed::of(replica);
-        replica.step(input, out);
-        let step = (before, Observed::of(replica));
-        if let Some(property) = invariants::broken(&OF_A_STEP, &step) {
-            return Err(Broken { property, detail: format!("{:?}, then {:?}", step.0, step.1) });
-        }
-        match invariants::premature(&self.disk.durable, &out.messages) {
-            Some(envelope) => Err(Broken { property: DURABLE_FIRST, detail: envelope.to_string() }),
-            None => Ok(step),
-        }
+        checked_step(replica, &self.disk.durable, input, out)
     }
 
     /// Stops the node. Only the first `kept` unsynced records survive, and no unsynced snapshot.
@@ -127,6 +118,25 @@ impl<M: StateMachine> Node<M> {
         let image = self.disk.images.get(&durable.snapshot()).cloned();
         self.replica = Some(Replica::recover(config, initial, durable, image, out)?);
         Ok(())
+    }
+}
+
+/// As [`Node::step`], for a replica whose disk has the state `durable`.
+pub(crate) fn checked_step<M: StateMachine>(
+    replica: &mut Replica<M>,
+    durable: &Durable,
+    input: Input<'_>,
+    out: &mut Output<M>,
+) -> Result<(Observed, Observed), Broken> {
+    let before = Observed::of(replica);
+    replica.step(input, out);
+    let step = (before, Observed::of(replica));
+    if let Some(property) = invariants::broken(&OF_A_STEP, &step) {
+        return Err(Broken { property, detail: format!("{:?}, then {:?}", step.0, step.1) });
+    }
+    match invariants::premature(durable, &out.messages) {
+        Some(envelope) => Err(Broken { property: DURABLE_FIRST, detail: envelope.to_string() }),
+        None => Ok(step),
     }
 }
 

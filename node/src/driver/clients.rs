@@ -18,6 +18,7 @@ use std::time::Instant;
 
 /// The addresses of verified clients, and the requests that wait for a reply.
 /// Invariant: `incomplete_bytes` and `kept_bytes` are the sums of those of all links.
+#[derive(Clone)]
 pub struct Clients {
     links: Vec<Link>,
     /// The place of each address: its position in `links`.
@@ -43,6 +44,7 @@ pub struct Clients {
 }
 
 /// The state of one client address.
+#[derive(Clone)]
 struct Link {
     address: SocketAddr,
     outbox: Outbox,
@@ -58,6 +60,7 @@ struct Link {
 }
 
 /// Replies that wait to be sent to one address.
+#[derive(Clone)]
 struct Outbox {
     packer: Packer,
     /// The large requests and replies. A reply has its client and its request number as the label.
@@ -74,7 +77,7 @@ struct Outbox {
 
 /// The state of replies that all clients share.
 /// Invariant: `replied_bytes` is the sum of that of all outboxes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Replies {
     callers: Callers,
     /// The places of links with replies to send, or with a stream that is not idle.
@@ -87,7 +90,7 @@ struct Replies {
 }
 
 /// The clients of pending requests, by a number that the replicas return with the reply.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Callers {
     recent: VecDeque<Caller>,
     /// The number of the first entry of `recent`.
@@ -320,7 +323,7 @@ impl Clients {
 }
 
 /// Returns a redirect to `leader`, with the addresses `joined` if there are any.
-pub fn redirect(leader: Option<NodeId>, joined: &[(NodeId, SocketAddr)]) -> ResponseBody {
+fn redirect(leader: Option<NodeId>, joined: &[(NodeId, SocketAddr)]) -> ResponseBody {
     match joined {
         [] => ResponseBody::Redirect(leader),
         nodes => ResponseBody::Joined { leader, nodes: nodes.to_vec() },
@@ -329,7 +332,7 @@ pub fn redirect(leader: Option<NodeId>, joined: &[(NodeId, SocketAddr)]) -> Resp
 
 /// Returns the addresses `joined` as a response, if the format of a request shows that its client lacks them.
 /// `digest`: their digest.
-pub fn announcement(
+fn announcement(
     asked: Format,
     joined: &[(NodeId, SocketAddr)],
     digest: u32,

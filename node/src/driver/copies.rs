@@ -5,6 +5,8 @@
 //! memory. A copy is dropped when the client has not read from it for a while.
 
 use super::groups::Groups;
+use super::host::{Host, Job};
+use super::saves::Order;
 use crate::backup::{self, BLOCK_BYTES, pages};
 use crate::kv::{Reply, Store};
 use crate::protocol::{GroupId, Index};
@@ -20,12 +22,13 @@ const IDLE_MAX: Duration = Duration::from_secs(30);
 const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// Copies of the states of groups, which clients read page by page.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Copies {
     held: Vec<Copy>,
     warned: Option<Instant>,
 }
 
+#[derive(Clone)]
 struct Copy {
     group: GroupId,
     index: Index,
@@ -37,7 +40,8 @@ impl Copies {
     /// Returns a page of a copy: see [`RequestBody::Page`](crate::wire::RequestBody::Page), and [`pages`].
     pub fn read(
         &mut self,
-        groups: &mut Groups,
+        host: &mut dyn Host,
+        groups: &Groups,
         group: GroupId,
         (index, from): (Index, &[u8]),
     ) -> ResponseBody {
@@ -59,7 +63,7 @@ impl Copies {
                 let store = replica.machine().clone();
                 if self.held.len() == COPIES_MAX {
                     let oldest = self.held.iter().map(|copy| copy.read).min();
-                    self.drop_if(groups, |copy| Some(copy.read) == oldest);
+                    self.drop_if(host, |copy| Some(copy.read) == oldest);
                 }
                 self.held.push(Copy { group, index, store, read: groups.now() });
                 self.held.len() - 1
@@ -86,9 +90,8 @@ impl Copies {
     }
 
     /// Drops the copies that are not used any more.
-    pub fn tidy(&mut self, groups: &mut Groups) {
-        let now = groups.now();
-        self.drop_if(groups, |copy| now.duration_since(copy.read) > IDLE_MAX);
+    pub fn tidy(&mut self, host: &mut dyn Host, now: Instant) {
+        self.drop_if(host, |copy| now.duration_since(copy.read) > IDLE_MAX);
     }
 
     /// Format 1 cannot hold the value, and a backup without it would look complete.
@@ -103,7 +106,9 @@ impl Copies {
         ResponseBody::TooLarge { size_bytes_max: PAIR_BYTES_MAX as u32 }
     }
 
-    fn drop_if(&mut self, groups: &mut Groups, is_old: impl Fn(&Copy) -> bool) {
-        self.held.extract_if(.., |copy| is_old(copy)).for_each(|copy| groups.free(copy.store));
+    fn drop_if(&mut self, host: &mut dyn Host, is_old: impl Fn(&Copy) -> bool) {
+        self.held
+            .extract_if(.., |copy| is_old(copy))
+            .for_each(|copy| host.start(Job::Snapshots(Order::Drop(copy.store))));
     }
 }

@@ -2,6 +2,7 @@
 //! an election, and lets a program that embeds it finish its calls.
 
 use super::groups::{Group, Groups};
+use super::host::Host;
 use super::observed::Embedder;
 use std::time::{Duration, Instant};
 
@@ -21,20 +22,25 @@ pub struct Departure {
 
 impl Departure {
     /// Starts to hand over the groups of this node.
-    pub fn start(groups: &mut Groups) -> Departure {
+    pub fn start(host: &mut dyn Host, groups: &mut Groups) -> Departure {
         let leads = |group: &Group| group.replica().status().leads.is_some();
         let led = groups.iter().map(leads).collect::<Vec<bool>>();
         // Replicas that do not lead are drained, too, so that no other node hands over to this one.
-        (0..led.len()).for_each(|at| groups.hand_over(at, None));
-        let now = Instant::now();
+        (0..led.len()).for_each(|at| groups.hand_over(host, at, None));
+        let now = groups.now();
         let led = led.iter().enumerate().filter_map(|(at, led)| led.then_some(at)).collect();
         Departure { until: now + WAIT_MAX, repeat: now + REPEAT, led }
     }
 
     /// Whether the node can stop now: all its groups have new leaders, or no other node can lead them.
     /// Calls need the node, because they read its state.
-    pub fn is_over(&mut self, groups: &mut Groups, embedder: Option<&dyn Embedder>) -> bool {
-        let now = Instant::now();
+    pub fn is_over(
+        &mut self,
+        host: &mut dyn Host,
+        groups: &mut Groups,
+        embedder: Option<&dyn Embedder>,
+    ) -> bool {
+        let now = groups.now();
         self.led.retain(|at| waits(groups.at(*at)));
         let is_drained = embedder.is_none_or(Embedder::drain);
         if self.led.is_empty() && is_drained || now >= self.until {
@@ -42,7 +48,7 @@ impl Departure {
         }
         if now >= self.repeat {
             self.repeat = now + REPEAT;
-            self.led.iter().for_each(|at| groups.hand_over(*at, None));
+            self.led.iter().for_each(|at| groups.hand_over(host, *at, None));
         }
         false
     }

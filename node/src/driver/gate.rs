@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 /// The secrets of a node, and who uses which.
+#[derive(Clone)]
 pub struct Gate {
     pub keyring: Keyring,
     secret: Option<Secret>,

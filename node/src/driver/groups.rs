@@ -1,8 +1,10 @@
 //! The replicas of this node, their timers, and the disk they share.
 
+use super::host::{Applied, CostlyEntry, Host, Job};
 use super::leaders::Leaders;
 use super::recovery::{self, Handling};
 use super::room::Room;
+use super::saves::{Order, Saved, Saves};
 use super::space::{Space, Usage};
 use super::stall::Stall;
 use super::timers::Timers;
@@ -11,19 +13,17 @@ use crate::protocol::{
     Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Output,
     Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
-use crate::server::applier::{self, Applied, Applier, COST_PER_TURN};
-use crate::server::saver::{Order, Saved, Saver, Saves};
-use crate::wal::{Position, Wal, WriteNumber};
+use crate::wal::WriteNumber;
+use crate::wal::batcher::Batcher;
 use std::collections::VecDeque;
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use tracing::{Level, debug, enabled, info, trace, warn};
 
 /// All replicas of this node. A group is identified by its position, unless the type is
 /// [`GroupId`].
 /// Invariant: `touched` has the groups whose `is_touched` is set, each once.
+#[derive(Clone)]
 pub struct Groups {
     groups: Vec<Group>,
     /// The position of each group, by id; none if the node has no replica of it.
@@ -31,12 +31,8 @@ pub struct Groups {
     /// Groups that took a step since their output was last processed.
     touched: Vec<usize>,
     timers: Timers,
-    wal: Wal,
-    saver: Saver,
-    applier: Applier,
+    log: Batcher,
     space: Space,
-    /// Whether snapshots must be saved without pauses, because the logs are filling up.
-    is_urgent: Arc<AtomicBool>,
     /// Writes that were appended to the log but not handed to the disk, with the positions of their
     /// groups.
     appended: Vec<(usize, Unsynced)>,
@@ -50,6 +46,7 @@ pub struct Groups {
 }
 
 /// A replica and its output.
+#[derive(Clone)]
 pub struct Group {
     id: GroupId,
     replica: Replica<Store>,
@@ -78,8 +75,7 @@ pub struct Group {
 
 impl Group {
     /// Creates a group. The replica's first write must be durable.
-    pub fn new(mut replica: Replica<Store>, output: Output<Store>, synced: Synced) -> Group {
-        replica.allow_cost(COST_PER_TURN);
+    pub fn new(replica: Replica<Store>, output: Output<Store>, synced: Synced) -> Group {
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
         let (roster, saves) = (replica.roster_number(), Saves::default());
@@ -133,9 +129,9 @@ impl Groups {
         groups: Vec<Group>,
         group_count: u32,
         timers: Timers,
-        wal: Wal,
-        (saver, applier): (Saver, Applier),
-        is_urgent: Arc<AtomicBool>,
+        log: Batcher,
+        space: Space,
+        now: Instant,
     ) -> Groups {
         let mut positions = vec![None; group_count as usize];
         for (at, group) in groups.iter().enumerate() {
@@ -148,14 +144,11 @@ impl Groups {
             groups,
             positions,
             timers,
-            wal,
-            saver,
-            applier,
-            space: Space::new(Instant::now()),
-            is_urgent,
+            log,
+            space,
             appended: Vec::new(),
             unsynced: VecDeque::new(),
-            now: Instant::now(),
+            now,
             history_bytes: None,
         }
     }
@@ -163,13 +156,13 @@ impl Groups {
     /// Ends the recovery of each replica if `may` returns true for its members, by the input that
     /// its start is durable. From then on it votes and serves. During recovery it has no vote and
     /// knows no leader: see [`recovery`].
-    pub fn take_part(&mut self, may: impl Fn(&Members) -> bool) {
+    pub fn take_part(&mut self, host: &mut dyn Host, may: impl Fn(&Members) -> bool) {
         let Groups { groups, recovering, .. } = self;
         let may = |at: &mut usize| may(&groups[*at].replica.config().members);
         let ready: Vec<usize> = recovering.extract_if(.., may).collect();
         for at in ready {
             let synced = self.groups[at].synced;
-            self.step(at, Input::Synced(synced));
+            self.step(host, at, Input::Synced(synced));
         }
     }
 
@@ -203,10 +196,10 @@ impl Groups {
 
     /// Changes the members of the group at position `at` to `next`, if this node leads it. If the
     /// replica refuses, returns the reason.
-    pub fn change(&mut self, at: usize, next: &Roster) -> Option<Refusal> {
+    pub fn change(&mut self, host: &mut dyn Host, at: usize, next: &Roster) -> Option<Refusal> {
         let refusal = self.groups[at].replica.refusal(next);
         if refusal.is_none() {
-            self.step(at, Input::Change(next));
+            self.step(host, at, Input::Change(next));
         }
         refusal
     }
@@ -231,8 +224,8 @@ impl Groups {
     }
 
     /// Returns the log that all groups share.
-    pub fn wal(&self) -> &Wal {
-        &self.wal
+    pub fn log(&self) -> &Batcher {
+        &self.log
     }
 
     /// Returns when the next timer is due.
@@ -252,7 +245,7 @@ impl Groups {
 
     /// Handles a message of a peer. Drops it if this node has no replica of the group. `pull_bytes`: the size
     /// of the reply, if the message is a pull.
-    pub fn message(&mut self, mut envelope: Envelope, pull_bytes: usize) {
+    pub fn message(&mut self, host: &mut dyn Host, mut envelope: Envelope, pull_bytes: usize) {
         if let Some(at) = self.position(envelope.group) {
             let Envelope { group, from, message: what, .. } = &envelope;
             trace!(group = group.0, from = from.0, %what, "received");
@@ -264,19 +257,24 @@ impl Groups {
             };
             match handling {
                 Handling::Done => return self.touch(at),
-                Handling::WakeAndStep => self.step(at, Input::Synced(synced)),
+                Handling::WakeAndStep => self.step(host, at, Input::Synced(synced)),
                 Handling::Step => {}
             }
             if let Some(decision) = postpone_decision(&mut envelope) {
                 self.groups[at].decision = Some(decision);
             }
-            self.step(at, Input::Message(envelope));
+            self.step(host, at, Input::Message(envelope));
         }
+    }
+
+    /// Whether no replica is in recovery.
+    pub fn all_take_part(&self) -> bool {
+        self.recovering.is_empty()
     }
 
     /// Whether all replicas take part and reach a quorum.
     pub fn is_connected(&self) -> bool {
-        self.recovering.is_empty() && self.iter().all(|group| group.replica.status().connected)
+        self.all_take_part() && self.iter().all(|group| group.replica.status().connected)
     }
 
     /// Whether the store is at level 2, which only a cluster with one group can reach.
@@ -286,22 +284,34 @@ impl Groups {
 
     /// Handles a request for the group at position `at`. Others may follow in this turn. `client`:
     /// a number that the replica returns with the reply.
-    pub fn request(&mut self, at: usize, client: u64, number: u64, body: Body<'_>) {
+    pub fn request(
+        &mut self,
+        host: &mut dyn Host,
+        at: usize,
+        client: u64,
+        number: u64,
+        body: Body<'_>,
+    ) {
         // During recovery a request is refused at once, and must not end the recovery early.
         self.groups[at].expects_more = !self.recovering.contains(&at);
-        self.step(at, Input::Request(Request { client, number, body, more: true }));
+        self.step(host, at, Input::Request(Request { client, number, body, more: true }));
     }
 
     /// Lets the replica at this position hand over its leadership: see [`Input::HandOver`].
-    pub fn hand_over(&mut self, at: usize, to: Option<NodeId>) {
-        self.step(at, Input::HandOver(to));
+    pub fn hand_over(&mut self, host: &mut dyn Host, at: usize, to: Option<NodeId>) {
+        self.step(host, at, Input::HandOver(to));
     }
 
     /// As [`Groups::hand_over`], for a client. Returns the leader that this node knows, itself only if it
     /// leads.
-    pub fn hand_over_to(&mut self, group: GroupId, to: Option<NodeId>) -> Option<NodeId> {
+    pub fn hand_over_to(
+        &mut self,
+        host: &mut dyn Host,
+        group: GroupId,
+        to: Option<NodeId>,
+    ) -> Option<NodeId> {
         let at = self.position(group)?;
-        self.hand_over(at, to);
+        self.hand_over(host, at, to);
         let replica = &self.groups[at].replica;
         let (status, node) = (replica.status(), replica.config().node);
         let is_known = status.connected && status.leader.is_raised();
@@ -309,19 +319,13 @@ impl Groups {
         leader.filter(|leader| *leader != node || status.leads.is_some())
     }
 
-    /// Frees a state in another thread, because that takes long if the state is large.
-    pub fn free(&self, state: Store) {
-        self.saver.give(Order::Drop(state));
-    }
-
-    /// Runs due timers, writes records, and reports durable writes to the replicas. After an error
-    /// the node must stop. `note_transit` reports to a replica which of its messages are still on their way.
-    pub fn act(&mut self, note_transit: impl Fn(&mut Replica<Store>)) -> io::Result<()> {
+    /// Runs due timers. `note_transit` reports to a replica which of its messages are still on their way.
+    pub fn run_timers(&mut self, host: &mut dyn Host, note_transit: impl Fn(&mut Replica<Store>)) {
         while let Some((at, timer)) = self.timers.fire(self.now) {
             if timer == Timer::Retransmit {
                 note_transit(&mut self.groups[at].replica);
             }
-            self.step(at, Input::Timeout(timer));
+            self.step(host, at, Input::Timeout(timer));
             if timer == Timer::Heartbeat {
                 let Group { id, replica, output, leaders, stall, .. } = &mut self.groups[at];
                 leaders.update(replica);
@@ -331,41 +335,52 @@ impl Groups {
                 }
             }
         }
-        while let Some(Saved { group, index, image, restored }) = self.saver.result()? {
-            debug!(group = group.0, index = index.0, bytes = image.size_bytes(), "snapshot saved");
-            let at = self.position(group).expect("only replicas of this node save snapshots");
-            self.groups[at].saves.finished();
-            restored.into_iter().for_each(|state| self.groups[at].replica.restored(index, state));
-            self.step(at, Input::SnapshotSaved { index, image });
+    }
+
+    /// Reports a durable snapshot to its replica.
+    pub fn saved(&mut self, host: &mut dyn Host, saved: Saved) {
+        let Saved { group, index, image, restored } = saved;
+        debug!(group = group.0, index = index.0, bytes = image.size_bytes(), "snapshot saved");
+        let at = self.position(group).expect("only replicas of this node save snapshots");
+        self.groups[at].saves.finished();
+        if let Some(state) = restored {
+            self.groups[at].replica.restored(index, state);
         }
-        while let Some(Applied { at, index, result, cost }) = self.applier.result()? {
-            self.groups[at].cost += cost;
-            let Group { replica, output, .. } = &mut self.groups[at];
-            self.saver.give(Order::Drop(replica.applied_elsewhere(index, result, output)));
-            self.touch(at);
+        self.step(host, at, Input::SnapshotSaved { index, image });
+    }
+
+    /// Reports the result of a costly entry to its replica.
+    pub fn applied(&mut self, host: &mut dyn Host, applied: Applied) {
+        self.touch(applied.at);
+        let Group { replica, output, cost, .. } = &mut self.groups[applied.at];
+        *cost += applied.cost;
+        host.install(replica, applied, output);
+    }
+
+    /// Writes records, and reports durable writes to the replicas. After an error the node must stop.
+    pub fn persist(&mut self, host: &mut dyn Host) -> io::Result<()> {
+        self.settle(host);
+        if self.space.is_due(self.now, self.log.size().size_bytes) {
+            self.free_space(host);
         }
-        self.settle();
-        if self.space.is_due(self.now, self.wal.size().size_bytes) {
-            self.free_space();
-        }
-        self.wal.continue_shrinking()?;
+        self.log.set_progress(host.log_progress()?);
+        self.log.continue_shrinking();
         // Without a background thread, a write is durable when it returns, and the messages that
         // depend on it are sent in this turn. The loop ends because a replica does not write
         // forever in response to its own writes.
-        while self.write()? | self.decide() {}
-        while let Some((group, needed)) = self.wal.snapshot_named()? {
-            self.saver.give(Order::Retire(group, needed));
+        while self.write(host)? | self.decide(host) {}
+        while let Some((group, needed)) = self.log.snapshot_named() {
+            host.start(Job::Snapshots(Order::Retire(group, needed)));
         }
-        while let Some(file) = self.wal.superseded()? {
-            self.saver.give(Order::Remove(file));
+        while let Some(file) = self.log.superseded() {
+            host.start(Job::Snapshots(Order::Remove(file)));
         }
-        self.is_urgent.store(self.is_crowded(), Ordering::Relaxed);
         Ok(())
     }
 
     /// Takes the next steps that free the space of old values: see [`Space`].
-    fn free_space(&mut self) {
-        let will_shrink = self.free_history();
+    fn free_space(&mut self, host: &mut dyn Host) {
+        let will_shrink = self.free_history(host);
         let usage = |Group { replica, cost, .. }: &Group| Usage {
             stored: replica.footprint(),
             live_bytes: replica.machine().image_bytes(),
@@ -387,14 +402,14 @@ impl Groups {
             self.touch(at);
         }
         // Last, so that it does not copy entries that are about to be trimmed.
-        if !has_acted && self.space.should_shrink(self.wal.live_bytes()) {
-            self.wal.shrink();
+        if !has_acted && self.space.should_shrink(self.log.live_bytes()) {
+            self.log.shrink();
         }
     }
 
     /// Frees the revisions that have not been needed for some seconds. Returns whether an image will soon be
     /// much smaller. Only a cluster with one group has a history.
-    fn free_history(&mut self) -> bool {
+    fn free_history(&mut self, host: &mut dyn Host) -> bool {
         let replica = &mut self.groups[0].replica;
         // A snapshot of a peer has the size of the cluster.
         if let Some(store) =
@@ -403,26 +418,27 @@ impl Groups {
             replica.replace_machine(store);
         }
         if let Some(view) = replica.machine().view() {
-            self.saver.give(Order::RetireHistory(view.oldest()));
+            host.start(Job::Snapshots(Order::RetireHistory(view.oldest())));
         }
         let horizon = replica.machine().view().and_then(|view| self.space.age(view.horizon()));
         if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
-            self.saver.give(Order::Drop(replica.replace_machine(store)));
+            host.start(Job::Snapshots(Order::Drop(replica.replace_machine(store))));
         }
         replica.machine().view().is_some_and(|view| view.image_will_shrink())
     }
 
     /// Whether the average group has filled half of its log, which only a snapshot can trim. A full log
     /// would reject writes until then.
-    fn is_crowded(&self) -> bool {
+    pub fn is_crowded(&self) -> bool {
         let config = self.groups[0].replica.config();
-        self.wal.size().size_bytes / self.groups.len() as u64 > config.log_bytes_max / 2
+        self.log.size().size_bytes / self.groups.len() as u64 > config.log_bytes_max / 2
     }
 
     /// Passes the messages and replies of this turn to `send` and `reply`, and carries out the
     /// other output.
     pub fn drain(
         &mut self,
+        host: &mut dyn Host,
         mut send: impl FnMut(&Envelope),
         mut reply: impl FnMut(&Replica<Store>, Answer<Reply>),
     ) {
@@ -433,7 +449,8 @@ impl Groups {
             }
             let Group { id, replica, output, saves, is_touched, room, offloaded, cost, .. } =
                 &mut self.groups[at];
-            *cost += COST_PER_TURN - replica.allow_cost(COST_PER_TURN);
+            let allowance = host.cost_per_turn();
+            *cost += allowance.saturating_sub(replica.allow_cost(allowance));
             if !output.saves.is_empty() {
                 *cost = 0;
             }
@@ -441,7 +458,7 @@ impl Groups {
                 && offloaded.replace(index) != Some(index)
             {
                 let (entry, store) = (entry.to_vec(), replica.machine().clone());
-                self.applier.give(applier::Order { at, index, entry, store });
+                host.start(Job::Apply(CostlyEntry { at, index, entry, store }));
             }
             *is_touched = false;
             room.log_changes(replica);
@@ -457,9 +474,11 @@ impl Groups {
                 |answer: &Answer<Reply>| !is_recovering || recovery::may_answer(&answer.outcome);
             output.answers.drain(..).filter(may_reply).for_each(|answer| reply(replica, answer));
             let named = || replica.status().snapshot;
-            saves.order(*id, output.saves.drain(..), named, |order| self.saver.give(order));
+            saves.order(*id, output.saves.drain(..), named, |order| {
+                host.start(Job::Snapshots(order))
+            });
             let replaced = output.replaced.take();
-            replaced.into_iter().for_each(|state| self.saver.give(Order::Drop(state)));
+            replaced.into_iter().for_each(|state| host.start(Job::Snapshots(Order::Drop(state))));
             output.timers.drain(..).for_each(|timer| self.timers.start(at, timer, self.now));
             if let Some(ballot) = output.elected.take() {
                 info!(group = id.0, %ballot, "elected");
@@ -474,20 +493,10 @@ impl Groups {
         }
     }
 
-    /// Returns the position up to which the log is on the disk.
-    pub fn synced(&self) -> Position {
-        self.wal.synced()
-    }
-
-    /// Syncs and closes the log. Returns its end.
-    pub fn close(self) -> io::Result<Position> {
-        self.wal.close()
-    }
-
-    fn step(&mut self, at: usize, input: Input<'_>) {
+    fn step(&mut self, host: &mut dyn Host, at: usize, input: Input<'_>) {
         let group = &mut self.groups[at];
         group.expects_more &= matches!(input, Input::Request(_));
-        group.replica.step(input, &mut group.output);
+        host.step(&mut group.replica, input, &mut group.output);
         self.touch(at);
     }
 
@@ -499,23 +508,23 @@ impl Groups {
 
     /// Gives an input to each replica that still expects more requests, so that it stops waiting
     /// for them. An old `Synced` does this, and has no other effect.
-    fn settle(&mut self) {
+    fn settle(&mut self, host: &mut dyn Host) {
         for place in 0..self.touched.len() {
             let at = self.touched[place];
             let Group { expects_more, synced, .. } = self.groups[at];
             if expects_more {
-                self.step(at, Input::Synced(synced));
+                self.step(host, at, Input::Synced(synced));
             }
         }
     }
 
     /// Passes the postponed decisions to the replicas. Returns whether there were any.
-    fn decide(&mut self) -> bool {
+    fn decide(&mut self, host: &mut dyn Host) -> bool {
         let mut has_decided = false;
         for place in 0..self.touched.len() {
             let at = self.touched[place];
             if let Some(decision) = self.groups[at].decision.take() {
-                self.step(at, Input::Message(decision));
+                self.step(host, at, Input::Message(decision));
                 has_decided = true;
             }
         }
@@ -524,28 +533,31 @@ impl Groups {
 
     /// Writes pending records, and reports durable writes to the replicas. Returns whether there were
     /// any, because then the replicas may have more to write.
-    fn write(&mut self) -> io::Result<bool> {
+    fn write(&mut self, host: &mut dyn Host) -> io::Result<bool> {
         for at in &self.touched {
             let Group { id, output, .. } = &mut self.groups[*at];
             if let Some(write) = output.take_write() {
-                self.wal.append(*id, &write.records);
+                host.note_write(&write);
+                self.log.append(*id, &write.records);
                 self.appended.push((*at, write.unsynced));
                 output.recycle(write.records);
             }
         }
-        if !self.appended.is_empty() {
-            let number = self.wal.write()?;
+        if let Some(batch) = self.log.seal() {
+            host.write_log(batch)?;
+            self.log.set_progress(host.log_progress()?);
+            let number = self.log.written();
             let writes = self.appended.drain(..).map(|(at, unsynced)| (number, at, unsynced));
             self.unsynced.extend(writes);
         }
-        let durable = self.wal.durable()?;
+        let durable = self.log.durable();
         let mut has_progress = false;
         while let Some((_, at, unsynced)) =
             self.unsynced.pop_front_if(|(number, ..)| *number <= durable)
         {
             let synced = unsynced.synced();
             self.groups[at].synced = synced;
-            self.step(at, Input::Synced(synced));
+            self.step(host, at, Input::Synced(synced));
             has_progress = true;
         }
         Ok(has_progress)

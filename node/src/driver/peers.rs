@@ -1,6 +1,5 @@
 //! The other nodes, as this one knows them: which belong to its cluster, where they run, which wire format
-//! they use, and whether they admit this node. No socket, file or clock: the node and the simulator both
-//! drive this type.
+//! they use, and whether they admit this node.
 //!
 //! A driver passes each authentic packet of a node to [`Peers::screen`], and greetings on to
 //! [`Peers::greeted`]. Then it calls [`Peers::act`], writes what [`Admission::take_write`] returns, and

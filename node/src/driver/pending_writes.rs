@@ -15,7 +15,7 @@ const OPEN_WAIT: Duration = Duration::from_secs(1);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The time until which copies are dropped, by client and request number.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct PendingWrites {
     deadlines: BTreeMap<(u64, u64), Instant>,
     next_sweep: Option<Instant>,

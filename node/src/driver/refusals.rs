@@ -16,6 +16,7 @@ const NOTICE_PERIOD: Duration = Duration::from_millis(100);
 const WARNING_PAUSE: Duration = Duration::from_secs(600);
 
 /// The notices that wait to be sent, and the limits.
+#[derive(Clone)]
 pub struct Refusals {
     notices: Vec<(SocketAddr, Notice)>,
     /// The end of the current period, and the number of notices in it.

@@ -24,6 +24,7 @@ pub enum Call {
 }
 
 /// The marks of all groups.
+#[derive(Clone)]
 pub struct Restores {
     keys: Vec<Vec<u8>>,
     /// For each group, the result of [`mark::owner`], if it was needed since the replicas last acted.

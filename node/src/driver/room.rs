@@ -5,7 +5,7 @@ use crate::protocol::Replica;
 use tracing::{info, warn};
 
 /// What was last logged about the room in the log of a replica.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Room {
     is_full: bool,
     slows_writes: bool,

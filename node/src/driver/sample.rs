@@ -2,10 +2,10 @@
 
 use super::gate::Gate;
 use super::groups::{Group, Groups};
+use super::host::Statistics;
 use super::status::BY_KERNEL;
 use crate::metrics::{Histogram, Kind, Page};
 use crate::protocol::{GroupId, NodeId, Status};
-use crate::server::logging;
 use crate::socket::Traffic;
 use crate::wire::Drops;
 use std::collections::BTreeMap;
@@ -18,6 +18,7 @@ pub struct Sample {
     log: crate::wal::Size,
     syncs: Histogram,
     traffic: Traffic,
+    dropped_log_lines: usize,
     drops: Drops,
     unusual: Vec<(&'static str, u64)>,
     requires_encryption: bool,
@@ -80,7 +81,8 @@ impl Sample {
     pub fn of(
         groups: &mut Groups,
         gate: &Gate,
-        (traffic, drops): (Traffic, Drops),
+        statistics: Statistics,
+        drops: Drops,
         client_count: usize,
     ) -> Sample {
         groups.update_leaders();
@@ -95,9 +97,10 @@ impl Sample {
         Sample {
             groups: of_groups,
             suspected,
-            log: groups.wal().size(),
-            syncs: groups.wal().sync_histogram(),
-            traffic,
+            log: groups.log().size(),
+            syncs: statistics.sync_histogram,
+            traffic: statistics.traffic,
+            dropped_log_lines: statistics.dropped_log_lines,
             drops,
             unusual: gate.unusual_counts(),
             requires_encryption: gate.requires_encryption(),
@@ -121,7 +124,7 @@ impl Sample {
         page.family(Kind::Histogram, "quorate_sync_duration_seconds", "Syncs of the log.")
             .add_histogram(&[], &self.syncs);
         let help = "Lines for standard error that were not read in time.";
-        page.counter("quorate_dropped_log_lines_total", help, logging::dropped_lines());
+        page.counter("quorate_dropped_log_lines_total", help, self.dropped_log_lines);
         page.gauge("quorate_clients", "Verified addresses of clients.", self.client_count);
         self.write_traffic(page, by_kernel);
     }

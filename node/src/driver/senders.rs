@@ -32,7 +32,7 @@ pub enum Origin {
 }
 
 /// The numbers of unusual datagrams, and their recent senders.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Senders {
     counts: [u64; Unusual::ALL.len()],
     /// Each sender with the time of its last datagram of a kind, oldest first.

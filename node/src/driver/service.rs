@@ -58,6 +58,7 @@ pub fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> boo
 }
 
 /// Finds replicas by the lookup table and the cluster file.
+#[derive(Clone)]
 pub struct Service {
     table: Table,
     cluster: Cluster,

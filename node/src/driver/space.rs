@@ -21,7 +21,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// The time between two checks.
-const INTERVAL: Duration = Duration::from_secs(1);
+pub const INTERVAL: Duration = Duration::from_secs(1);
 /// A node is quiet after this many checks in a row without much writing. A failover is shorter.
 const QUIET_CHECKS: u32 = 3;
 /// The number of checks for which entries are kept for an absent member.
@@ -41,7 +41,9 @@ const BYTES_PER_COST: u64 = 20;
 const SURPLUS_CHECKS: usize = 3;
 
 /// The schedule of the checks, and what they have seen of the load.
+#[derive(Clone)]
 pub struct Space {
+    interval: Duration,
     checked: Instant,
     log_bytes: u64,
     quiet_checks: u32,
@@ -64,8 +66,9 @@ pub struct Usage {
 }
 
 impl Space {
-    pub fn new(now: Instant) -> Space {
+    pub fn new(interval: Duration, now: Instant) -> Space {
         Space {
+            interval,
             checked: now,
             log_bytes: 0,
             quiet_checks: 0,
@@ -77,7 +80,7 @@ impl Space {
 
     /// Whether to check now. `log_bytes`: the size of the shared log.
     pub fn is_due(&mut self, now: Instant, log_bytes: u64) -> bool {
-        if now.duration_since(self.checked) < INTERVAL {
+        if now.duration_since(self.checked) < self.interval {
             return false;
         }
         let is_quiet = log_bytes.abs_diff(self.log_bytes) <= QUIET_BYTES_MAX;
@@ -150,7 +153,7 @@ mod tests {
 
     /// Returns the state after a check in each second, at which the log had these sizes.
     fn after(log_bytes: &[u64]) -> Space {
-        let mut space = Space::new(Instant::now());
+        let mut space = Space::new(INTERVAL, Instant::now());
         for size_bytes in log_bytes {
             assert!(!space.is_due(space.checked + INTERVAL / 2, *size_bytes));
             assert!(space.is_due(space.checked + INTERVAL, *size_bytes));

@@ -2,21 +2,17 @@
 
 use super::admission::Admission;
 use super::groups::{Group, Groups};
+use super::host::{Host, Statistics};
 use super::observed::Embedder;
 use crate::backup::mark;
 use crate::identity::DiskId;
 use crate::kv::mvcc::LEVEL_MAX;
 use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine};
-use crate::server::logging;
-use crate::snapshot;
-use crate::socket::{KernelDrops, Traffic};
 use crate::wire::{Drops, MESSAGE_BYTES_MAX};
 use quorate_client::internal::Format;
 use quorate_client::internal::status::{Encryption, Log, Replica, Status, Syncs};
 use serde_json::{Value, json};
-use std::fs;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -28,18 +24,13 @@ pub const BY_KERNEL: &str = "kernel";
 const GROUPS_BYTES_MAX: usize = MESSAGE_BYTES_MAX - (8 << 10);
 
 /// The identity and start of this process.
+#[derive(Clone)]
 pub struct Process {
     pub node: NodeId,
     /// The address at which others reach the node, as far as it knows.
     pub address: SocketAddr,
-    /// The address of its socket.
-    pub bound: SocketAddr,
     /// The disk of the node and its number of starts: see [`DiskId::boot`].
     pub boot: u64,
-    /// The directory of the log and the snapshots.
-    pub data: PathBuf,
-    /// Reads how many datagrams to the node's socket the kernel has dropped.
-    pub kernel_drops: KernelDrops,
     /// The time at which the process started.
     pub started: Instant,
     /// The program that serves etcd's API.
@@ -48,18 +39,20 @@ pub struct Process {
 
 /// Returns the status of the node. `client_count`: the number of known client addresses.
 pub fn report(
+    host: &dyn Host,
     process: &Process,
     admission: &Admission,
     groups: &Groups,
     client_count: usize,
-    (traffic, drops): (Traffic, &Drops),
+    drops: &Drops,
     encryption: Encryption,
 ) -> String {
-    let Process { node, boot, data, kernel_drops, started, .. } = process;
+    let Process { node, boot, started, .. } = process;
+    let Statistics { traffic, sync_times, dropped_log_lines, .. } = host.statistics();
     let drops = drops.iter().map(|(reason, count)| (reason.name().to_owned(), Some(count)));
-    let replicas = groups.iter().map(|group| of_group(group, data));
+    let replicas = groups.iter().map(|group| of_group(group, host));
     let (shown, groups_left_out) = fitting(replicas, GROUPS_BYTES_MAX);
-    let size = groups.wal().size();
+    let size = groups.log().size();
     let ids = |nodes: Vec<NodeId>| nodes.iter().map(|node| node.0).collect();
     let disks = admission.recorded().map(|(node, disk)| (node.0.to_string(), disk.to_string()));
     let status = Status {
@@ -73,20 +66,20 @@ pub fn report(
         disks: disks.collect(),
         waits_for: ids(admission.silent()),
         rejected_by: ids(admission.rejecting()),
-        uptime_ms: started.elapsed().as_millis() as u64,
+        uptime_ms: (groups.now() - *started).as_millis() as u64,
         groups: shown,
         groups_left_out,
-        log_lines_dropped: logging::dropped_lines() as u64,
+        log_lines_dropped: dropped_log_lines as u64,
         clients: client_count,
         bytes_in: traffic.received_bytes,
         bytes_out: traffic.sent_bytes,
         packets_in: traffic.received,
         packets_out: traffic.sent,
         packets_unsent: traffic.unsent,
-        drops: drops.chain([(BY_KERNEL.to_owned(), kernel_drops.count())]).collect(),
+        drops: drops.chain([(BY_KERNEL.to_owned(), host.kernel_drops())]).collect(),
         encryption: Some(encryption),
         log: Log { segments: size.segments, bytes: size.size_bytes },
-        sync: groups.wal().sync_times().map(|it| Syncs {
+        sync: sync_times.map(|it| Syncs {
             count: it.count,
             p50_us: it.p50_us,
             p99_us: it.p99_us,
@@ -156,10 +149,9 @@ pub fn members(
     })
 }
 
-fn of_group(group: &Group, data: &Path) -> Replica {
+fn of_group(group: &Group, host: &dyn Host) -> Replica {
     let replica = group.replica();
     let (id, status, store) = (replica.config().group, replica.status(), replica.machine());
-    let snapshot = fs::metadata(data.join(snapshot::name(id, status.snapshot)));
     Replica {
         group: id.0,
         phase: status.phase.to_string(),
@@ -172,8 +164,7 @@ fn of_group(group: &Group, data: &Path) -> Replica {
         undecided_ms: Some(group.stall().duration().as_millis() as u64).filter(|ms| *ms > 0),
         first: status.first.0,
         snapshot: status.snapshot.0,
-        // Without a snapshot there is no such file.
-        snapshot_bytes: snapshot.map_or(0, |file| file.len()),
+        snapshot_bytes: host.snapshot_file_bytes(id, status.snapshot),
         applied: status.applied.0,
         decided: status.decided.0,
         accepted: status.accepted.0,

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 /// The running timers of all groups. A group is identified by its position in the list of groups of
 /// this node.
+#[derive(Clone)]
 pub struct Timers {
     timing: Timing,
     /// For each group, whether its two timers run.

@@ -74,7 +74,8 @@ impl Stored {
         ClusterId::of_hash(first_word(&hash))
     }
 
-    pub(super) fn write<S: Storage>(&self, storage: &S, path: &Path) -> io::Result<()> {
+    /// Replaces the identity file in the directory `path` durably.
+    pub fn write<S: Storage>(&self, storage: &S, path: &Path) -> io::Result<()> {
         storage::put(storage, path, FILE, self.text(FORMAT).as_bytes())
     }
 

@@ -1,5 +1,6 @@
 //! The way of a [`Sample`] from the loop of the node to the thread of a scraper.
 
+use super::machine::Machine;
 use crate::driver::sample::Sample;
 use crate::driver::status::Process;
 use crate::kv::mvcc::LEVEL_MAX;
@@ -41,7 +42,12 @@ pub struct Sampler {
 pub struct Unresponsive;
 
 /// Returns both ends. `waker` wakes the loop.
-pub fn connect(process: &Process, cluster_name: &str, waker: Arc<Waker>) -> (Probe, Sampler) {
+pub fn connect(
+    process: &Process,
+    machine: &Machine,
+    cluster_name: &str,
+    waker: Arc<Waker>,
+) -> (Probe, Sampler) {
     let (is_wanted, (sender, receiver)) = (Arc::<AtomicBool>::default(), mpsc::sync_channel(1));
     let probe = Probe {
         is_wanted: is_wanted.clone(),
@@ -49,8 +55,8 @@ pub fn connect(process: &Process, cluster_name: &str, waker: Arc<Waker>) -> (Pro
         waker,
         node: process.node,
         cluster_name: cluster_name.to_owned(),
-        data: process.data.clone(),
-        kernel_drops: process.kernel_drops,
+        data: machine.data.clone(),
+        kernel_drops: machine.kernel_drops,
         started: SystemTime::now() - process.started.elapsed(),
     };
     (probe, Sampler { is_wanted, samples: sender })

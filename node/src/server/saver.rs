@@ -1,16 +1,14 @@
 //! Encodes and saves snapshots in a thread, so that requests do not wait for it.
 
 use super::worker::Worker;
+use crate::driver::saves::{Order, Saved};
 use crate::history;
 use crate::kv::Store;
-use crate::kv::mvcc::Revision;
 use crate::protocol::{Content, GroupId, Image, Index, Malformed, Save, State};
 use crate::snapshot::Images;
 use crate::storage::{Disk, Storage};
 use crate::wal::Waker;
-use std::collections::VecDeque;
 use std::io;
-use std::path::PathBuf;
 use std::time::Instant;
 use tracing::warn;
 
@@ -18,82 +16,8 @@ use tracing::warn;
 /// processors are scarce.
 const NICENESS: i32 = 10;
 
-/// A durable snapshot.
-pub struct Saved {
-    pub group: GroupId,
-    pub index: Index,
-    pub image: Image,
-    /// The state in the image, if the image came from a peer.
-    pub restored: Option<State<Store>>,
-}
-
-/// An order for the thread of a [`Saver`].
-pub enum Order {
-    /// Save a snapshot durably.
-    Save(GroupId, Save<Store>),
-    /// Remove the images of the group that are older than this one.
-    Retire(GroupId, Index),
-    /// Remove the images of the group that are newer than `named`, except those in `kept`.
-    Discard { group: GroupId, named: Index, kept: Vec<Index> },
-    /// Remove the files of the history that are old, or end before this revision.
-    RetireHistory(Revision),
-    /// Remove this file.
-    Remove(PathBuf),
-    /// Free this state, which takes long if it is large.
-    Drop(Store),
-}
-
 /// A thread that saves snapshots, removes files, and frees states.
 pub type Saver = Worker<Order, Saved>;
-
-/// The unfinished saves of one replica. They limit the images of failed attempts to catch up, on the
-/// disk and in memory.
-///
-/// A replica needs only the image that it has pulled last. So before a pulled image is saved, those
-/// that no record names are removed. The thread gets one pulled image at a time. With several in its
-/// queue, the replica could install the first one while an order to remove it waits behind it.
-#[derive(Default)]
-pub struct Saves {
-    /// The saves that the thread has got, oldest first: the index, and whether the image was pulled.
-    given: VecDeque<(Index, bool)>,
-    /// The last pulled image, until the thread gets it.
-    waiting: Option<Save<Store>>,
-}
-
-impl Saves {
-    /// Gives the orders for `saves`, the output of the replica, and for a save that has waited.
-    /// `named`: returns the snapshot in the replica's last record, which may not be durable yet.
-    pub fn order(
-        &mut self,
-        group: GroupId,
-        saves: impl Iterator<Item = Save<Store>>,
-        named: impl FnOnce() -> Index,
-        mut give: impl FnMut(Order),
-    ) {
-        for save in saves {
-            if matches!(save.content, Content::Image(_)) {
-                self.waiting = Some(save);
-            } else {
-                self.given.push_back((save.index, false));
-                give(Order::Save(group, save));
-            }
-        }
-        let Saves { given, waiting } = self;
-        if let Some(save) = waiting.take_if(|_| given.iter().all(|(_, is_pulled)| !is_pulled)) {
-            given.push_back((save.index, true));
-            // A record may name each of these as soon as the thread reports an image with its index.
-            let kept = given.iter().map(|(index, _)| *index).collect();
-            give(Order::Discard { group, named: named(), kept });
-            give(Order::Save(group, save));
-        }
-    }
-
-    /// Notes that the thread has reported the oldest save. The replica must learn of it before the
-    /// next call of [`Saves::order`].
-    pub fn finished(&mut self) {
-        self.given.pop_front();
-    }
-}
 
 /// Starts the thread, which calls `wake` after each saved snapshot.
 pub fn start(
@@ -101,40 +25,46 @@ pub fn start(
     mut history: Option<history::Files>,
     wake: Waker,
 ) -> io::Result<Saver> {
-    // The damaged snapshot that was last logged. The replica pulls it repeatedly until the source
-    // has a newer one.
     let mut damaged = None;
     Worker::start("snapshots", wake, move |order| {
         // On Linux this affects only the calling thread. If it fails, snapshots slow down requests,
         // but nothing else changes.
         let _ = rustix::process::setpriority_process(None, NICENESS);
-        match order {
-            Order::Save(group, save) => {
-                if let (Some(files), Content::State(state)) = (&mut history, &save.content) {
-                    state.machine.view().into_iter().for_each(|view| files.save(view));
+        match (&mut history, &order) {
+            (Some(files), Order::Save(_, Save { content: Content::State(state), .. })) => {
+                if let Some(view) = state.machine.view() {
+                    files.save(view);
                 }
-                save_to(&images, group, save, &mut damaged).map(Some)
             }
-            Order::RetireHistory(oldest) => {
-                history.iter_mut().for_each(|files| files.retire(oldest, Instant::now()));
-                Ok(None)
-            }
-            Order::Retire(group, needed) => images.retire(group, needed).map(|()| None),
-            Order::Discard { group, named, kept } => {
-                let is_unused = |index| index > named && !kept.contains(&index);
-                images.remove_if(group, is_unused).map(|()| None)
-            }
-            Order::Remove(file) => Disk.remove(&file).map(|()| None),
-            Order::Drop(state) => {
-                drop(state);
-                Ok(None)
-            }
+            (Some(files), Order::RetireHistory(oldest)) => files.retire(*oldest, Instant::now()),
+            _ => {}
         }
+        carry_out(&images, order, &mut damaged)
     })
 }
 
-fn save_to(
-    images: &Images<Disk>,
+/// Carries out an order, except for the files of the history. `damaged`: the damaged snapshot that was last logged.
+/// The replica pulls it repeatedly until the source has a newer one.
+pub fn carry_out<S: Storage>(
+    images: &Images<S>,
+    order: Order,
+    damaged: &mut Option<(GroupId, Index)>,
+) -> io::Result<Option<Saved>> {
+    match order {
+        Order::Save(group, save) => return save_to(images, group, save, damaged).map(Some),
+        Order::Retire(group, needed) => images.retire(group, needed)?,
+        Order::Discard { group, named, kept } => {
+            images.remove_if(group, |index| index > named && !kept.contains(&index))?
+        }
+        Order::Remove(file) => images.storage.remove(&file)?,
+        Order::Drop(state) => drop(state),
+        Order::RetireHistory(_) => {}
+    }
+    Ok(None)
+}
+
+fn save_to<S: Storage>(
+    images: &Images<S>,
     group: GroupId,
     save: Save<Store>,
     damaged: &mut Option<(GroupId, Index)>,
@@ -168,6 +98,7 @@ fn save_to(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::driver::saves::Saves;
     use crate::snapshot;
     use std::sync::mpsc::{self, Receiver};
     use std::time::Duration;

@@ -1,31 +1,28 @@
 //! Starts a node: reads the cluster file, the data directory, the log and the snapshots.
 
 use super::failure::Failure;
+use super::format;
+use super::machine::Files;
 use super::memory;
-use super::{applier, format, recorder, saver};
 use crate::command_line::{Member, Run};
 use crate::config::{Cluster, Secret};
-use crate::driver::Driver;
-use crate::driver::admission::Admission;
-use crate::driver::groups::{Group, Groups};
+use crate::driver::Recovered;
 use crate::driver::observed::History;
-use crate::driver::peers::Peers;
-use crate::driver::status::Process;
-use crate::driver::timers::Timers;
 use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;
 use crate::placement::Table;
 use crate::protocol::{Config, Durable, Index, Output, Replica, Unsynced};
 use crate::snapshot::Images;
 use crate::socket::Socket;
-use crate::storage::Disk;
-use crate::wal::{Opened, Options, SyncMode, Waker, Wal};
+use crate::storage::{Disk, Storage};
+use crate::wal::Options;
+use crate::wal::batcher::Batcher;
+use crate::wal::segments::Segments;
 use crate::{formats, history, migration};
 use quorate_client::internal::is_unresolved;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::path::Path;
 use tracing::{info, warn};
 
 /// Reads the cluster file. Also returns the address to bind: `listen`, or else the one in the file.
@@ -62,96 +59,79 @@ pub fn load(
     Ok((cluster, secret, address))
 }
 
-/// Opens the data directory, and recovers or creates its content. `waker` wakes the loop;
-/// `bound` is the address of its socket.
+/// Opens the data directory, and recovers or creates its content.
 pub fn open(
     member: &Member,
-    (run, history): (&Run, Option<History>),
+    run: &Run,
+    history: Option<History>,
     cluster: &Cluster,
     secret: Option<&Secret>,
-    waker: Arc<mio::Waker>,
-    (bound, socket): (SocketAddr, &mut Socket),
-) -> Result<Driver, Failure> {
-    let wake = || -> Waker {
-        let waker = waker.clone();
-        // If waking fails, the loop continues at its next heartbeat.
-        Box::new(move || drop(waker.wake()))
-    };
+    socket: &mut Socket,
+) -> Result<(Files, Recovered), Failure> {
     let mut dir = open_dir(member, cluster, secret, socket)?;
     let options = Options { sync: run.sync, ..Options::new(member.id, dir.record().log) };
-    let Opened { mut wal, mut groups, torn_bytes } =
-        Wal::open(Disk, &member.data, options).map_err(Failure::Log)?;
-    if torn_bytes > 0 {
-        warn!(bytes = torn_bytes, "cut off an unfinished write at the end of the log");
-    }
-    let images = Images::new(Disk, &member.data);
-    let disk = |error| Failure::Machine("cannot start, the disk failed", error);
-    let thread = |error| Failure::Machine("cannot start a thread", error);
-
-    let mut replicas = Vec::new();
+    let mut configs: Vec<Config> = Table::new(cluster).replicas(member.id, cluster).collect();
     let memory_bytes = memory::limit_bytes();
-    for mut config in Table::new(cluster).replicas(member.id, cluster) {
-        memory::fit_log(&mut config, memory_bytes);
-        let durable = groups.remove(&config.group);
-        replicas.push(start(config, durable, &dir, &images, &mut wal)?);
-    }
-    let files = history.map(|_| history::Files::open(&member.data)).transpose().map_err(disk)?;
-    let history_bytes = history.and_then(|it| it.size_bytes);
-    if let (Some(files), [(replica, ..)]) = (&files, &mut replicas[..]) {
-        let sized = history_bytes.and_then(|it| replica.machine().with_history_bytes(it));
+    configs.iter_mut().for_each(|config| memory::fit_log(config, memory_bytes));
+    let random = getrandom::u32().map_err(|error| {
+        Failure::Machine("no random numbers", io::Error::other(error.to_string()))
+    })?;
+    let (segments, mut recovered) =
+        recover(Disk, &member.data, &mut dir, options, configs, &Store::default(), random)?;
+
+    let files =
+        history.map(|_| history::Files::open(&member.data)).transpose().map_err(disk_failed)?;
+    if let (Some(files), [(replica, ..)]) = (&files, &mut recovered.replicas[..]) {
+        let sized =
+            history.and_then(|history| replica.machine().with_history_bytes(history.size_bytes?));
         let mut store = sized.unwrap_or_else(|| replica.machine().clone());
         files.load(&mut store);
         replica.replace_machine(store);
     }
+    Ok((Files { path: member.data.clone(), dir, segments, history: files }, recovered))
+}
+
+/// Starts the replicas of `configs` from the log and the snapshots in `path`, and records the start durably.
+/// `initial`: the state before the first entry. `random`: for the next version of the directory.
+pub fn recover<S: Storage>(
+    storage: S,
+    path: &Path,
+    dir: &mut DataDir<S>,
+    options: Options,
+    configs: Vec<Config>,
+    initial: &Store,
+    random: u32,
+) -> Result<(Segments<S>, Recovered), Failure> {
+    let (mut segments, mut log, torn_bytes) =
+        Batcher::open(storage.clone(), path, options).map_err(Failure::Log)?;
+    if torn_bytes > 0 {
+        warn!(bytes = torn_bytes, "cut off an unfinished write at the end of the log");
+    }
+
+    let images = Images::new(storage, path);
+    let mut states = log.states();
+    let mut replicas = Vec::new();
+    for config in configs {
+        let durable = states.remove(&config.group);
+        replicas.push(start(config, initial.clone(), durable, dir, &images, &mut log)?);
+    }
     // Only now, because a log that was refused may have lost the record that names an image.
     for (replica, ..) in &replicas {
         let named = replica.status().snapshot;
-        images.remove_if(replica.config().group, |index| index != named).map_err(disk)?;
+        images.remove_if(replica.config().group, |index| index != named).map_err(disk_failed)?;
     }
-    // Before anything is sent, because a boot number that is not durable could be used twice.
-    let number = wal.write().map_err(disk)?;
-    assert!(wal.durable().map_err(disk)? >= number, "there is no background thread yet");
-    dir.record_start(wal.synced()).map_err(disk)?;
 
-    let boot = replicas.iter().map(|(replica, ..)| replica.status().boot).max();
-    let boot = dir.record().disk.boot(boot.expect("a node without groups has no data directory"));
-    let replicas: Vec<Group> = replicas
-        .into_iter()
-        .map(|(replica, output, unsynced)| Group::new(replica, output, unsynced.synced()))
-        .collect();
-    if run.sync == SyncMode::Always {
-        wal = wal.into_background(wake()).map_err(thread)?;
-    }
-    let is_urgent = images.is_urgent.clone();
-    let saver = saver::start(images, files, wake()).map_err(thread)?;
-    let applier = applier::start(wake()).map_err(thread)?;
-    let random = |error: getrandom::Error| {
-        Failure::Machine("no random numbers", io::Error::other(error.to_string()))
-    };
-    let timers = Timers::new(cluster.timing, replicas.len(), getrandom::u64().map_err(random)?);
-    let mut groups =
-        Groups::new(replicas, cluster.group_count, timers, wal, (saver, applier), is_urgent);
-    groups.history_bytes = history_bytes;
-    let mut token_key = [0; blake3::KEY_LEN];
-    getrandom::fill(&mut token_key).map_err(random)?;
-    let (data, started) = (member.data.clone(), Instant::now());
-    let address = cluster.node(member.id).map_err(Failure::Config)?.address;
-    let process = Process {
-        node: member.id,
-        address,
-        bound,
-        boot,
-        data,
-        kernel_drops: socket.kernel_drops(),
-        started,
-        embedder: None,
-    };
-    let others = cluster.nodes.iter().map(|node| node.id).filter(|id| *id != member.id);
-    let wait = Duration::from_millis(cluster.timing.election_ms());
-    let admission = Admission::new(dir.stored().clone(), others, wait, started);
-    let peers = Peers::new(admission, boot, wait, started);
-    let recorder = recorder::start(dir, wake()).map_err(thread)?;
-    Ok(Driver::new(process, cluster, secret, token_key, peers, recorder, groups))
+    // Before anything is sent, because a boot number that is not durable could be used twice.
+    segments.commit(log.seal().expect("a start writes a record")).map_err(disk_failed)?;
+    log.set_progress(segments.progress());
+    dir.record_start_with(log.synced(), random).map_err(disk_failed)?;
+    let replicas =
+        replicas.into_iter().map(|(replica, output, write)| (replica, output, write.synced()));
+    Ok((segments, Recovered { identity: dir.stored().clone(), log, replicas: replicas.collect() }))
+}
+
+fn disk_failed(error: io::Error) -> Failure {
+    Failure::Machine("cannot start, the disk failed", error)
 }
 
 /// Opens the data directory. If it is empty and the cluster already serves, the node joins as a guest.
@@ -201,24 +181,25 @@ type Started = (Replica<Store>, Output<Store>, Unsynced);
 
 /// Starts one replica, and appends its first records to the log. `durable`: its state according to
 /// the log, if the log has records of the group.
-fn start(
+fn start<S: Storage>(
     mut config: Config,
+    initial: Store,
     durable: Option<Durable>,
-    dir: &DataDir<Disk>,
-    images: &Images<Disk>,
-    wal: &mut Wal,
+    dir: &DataDir<S>,
+    images: &Images<S>,
+    log: &mut Batcher,
 ) -> Result<Started, Failure> {
     dir.stored().configure(&mut config);
     let (group, mut output) = (config.group, Output::default());
     let replica = match durable {
         // A new node has sent nothing before its first write was durable.
-        None if dir.is_new() => Replica::create(config, Store::default(), &mut output),
+        None if dir.is_new() => Replica::create(config, initial, &mut output),
         None => return Err(Failure::Unknown(group)),
         Some(durable) => {
             let index = durable.snapshot();
             let image = (index > Index::ZERO).then(|| images.load(group, index)).transpose();
             let image = image.map_err(Failure::Snapshot)?;
-            let replica = Replica::recover(config, Store::default(), durable, image, &mut output)
+            let replica = Replica::recover(config, initial, durable, image, &mut output)
                 .map_err(|contradiction| Failure::Replica(group, contradiction))?;
             let status = replica.status();
             let (accepted, decided) = (status.accepted.0, status.decided.0);
@@ -227,7 +208,7 @@ fn start(
         }
     };
     let write = output.take_write().expect("a start writes a record");
-    wal.append(group, &write.records);
+    log.append(group, &write.records);
     output.recycle(write.records);
     Ok((replica, output, write.unsynced))
 }

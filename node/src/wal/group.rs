@@ -12,6 +12,7 @@ use std::collections::VecDeque;
 /// The state of a group according to its records, and the location of its entries.
 /// Invariant: `durable` is the state that results from the group's records in segment `needed` and
 /// later ones.
+#[derive(Clone)]
 pub struct Group {
     pub durable: Durable,
     pub needed: u64,
@@ -23,6 +24,7 @@ pub struct Group {
 
 /// An unfinished copy of the group's entries to the end of the log. Entries from `end` on need no
 /// copy, because they were written after the copy started.
+#[derive(Clone)]
 struct Copying {
     /// The segment with the start of the copy.
     segment: u64,

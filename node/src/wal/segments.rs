@@ -1,6 +1,7 @@
 //! Writes the segment files of the log: appends batches, syncing each before the next is written,
 //! starts a new file when one is full, and marks old files as superseded.
 
+use super::batcher::Batch;
 use super::format::{self, HEADER_BYTES, Header, MARK_BYTES};
 use super::options::{Options, Position, SyncMode};
 use crate::storage::{self, Storage};
@@ -13,6 +14,7 @@ use std::time::{Duration, Instant};
 /// The writer of the log. After an error it must not be used again, because it is unknown what was
 /// written.
 /// Invariant: `HEADER_BYTES <= synced <= offset`.
+#[derive(Clone)]
 pub struct Segments<S: Storage> {
     storage: S,
     dir: PathBuf,
@@ -23,6 +25,8 @@ pub struct Segments<S: Storage> {
     offset: u64,
     /// The size of the durable part of the segment.
     synced: u64,
+    /// The number of the last write that was committed.
+    committed: u64,
     /// Segments before this one are superseded by durable records.
     oldest: u64,
     /// The sizes of all segments but the one being written, oldest first.
@@ -78,7 +82,18 @@ impl<S: Storage> Segments<S> {
         let offset = HEADER_BYTES as u64;
         let (sizes_bytes, dir) = (VecDeque::new(), dir.to_owned());
         let (synced, oldest) = (offset, header.oldest);
-        Ok(Segments { storage, dir, options, file, header, offset, synced, oldest, sizes_bytes })
+        Ok(Segments {
+            storage,
+            dir,
+            options,
+            file,
+            header,
+            offset,
+            synced,
+            committed: 0,
+            oldest,
+            sizes_bytes,
+        })
     }
 
     /// Continues a log that was read, checked and synced; removes everything after its end. Writes
@@ -90,17 +105,37 @@ impl<S: Storage> Segments<S> {
         storage.write_at(&mut file, &vec![0; torn_bytes as usize], offset)?;
         storage.set_len(&mut file, options.segment_bytes.max(offset + torn_bytes))?;
         let (oldest, synced, dir) = (header.oldest, offset, dir.to_owned());
-        let mut segments =
-            Segments { storage, dir, options, file, header, offset, synced, oldest, sizes_bytes };
+        let mut segments = Segments {
+            storage,
+            dir,
+            options,
+            file,
+            header,
+            offset,
+            synced,
+            committed: 0,
+            oldest,
+            sizes_bytes,
+        };
         segments.mark()?;
         Ok(segments)
     }
 
-    /// Writes a batch, whose first `MARK_BYTES` are space for a mark, and makes it durable.
-    /// `oldest`: the oldest segment that is still needed after this batch. `rolls`: whether to start a
-    /// new segment even if there is room for the batch.
-    /// Returns how long the sync took, if there was one.
-    pub fn commit(
+    /// Writes a batch, makes it durable, and leaves it empty. Returns how long the sync took, if there was one.
+    pub fn commit(&mut self, batch: &mut Batch) -> io::Result<Option<Duration>> {
+        let rolls = std::mem::take(&mut batch.rolls);
+        let sync_time = self.write(&mut batch.bytes, batch.oldest, rolls)?;
+        batch.bytes.clear();
+        self.committed = batch.number;
+        Ok(sync_time)
+    }
+
+    /// Continues on a copy of the storage.
+    pub fn set_storage(&mut self, storage: S) {
+        self.storage = storage;
+    }
+
+    fn write(
         &mut self,
         batch: &mut Vec<u8>,
         oldest: u64,
@@ -165,14 +200,13 @@ impl<S: Storage> Segments<S> {
         Position { segment: self.header.number, offset: self.synced }
     }
 
-    /// Returns how far the log is written. `durable`: the number of the last write that was
-    /// committed.
-    pub fn progress(&self, durable: u64) -> Progress {
+    /// Returns how far the log is written.
+    pub fn progress(&self) -> Progress {
         let segments = self.sizes_bytes.len() as u64 + 1;
         let size_bytes = self.sizes_bytes.iter().sum::<u64>() + self.offset;
         let segment = self.header.number;
         let (synced, oldest) = (self.synced(), segment + 1 - segments);
-        Progress { durable, segment, synced, oldest, segments, size_bytes }
+        Progress { durable: self.committed, segment, synced, oldest, segments, size_bytes }
     }
 
     /// Starts the next segment, and forgets superseded ones.

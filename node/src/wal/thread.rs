@@ -2,7 +2,7 @@
 //! waits for the disk. Batches that arrive while the thread is busy are written together, with one
 //! sync.
 
-use super::format::MARK_BYTES;
+use super::batcher::Batch;
 use super::options::Position;
 use super::segments::{Progress, Segments};
 use super::syncs::{SyncTimes, Syncs};
@@ -32,7 +32,7 @@ pub struct Writer<S: Storage> {
 struct Committer<S: Storage> {
     segments: Segments<S>,
     /// The batch being written. Its buffer is reused.
-    batch: Vec<u8>,
+    batch: Batch,
 }
 
 struct Shared {
@@ -41,15 +41,8 @@ struct Shared {
 }
 
 /// The state of the log, for all threads.
-/// Invariant: `pending` is empty or starts with space for a mark.
 struct State {
-    pending: Vec<u8>,
-    /// The number of the last write in `pending`.
-    number: u64,
-    /// The oldest segment needed once `pending` is durable.
-    oldest: u64,
-    /// Whether the next batch starts a new segment, even if there is room for it.
-    rolls: bool,
+    pending: Batch,
     progress: Progress,
     syncs: Syncs,
     /// The error after which nothing more is written. After a failed write it is unknown what reached
@@ -61,12 +54,15 @@ struct State {
 impl<S: Storage> Writer<S> {
     /// Creates a writer that blocks the caller.
     pub fn here(segments: Segments<S>) -> Writer<S> {
-        let progress = segments.progress(0);
-        let (pending, number, oldest, syncs) = (Vec::new(), 0, 0, Syncs::default());
-        let (rolls, failure, stop) = (false, None, false);
-        let state = State { pending, number, oldest, rolls, progress, syncs, failure, stop };
+        let state = State {
+            pending: Batch::default(),
+            progress: segments.progress(),
+            syncs: Syncs::default(),
+            failure: None,
+            stop: false,
+        };
         let shared = Arc::new(Shared { state: Mutex::new(state), wake: Condvar::new() });
-        Writer { shared, here: Some(Committer { segments, batch: Vec::new() }), thread: None }
+        Writer { shared, here: Some(Committer { segments, batch: Batch::default() }), thread: None }
     }
 
     /// Starts a thread that writes from now on.
@@ -80,18 +76,13 @@ impl<S: Storage> Writer<S> {
         Ok(self)
     }
 
-    /// Takes the content of `batch` to write it, and leaves `batch` empty. `number`: the number of
-    /// this write. `oldest`: the oldest segment that is still needed once the batch is durable.
-    pub fn hand_over(&mut self, batch: &mut Vec<u8>, number: u64, oldest: u64) -> io::Result<()> {
+    /// Takes the content of `batch` to write it, and leaves `batch` empty.
+    pub fn hand_over(&mut self, batch: &mut Batch) -> io::Result<()> {
         let mut state = self.shared.working()?;
-        (state.number, state.oldest) = (number, oldest);
         if state.pending.is_empty() {
-            std::mem::swap(&mut state.pending, batch);
             self.shared.wake.notify_one();
-        } else {
-            state.pending.extend_from_slice(&batch[MARK_BYTES..]);
-            batch.clear();
         }
+        state.pending.append(batch);
         drop(state);
         match &mut self.here {
             Some(committer) => {
@@ -100,11 +91,6 @@ impl<S: Storage> Writer<S> {
             }
             None => Ok(()),
         }
-    }
-
-    /// Lets the next batch start a new segment.
-    pub fn request_roll(&mut self) {
-        self.shared.lock().rolls = true;
     }
 
     /// Returns the progress of the log, or the first failure, which is permanent.
@@ -160,17 +146,19 @@ impl<S: Storage> Committer<S> {
     /// Waits for the next batch and writes it. Returns whether another one may follow.
     fn write_next(&mut self, shared: &Shared) -> bool {
         let Committer { segments, batch } = self;
-        let Some((number, oldest, rolls)) = shared.next(batch) else { return false };
-        let (started, bytes) = (Instant::now(), batch.len());
-        let committed = segments.commit(batch, oldest, rolls);
+        if !shared.next(batch) {
+            return false;
+        }
+        let (started, bytes) = (Instant::now(), batch.size_bytes());
+        let committed = segments.commit(batch);
         if started.elapsed() > SLOW {
             debug!(bytes, took = ?started.elapsed(), "slow write to the log");
         }
-        batch.clear();
+
         let mut state = shared.lock();
         match committed {
             Ok(sync_time) => {
-                state.progress = segments.progress(number);
+                state.progress = segments.progress();
                 sync_time.into_iter().for_each(|time| state.syncs.record(time));
             }
             Err(error) => state.failure = Some((error.kind(), error.to_string())),
@@ -195,17 +183,15 @@ impl Shared {
         Ok(state)
     }
 
-    /// Waits for the next batch and moves it to `batch`. Returns its number, the oldest segment
-    /// needed after it, and whether it starts a new segment; none after the last batch.
-    fn next(&self, batch: &mut Vec<u8>) -> Option<(u64, u64, bool)> {
+    /// Waits for the next batch and moves it to `batch`. Returns false after the last batch.
+    fn next(&self, batch: &mut Batch) -> bool {
         let state = self.lock();
         let mut state = self
             .wake
             .wait_while(state, |state| state.pending.is_empty() && !state.stop)
             .unwrap_or_else(PoisonError::into_inner);
         std::mem::swap(batch, &mut state.pending);
-        let rolls = std::mem::take(&mut state.rolls);
-        (!batch.is_empty()).then_some((state.number, state.oldest, rolls))
+        !batch.is_empty()
     }
 }
 

@@ -107,8 +107,9 @@ impl Workload {
             assert_eq!(wal.durable()?, written, "there is no background thread");
             self.durable = self.history.len() - 1;
             if self.shrinks {
-                wal.shrink();
-                wal.continue_shrinking()?;
+                wal.batcher().shrink();
+                wal.batcher().continue_shrinking();
+                wal.write()?;
             }
             while let Some((group, index)) = wal.snapshot_named()? {
                 images.retire(group, index)?;

@@ -3,7 +3,6 @@
 
 use super::super::checks::Violation;
 use super::super::client::Call;
-use super::super::exchange::{Body, Request};
 use super::super::plan::Level2;
 use super::super::tally::Case;
 use super::super::world::World;
@@ -72,8 +71,8 @@ impl World {
     }
 
     /// Records in the reference what a command of level 2 that a client sends stands for.
-    pub fn notice_command(&mut self, client: usize, request: &Request) {
-        let (Some(reference), Body::Write(entry)) = (&mut self.reference, &request.body) else {
+    pub fn notice_command(&mut self, client: usize, entry: &[u8]) {
+        let Some(reference) = &mut self.reference else {
             return;
         };
         let Ok(Command { session, number, operation, .. }) = Command::decode(entry) else { return };

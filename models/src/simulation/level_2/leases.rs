@@ -25,12 +25,11 @@ impl World {
     /// Lets a node count the time since its last tick, and propose expiries.
     pub fn count_lease_time(&mut self, at: usize) -> Result<(), Violation> {
         let (now_us, node) = (self.queue.now_us(), &mut self.nodes[at]);
-        let Some(replica) = node.memory.replica.as_ref().filter(|_| !node.is_former) else {
-            return Ok(());
-        };
+        let Some(driver) = &node.driver else { return Ok(()) };
+        let replica = driver.groups.at(0).replica();
         let Some(view) = replica.machine().view() else { return Ok(()) };
         let (status, clock) = (replica.status(), &mut node.front.clock);
-        let percent = node.clock_percent.unwrap_or(100);
+        let percent = node.clock.percent();
         self.callers.clock_percent_max = self.callers.clock_percent_max.max(percent);
         let elapsed_us = now_us - clock.counted_us.replace(now_us).unwrap_or(now_us);
         let elapsed_us = clock.rest_us + elapsed_us * SPEED * percent / 100;

@@ -2,7 +2,7 @@
 //! `quorate-etcd` does, with the same functions of the core.
 //!
 //! ```text
-//!   calls.rs ── transactions, parts, barriers ──► log ──► replicas ◄── applier.rs: costly entries
+//!   calls.rs ── transactions, parts, barriers ──► log ──► replicas
 //!      ▲                                           │         ├──► reads.rs: replies from any node
 //!      └── expiries ── leases.rs                   ▼         └──► watches.rs
 //!                                            reference.rs: what all of them must see
@@ -31,7 +31,6 @@
 //! - Costly entries are applied in another thread, across crashes, elections, snapshots and changes
 //!   of members. All invariants hold, and all deadlines are met.
 
-mod applier;
 mod calls;
 mod leases;
 mod naive;
@@ -39,7 +38,6 @@ mod reads;
 mod reference;
 mod watches;
 
-pub use applier::Applied;
 pub use calls::encoded;
 pub use reference::{ALL, Reference, same};
 
@@ -47,8 +45,7 @@ use super::checks::Violation;
 use super::tally::Case;
 use super::world::World;
 use node::internal::Unfinished;
-use node::kv::mvcc::{Operation, Receipt};
-use node::protocol::Index;
+use node::kv::mvcc::{Operation, Receipt, Revision};
 use std::collections::VecDeque;
 
 /// The state of all clients at level 2.
@@ -68,8 +65,9 @@ pub struct Callers {
 /// The state of one running node at level 2. A crash loses it.
 #[derive(Clone, Default)]
 pub struct Front {
-    /// The last entry that was given to the applier.
-    offloaded: Option<Index>,
+    next_tick_us: u64,
+    /// The revision of the store and the start of its history, at the last tick.
+    history: (Revision, Revision),
     readers: Vec<reads::Reader>,
     clock: leases::Clock,
 }
@@ -98,15 +96,22 @@ impl World {
         self.reference.as_ref().is_some_and(|reference| reference.revision() > 0)
     }
 
-    /// At some ticks, lets a node drop what is compacted or exceeds its history.
-    pub(super) fn free_history(&mut self, at: usize) {
-        let Some(replica) = &mut self.nodes[at].memory.replica else { return };
-        let horizon = replica.machine().view().map(|view| view.horizon());
-        let horizon = horizon.filter(|_| self.random.u8(0..16) == 0);
-        if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
-            self.tally.cases.count(Case::Forgotten);
-            replica.replace_machine(store);
+    /// Does what the front of a node does after a turn.
+    pub(super) fn run_front(&mut self, at: usize) -> Result<(), Violation> {
+        let now_us = self.now_us();
+        let node = &mut self.nodes[at];
+        if now_us >= node.front.next_tick_us
+            && let Some(view) = node.replica().and_then(|replica| replica.machine().view())
+        {
+            let (revision, oldest) = node.front.history;
+            self.tally
+                .cases
+                .add(Case::Forgotten, revision == view.revision() && oldest < view.oldest());
+            node.front.history = (view.revision(), view.oldest());
+            node.front.next_tick_us = now_us + self.plan.tick_us;
+            self.count_lease_time(at)?;
         }
+        self.serve_readers(at)
     }
 
     fn reference(&self) -> &Reference {

@@ -1,15 +1,16 @@
-//! The client's socket, and the state of its link to each node: format, token, stream.
+//! The state of a client's link to each node: format, token, stream.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use super::directory::Directory;
+use super::endpoint::{Endpoint, Udp};
 use super::secrets::{Refreshed, Secrets, TRIAL};
 use super::transport::{Event, Transport, Upload};
-use crate::config::{Cluster, Refresher, Secret, is_unresolved};
+use crate::config::{Cluster, Secret, is_unresolved};
 use crate::protocol::DiskId;
-use crate::socket::{Socket, Traffic, has_both_families};
+use crate::socket::{Socket, Traffic};
 use crate::wire::reassembly::Received;
 use crate::wire::stream::Stream;
 use crate::wire::{
@@ -37,8 +38,10 @@ const OVERHEAD_BYTES: usize = 128;
 
 /// The links of a client to all nodes. They share one socket, so replies to earlier attempts
 /// arrive, too.
-pub struct Link {
-    socket: Socket,
+#[derive(Clone)]
+pub struct Link<E = Udp> {
+    /// The client's machine.
+    pub endpoint: E,
     secrets: Secrets,
     /// Memory for the decrypted frames of a packet.
     frames: Vec<u8>,
@@ -47,7 +50,6 @@ pub struct Link {
     /// The number of the first packet to each node.
     first_packet: u64,
     directory: Directory,
-    refresher: Refresher,
     /// When the first request was sent after the last result.
     lost_since: Option<Instant>,
     /// The links to all nodes, by ascending id.
@@ -55,6 +57,7 @@ pub struct Link {
     datagram_bytes: usize,
 }
 
+#[derive(Clone)]
 struct Peer {
     node: NodeId,
     /// The address of the packed requests; none if the node has no address yet.
@@ -80,40 +83,38 @@ struct Peer {
     window: Window,
 }
 
-impl Link {
-    pub(super) fn new(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<Link> {
-        let (client, boot) = (random_number()?, random_number()?);
+impl<E: Endpoint> Link<E> {
+    /// Creates the links of a client. `random`: its number in requests, and two more random numbers.
+    pub fn with_endpoint(
+        endpoint: E,
+        cluster: &Cluster,
+        secret: Option<&Secret>,
+        random: [u64; 3],
+    ) -> Link<E> {
+        let [client, boot, first_packet] = random;
         // Another client, which has the same secret, cannot guess this number, and so not forge a
         // challenge. The high bit is free, so that the numbers never end.
-        let first_packet = random_number()? >> 1;
-
-        // A name that does not resolve yet may get an address of either family.
-        let has_v6 = cluster.all_nodes().any(|node| node.address.is_ipv6())
-            || cluster.all_nodes().any(|node| is_unresolved(node.address)) && has_both_families();
-        let any: IpAddr = match has_v6 {
-            true => Ipv6Addr::UNSPECIFIED.into(),
-            false => Ipv4Addr::UNSPECIFIED.into(),
-        };
-        let (datagram_bytes, local) = (cluster.limits.datagram_bytes, (any, 0).into());
+        let first_packet = first_packet >> 1;
+        let datagram_bytes = cluster.limits.datagram_bytes;
+        let now = endpoint.now();
         let mut link = Link {
-            socket: Socket::bind(local)?,
-            secrets: Secrets::new(secret, cluster.tag(), Instant::now()),
+            endpoint,
+            secrets: Secrets::new(secret, cluster.tag(), now),
             frames: Vec::new(),
             client,
             boot,
             first_packet,
             directory: Directory::default(),
-            refresher: Refresher::new(cluster, local),
             lost_since: None,
             peers: Vec::new(),
             datagram_bytes,
         };
         for node in cluster.all_nodes() {
             let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
-            link.directory.set_written(node.id, written.collect(), Instant::now());
+            link.directory.set_written(node.id, written.collect(), now);
             link.add(node.id);
         }
-        Ok(link)
+        link
     }
 
     /// Follows a change of the secret. `refusing`: a node that claims to lack the one in use.
@@ -143,6 +144,13 @@ impl Link {
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node).ok()?;
         Some(&self.peers[at])
     }
+}
+
+impl Link {
+    pub(super) fn new(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<Link> {
+        let random = [random_number()?, random_number()?, random_number()?];
+        Ok(Link::with_endpoint(Udp::bind(cluster)?, cluster, secret, random))
+    }
 
     /// Gives a new link the number of a client that restores.
     pub(super) fn for_restore(mut self) -> Link {
@@ -157,31 +165,31 @@ impl Link {
 
     /// Returns the socket, for a caller that waits for it.
     pub(super) fn socket(&mut self) -> &mut Socket {
-        &mut self.socket
+        &mut self.endpoint.socket
     }
 
     /// Returns the counts of datagrams and bytes.
     pub(super) fn traffic(&self) -> Traffic {
-        self.socket.traffic
+        self.endpoint.socket.traffic
     }
 
     /// Blocks until a datagram arrives or `until` is reached.
     pub(super) fn wait(&mut self, until: Instant) -> Result<(), io::ErrorKind> {
-        if self.socket.has_more() {
+        if self.endpoint.socket.has_more() {
             return Ok(());
         }
         let until = self.next_timer().map_or(until, |timer| timer.min(until));
         let timeout = until.saturating_duration_since(Instant::now());
-        match self.socket.wait(timeout) {
+        match self.endpoint.socket.wait(timeout) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(()),
             waited => waited.map_err(|error| error.kind()),
         }
     }
 }
 
-impl Transport for Link {
+impl<E: Endpoint> Transport for Link<E> {
     fn now(&self) -> Instant {
-        Instant::now()
+        self.endpoint.now()
     }
 
     fn directory(&mut self) -> &mut Directory {
@@ -197,8 +205,8 @@ impl Transport for Link {
             address: None,
             token: None,
             token_since: first,
-            last_received: Instant::now(),
-            secret: (0, Instant::now()),
+            last_received: self.endpoint.now(),
+            secret: (0, self.endpoint.now()),
             has_latest: false,
             packer: Packer::new(keys, node, self.boot, first, self.datagram_bytes),
             stream: Stream::new(self.datagram_bytes),
@@ -226,12 +234,12 @@ impl Transport for Link {
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node);
         let peer = &mut self.peers[at.expect("requests go only to nodes of the cluster")];
         if now > *self.lost_since.get_or_insert(now) + LOST_MAX {
-            self.refresher.start(now);
+            self.endpoint.resolve(now);
         }
         let address = self.directory.select(node, now);
         if address != peer.address || peer.token.is_some() && now > peer.last_received + SILENCE_MAX
         {
-            peer.send_packed(&mut self.socket);
+            peer.send_packed(&mut self.endpoint);
             peer.present(None);
             peer.address = address;
         }
@@ -259,11 +267,11 @@ impl Transport for Link {
         // Small requests share datagrams.
         let is_long = size_bytes > self.datagram_bytes - OVERHEAD_BYTES;
         if is_long {
-            peer.send_packed(&mut self.socket);
+            peer.send_packed(&mut self.endpoint);
         }
         peer.packer.request(request).expect("submit checked the sizes");
         if is_long {
-            peer.send_packed(&mut self.socket);
+            peer.send_packed(&mut self.endpoint);
         }
         peer.token.is_some()
     }
@@ -296,7 +304,7 @@ impl Transport for Link {
     }
 
     fn flush(&mut self) {
-        let now = Instant::now();
+        let now = self.endpoint.now();
         for peer in &mut self.peers {
             if peer.has_stream() {
                 peer.packer.set_format(self.directory.format(peer.node));
@@ -304,16 +312,17 @@ impl Transport for Link {
                 peer.stream.acknowledge(&mut peer.packer, now);
                 peer.stream.transmit(&mut peer.packer, now);
             }
-            peer.send_packed(&mut self.socket);
+            peer.send_packed(&mut self.endpoint);
         }
     }
 
     fn receive(&mut self, now: Instant, mut take: impl FnMut(NodeId, Event)) {
-        let Link { socket, secrets, frames, peers, client, directory, lost_since, boot, .. } = self;
+        let Link { endpoint, secrets, frames, peers, client, directory, lost_since, boot, .. } =
+            self;
         let (mut joined, mut refusing) = (Vec::new(), Vec::new());
         let requires_encryption = secrets.require_encryption();
         // The tag identifies the node, not the source address.
-        socket.receive_with_time(|datagram, source, received| {
+        endpoint.receive(|datagram, source, received| {
             let (packet, secret) = match secrets.keyring.open(datagram, frames) {
                 Ok((packet, _)) if requires_encryption && packet.format == Format::Three => return,
                 Ok(opened) => opened,
@@ -366,7 +375,7 @@ impl Transport for Link {
                 take(node, Event::Response(response));
             });
         });
-        while let Some((node, addresses)) = self.refresher.result() {
+        while let Some((node, addresses)) = self.endpoint.next_resolved() {
             self.directory.set_written(node, addresses, now);
             joined.push(node);
             take(node, Event::Listed);
@@ -376,7 +385,7 @@ impl Transport for Link {
     }
 
     fn has_more(&self) -> bool {
-        self.socket.has_more()
+        self.endpoint.has_more()
     }
 }
 
@@ -442,11 +451,11 @@ impl Peer {
         packet.kind == PacketKind::Response && self.window.admit(packet.boot, packet.number)
     }
 
-    fn send_packed(&mut self, socket: &mut Socket) {
+    fn send_packed(&mut self, endpoint: &mut impl Endpoint) {
         if let Some(address) = self.address.filter(|_| !self.packer.is_empty()) {
             let allows_offload = self.stream.allows_offload() && !self.is_after_loss;
-            let run_max = if allows_offload { socket.run_max() } else { 1 };
-            self.packer.seal(run_max).for_each(|run| socket.send(address, &run));
+            let run_max = if allows_offload { endpoint.run_max() } else { 1 };
+            self.packer.seal(run_max).for_each(|run| endpoint.send(address, &run));
         }
     }
 }

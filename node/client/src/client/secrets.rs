@@ -23,6 +23,7 @@ pub(super) enum Refreshed {
 }
 
 /// The latest secret, and the one before it: a node may not accept the latest one yet.
+#[derive(Clone)]
 pub(super) struct Secrets {
     pub keyring: Keyring,
     latest: Option<Secret>,

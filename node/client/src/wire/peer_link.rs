@@ -32,6 +32,8 @@ pub struct PeerLink {
     stream: Stream<(GroupId, Queued)>,
     /// Whether the latest packet of the peer has offered streams.
     has_stream: bool,
+    /// False only in the simulator, to treat the peer as one without streams.
+    pub uses_streams: bool,
     /// The latest encrypted format. The stream never uses another one, whatever a late packet has.
     stream_format: Option<Format>,
 }
@@ -56,6 +58,7 @@ impl PeerLink {
             inbox: Inbox::default(),
             stream: Stream::new(datagram_bytes),
             has_stream: false,
+            uses_streams: true,
             stream_format: None,
         }
     }
@@ -85,7 +88,7 @@ impl PeerLink {
         if !self.inbox.admit(packet) {
             return drops.count(Dropped::Replayed);
         }
-        self.has_stream = packet.offers_streams();
+        self.has_stream = self.uses_streams && packet.offers_streams();
         if let Err(reason) = self.stream.receive(packet, now) {
             drops.count(reason);
         }

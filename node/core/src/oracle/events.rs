@@ -5,9 +5,11 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::{Violation, messages};
-use crate::memory::Node;
+use crate::memory::{Node, checked_step};
 use crate::protocol::invariants::Observed;
-use crate::protocol::{Ballot, Body, Index, Input, NodeId, Outcome, Output, Replica, StateMachine};
+use crate::protocol::{
+    Ballot, Body, Durable, Index, Input, NodeId, Outcome, Output, Replica, StateMachine,
+};
 
 /// The events of one or more consecutive steps of a node.
 #[derive(Clone)]
@@ -76,7 +78,18 @@ impl<M: StateMachine> Events<M> {
         input: Input<'_>,
         out: &mut Output<M>,
     ) -> Result<(Observed, Observed), Violation> {
-        let replica = node.replica.as_ref().expect("only a node that is up takes steps");
+        let replica = node.replica.as_mut().expect("only a node that is up takes steps");
+        self.step_replica(replica, &node.disk.durable, input, out)
+    }
+
+    /// As [`Events::step`], for a replica whose disk has the state `durable`.
+    pub fn step_replica(
+        &mut self,
+        replica: &mut Replica<M>,
+        durable: &Durable,
+        input: Input<'_>,
+        out: &mut Output<M>,
+    ) -> Result<(Observed, Observed), Violation> {
         let promised = Observed::of(replica).promised;
         let led =
             if promised.node == replica.config().node { replica.status().leads } else { None };
@@ -90,13 +103,12 @@ impl<M: StateMachine> Events<M> {
             }));
         }
 
-        let stepped = node.step(input, out);
-        let replica = node.replica.as_ref().expect("a step does not stop a node");
+        let stepped = checked_step(replica, durable, input, out);
         let (before, after) = stepped.map_err(|broken| {
             Violation::from(broken).with_ballot(Observed::of(replica).promised)
         })?;
         for envelope in &out.messages {
-            messages::check(envelope, &before, replica, &node.disk.durable)?;
+            messages::check(envelope, &before, replica, durable)?;
         }
         self.record_output(&before, led, replica, out);
         Ok((before, after))

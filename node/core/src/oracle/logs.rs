@@ -28,7 +28,7 @@ pub(super) fn disk_of<'a, M: EntryText>(
     hosts: &[Host<'a, M>],
 ) -> Option<&'a Durable> {
     let host = hosts.iter().find(|host| (host.id, host.disk) == (member.node, member.disk))?;
-    Some(&host.node.disk.durable)
+    Some(host.durable)
 }
 
 /// The number of entries that a voter has accepted under `ballot`, or still may accept.
@@ -44,8 +44,8 @@ impl<'a> AcceptedLog<'a> {
     /// The logs of all replicas, and of the disks that have another ballot or no replica.
     pub fn all<M: EntryText>(hosts: &[Host<'a, M>]) -> impl Iterator<Item = AcceptedLog<'a>> {
         hosts.iter().flat_map(|host| {
-            let in_memory = host.node.replica.as_ref().map(AcceptedLog::of);
-            let disk = &host.node.disk.durable;
+            let in_memory = host.replica.map(AcceptedLog::of);
+            let disk = host.durable;
             let (ballot, _) = disk.accepted();
             let differs = in_memory.as_ref().is_none_or(|log| log.ballot != ballot);
             let on_disk = AcceptedLog { id: host.id, is_on_disk: true, ballot, log: disk.log() };

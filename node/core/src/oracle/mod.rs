@@ -40,9 +40,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::memory::{Broken, DURABLE_FIRST, Node, RECORDS_REPLAY};
+use crate::memory::{Broken, DURABLE_FIRST, Disk, Node, RECORDS_REPLAY};
 use crate::protocol::invariants::{self, Observed};
-use crate::protocol::{Ballot, DiskId, Index, Member, NodeId, Replica};
+use crate::protocol::{Ballot, DiskId, Durable, Index, Member, NodeId, Replica};
 use decisions::Decisions;
 use events::Event;
 use requests::Requests;
@@ -84,8 +84,17 @@ pub struct Host<'a, M: EntryText> {
     pub id: NodeId,
     /// The id of its present disk.
     pub disk: DiskId,
-    /// Its replica and its disk.
-    pub node: &'a Node<M>,
+    /// None while the node is down.
+    pub replica: Option<&'a Replica<M>>,
+    /// The state after all synced records.
+    pub durable: &'a Durable,
+}
+
+impl<'a, M: EntryText> Host<'a, M> {
+    /// The host of a node in memory.
+    pub fn of(id: NodeId, disk: DiskId, node: &'a Node<M>) -> Host<'a, M> {
+        Host { id, disk, replica: node.replica.as_ref(), durable: &node.disk.durable }
+    }
 }
 
 /// An invariant that does not hold.
@@ -132,15 +141,20 @@ pub fn names<M: EntryText>(has_reads: bool) -> Vec<&'static str> {
 
 /// Checks the invariants of one node. Its disk must have received all writes of its replica.
 pub fn check_node<M: EntryText>(node: &Node<M>) -> Result<(), Violation> {
-    let Some(replica) = &node.replica else { return Ok(()) };
+    node.replica.as_ref().map_or(Ok(()), |replica| check_replica(replica, &node.disk))
+}
+
+/// As [`check_node`], for a running replica and its disk.
+pub fn check_replica<M: EntryText>(replica: &Replica<M>, disk: &Disk) -> Result<(), Violation> {
     let status = replica.status();
     if let Some(property) = invariants::broken(&invariants::of_a_replica(), replica) {
         return Err(Violation::new(property, replica_text(replica)).with_ballot(status.promised));
     }
 
-    let disk = &node.disk.durable;
+    let is_synced = disk.unsynced.is_empty();
+    let disk = &disk.durable;
     let (ballot, accepted) = disk.accepted();
-    if node.disk.unsynced.is_empty()
+    if is_synced
         && (disk.promise(), ballot, disk.log())
             != (status.promised, status.accepted_ballot, replica.log())
     {
@@ -206,7 +220,7 @@ impl<M: EntryText> Oracle<M> {
         hosts: &[Host<'_, M>],
     ) -> Result<(), Violation> {
         let host = hosts.iter().find(|host| host.id == id).expect("the caller lists all nodes");
-        let Some(replica) = &host.node.replica else {
+        let Some(replica) = host.replica else {
             self.forget_requests(id);
             return Ok(());
         };
@@ -233,8 +247,7 @@ impl<M: EntryText> Oracle<M> {
 
     /// Checks the whole logs of all nodes against each other, and against the decided entries.
     pub fn check_cluster(&self, hosts: &[Host<'_, M>]) -> Result<(), Violation> {
-        let mut replicas: Vec<&Replica<M>> =
-            hosts.iter().filter_map(|host| host.node.replica.as_ref()).collect();
+        let mut replicas: Vec<&Replica<M>> = hosts.iter().filter_map(|host| host.replica).collect();
         for replica in &replicas {
             let Observed { first, decided, .. } = Observed::of(replica);
             let entries = replica.log().iter(first, decided);
@@ -244,7 +257,7 @@ impl<M: EntryText> Oracle<M> {
         // `chosen_entries_last` takes a roster's members from the first replica, which should know their disks.
         let is_unknown = |member: &Member| member.disk == DiskId::FOUNDER;
         replicas.sort_by_key(|replica| replica.config().members.list().iter().any(is_unknown));
-        let disks: Vec<_> = hosts.iter().map(|host| (host.disk, &host.node.disk.durable)).collect();
+        let disks: Vec<_> = hosts.iter().map(|host| (host.disk, host.durable)).collect();
         let property = match invariants::broken_pair(&replicas) {
             Some(property) => property,
             None if invariants::chosen_entries_last(&disks, &replicas) => return Ok(()),

@@ -180,7 +180,7 @@ impl Cluster {
     fn check(&mut self, at: usize) -> Result<(), Violation> {
         let with_disks = self.nodes.iter().filter(|node| !node.is_wiped());
         let hosts: Vec<_> = with_disks
-            .map(|node| Host { id: node.config.node, disk: node.config.disk, node: &node.memory })
+            .map(|node| Host::of(node.config.node, node.config.disk, &node.memory))
             .collect();
         let Node { config, memory, .. } = &self.nodes[at];
         oracle::check_node(memory)?;

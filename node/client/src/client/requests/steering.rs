@@ -8,7 +8,9 @@ use crate::wire::NodeId;
 
 impl Requests {
     /// Makes `nodes` the only known members, for a store that remembers `results_max` results of a session.
+    /// Request numbers then differ from those of all other simulated clients.
     pub fn restrict(&mut self, nodes: &[NodeId], results_max: u64) {
+        self.count = (self.client % (1 << 20)) << 20;
         self.groups[0].members = nodes.into();
         self.groups[0].sessions = Sessions::new(results_max);
     }

@@ -6,15 +6,12 @@
 //! 2. It copies the needed entries of all earlier segments there, one piece in each write.
 //! 3. It starts another segment, whose header supersedes the earlier ones.
 
-use super::Wal;
-use crate::storage::Storage;
-use std::io;
+use super::{Batcher, MARK_BYTES};
 
 /// The bytes that a record adds to each of its entries: the length.
 const ENTRY_OVERHEAD_BYTES: u64 = 4;
 
-#[doc(hidden)]
-impl<S: Storage> Wal<S> {
+impl Batcher {
     /// Returns the size of the entries in the logs of all groups, as records contain them. A log that
     /// has shrunk holds little else.
     pub fn live_bytes(&self) -> u64 {
@@ -24,23 +21,23 @@ impl<S: Storage> Wal<S> {
     }
 
     /// Starts to replace all present segments, unless the log is shrinking already. The caller must then
-    /// call [`Wal::continue_shrinking`] regularly.
+    /// call [`Batcher::continue_shrinking`] regularly.
     pub fn shrink(&mut self) {
         if !self.is_shrinking() {
             self.replaced = self.progress.segment;
         }
     }
 
-    /// Whether some segment that [`Wal::shrink`] replaces is not superseded yet.
+    /// Whether some segment that [`Batcher::shrink`] replaces is not superseded yet.
     pub fn is_shrinking(&self) -> bool {
         self.progress.oldest <= self.replaced
     }
 
-    /// Starts the next write that shrinks the log, if one is needed and all earlier writes are durable.
+    /// Prepares the next write that shrinks the log, if one is needed and all earlier writes are durable.
     /// So other writes wait for one piece at most.
-    pub fn continue_shrinking(&mut self) -> io::Result<()> {
-        if !self.is_shrinking() || self.durable()?.0 < self.written || !self.is_shrinking() {
-            return Ok(());
+    pub fn continue_shrinking(&mut self) {
+        if !self.is_shrinking() || self.durable() < self.written() {
+            return;
         }
         let has_new_segment = self.progress.segment > self.replaced;
         if has_new_segment {
@@ -48,11 +45,10 @@ impl<S: Storage> Wal<S> {
         }
         let is_vacated = self.groups.values().all(|group| group.needed > self.replaced);
         if !has_new_segment || is_vacated {
-            self.writer.request_roll();
+            self.batch.rolls = true;
         }
         if self.batch.is_empty() {
-            self.batch.resize(super::format::MARK_BYTES, 0);
+            self.batch.bytes.resize(MARK_BYTES, 0);
         }
-        self.write().map(drop)
     }
 }

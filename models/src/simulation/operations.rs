@@ -1,0 +1,89 @@
+//! Runs the operations of clients: their datagrams, their timeouts and their results.
+
+use super::checks::Violation;
+use super::client::{End, Step};
+use super::datagrams::{Datagram, client_address};
+use super::link::request_name;
+use super::queue::Event;
+use super::trace::Subject;
+use super::world::World;
+use crate::clients::reply_text;
+use node::internal::Event as LinkEvent;
+use node::kv::Reply;
+use node::wire::{Response, ResponseBody};
+
+impl World {
+    pub(super) fn deliver_to_client(&mut self, datagram: Datagram) -> Result<(), Violation> {
+        let Some(at) =
+            self.clients.iter().position(|client| client_address(client.own()) == datagram.to)
+        else {
+            return Ok(());
+        };
+        self.clients[at].receive(datagram);
+        self.turn(at)
+    }
+
+    /// Lets a client act, and carries out what it does.
+    pub(super) fn turn(&mut self, client: usize) -> Result<(), Violation> {
+        let now_us = self.queue.now_us();
+        let own = self.clients[client].own();
+        let Step { events, requests, datagrams, timeout_us, end } =
+            self.clients[client].turn(now_us, &mut self.ids)?;
+        for (node, event) in events {
+            self.trace.note(now_us, Subject::Client, || {
+                format!("c{own} <- {node} {}", event_text(&event))
+            });
+            if let LinkEvent::Response(response) = event {
+                self.tally.expired +=
+                    u64::from(response.body == ResponseBody::Reply(Reply::Expired));
+            }
+        }
+        if let Some(at_us) = timeout_us {
+            self.queue.after(at_us - now_us, Event::ClientTimeout(client));
+        }
+        for entry in requests.into_iter().filter_map(|request| request.entry) {
+            self.notice_command(client, &entry);
+        }
+        for (to, bytes) in datagrams {
+            self.send(client_address(own), to, bytes);
+        }
+        end.map_or(Ok(()), |end| self.end(client, end))
+    }
+
+    /// Adds the operation of a client to the history, or checks its receipt.
+    pub(super) fn end(&mut self, client: usize, end: End) -> Result<(), Violation> {
+        let recorded = match end {
+            End::Done(recorded) => recorded,
+            End::Called(result) => return self.replied(client, result),
+        };
+        if let Some((_, operation)) = &recorded {
+            self.tally.indeterminate += u64::from(operation.completed.is_none());
+        }
+        self.history.extend(recorded);
+        self.rest(client);
+        Ok(())
+    }
+
+    /// Schedules the next operation of a client.
+    pub(super) fn rest(&mut self, client: usize) {
+        let think = self.random.u64(self.plan.think_us.clone());
+        self.queue.after(think, Event::NextOperation(client));
+    }
+}
+
+fn event_text(event: &LinkEvent) -> String {
+    let Response { number, body, .. } = match event {
+        LinkEvent::Response(response) => response,
+        LinkEvent::Challenge => return "a new token".to_owned(),
+        LinkEvent::Refusal(_) => return "another cluster".to_owned(),
+        LinkEvent::Listed => return "its address".to_owned(),
+    };
+    let (_, count) = request_name(*number);
+    match body {
+        ResponseBody::Redirect(Some(leader)) => format!("#{count} redirect to {leader}"),
+        ResponseBody::Redirect(None) => format!("#{count} no leader"),
+        ResponseBody::Joined { .. } => format!("#{count} redirect, with the members"),
+        ResponseBody::Reply(reply) => format!("#{count} {}", reply_text(reply)),
+        other => format!("#{count} {other:?}"),
+    }
+}
