@@ -1,12 +1,13 @@
 //! Passes each step to the oracle and to the reference of level 2, and checks the history of the clients.
 
+use super::link::request_name;
 use super::node::{Node, node_at};
 use super::trace::Subject;
 use super::world::World;
 use node::internal::driver::Applied;
 use node::kv::Store;
 use node::protocol::invariants::Observed;
-use node::protocol::{Index, Input, Output, Replica};
+use node::protocol::{Body, Index, Input, Message, Output, Replica, Request};
 use quorate_consistency::check::{Verdict, check};
 use quorate_consistency::linearizability::Bounds;
 use quorate_core::oracle::{self, Host};
@@ -49,6 +50,20 @@ impl World {
         self.trace.input(self.queue.now_us(), at, &input);
         if let Input::Message(envelope) = &input {
             self.copy_message(at, envelope);
+            if let Message::Accept { index, entries, .. } = &envelope.message
+                && *index < replica.log().accepted()
+            {
+                self.tally.repeated_entries += entries.len() as u64;
+            }
+        }
+        if let Input::Request(Request { number, body: Body::Write(_), .. }) = input
+            && !self.nodes[at].pending_writes.insert(number)
+        {
+            let (client, count) = request_name(number);
+            return Err(format!(
+                "{} takes a copy of write #{count} of c{client}, which it has not answered yet",
+                node_at(at)
+            ));
         }
         let durable = &self.nodes[at].disk.records.durable;
         let stepped = self.events.step_replica(replica, durable, input, output);
@@ -92,6 +107,9 @@ impl World {
         replica: &Replica<Store>,
         output: &Output<Store>,
     ) -> Result<(), Violation> {
+        for answer in &output.answers {
+            self.nodes[at].pending_writes.remove(&answer.number);
+        }
         let after = Observed::of(replica);
         self.trace.changes(self.queue.now_us(), node_at(at), (before, after), output.elected);
         self.check_events(at, replica)?;

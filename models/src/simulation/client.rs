@@ -8,7 +8,7 @@ use super::plan::Plan;
 use fastrand::Rng;
 use node::client::{self, Cause, Done, Failure, Outcome};
 use node::internal::ClusterId;
-use node::internal::{Event, Transport};
+use node::internal::{Event, Transport, mark};
 use node::internal::{Proposer, Sizes, Unfinished};
 use node::kv::Reply;
 use node::kv::mvcc::{Receipt, Upgrade};
@@ -68,8 +68,10 @@ struct Pending {
     attempts: (u32, usize),
 }
 
-/// A request of level 2.
+/// A request of level 2, or of a restore.
 pub enum Call {
+    SetMark,
+    RemoveMark,
     Upgrade(Upgrade),
     Barrier,
     /// An encoded operation.
@@ -222,10 +224,19 @@ impl Client {
     pub fn call(&mut self, call: Call, plan: &Plan, now_us: u64, random: &mut Rng) {
         self.begin(None, plan, now_us, random);
         match call {
+            Call::SetMark => self
+                .proposer
+                .submit(0, client::Request::Put { key: mark::KEY, value: &mark::value(self.own) }),
+            Call::RemoveMark => self.proposer.submit(0, client::Request::Delete { key: mark::KEY }),
             Call::Upgrade(upgrade) => self.proposer.upgrade(0, upgrade),
             Call::Barrier => self.proposer.barrier(0),
             Call::Operation(operation) => self.proposer.propose(0, operation),
         }
+    }
+
+    /// Forgets a timeout that has passed while the client was paused.
+    pub fn forget_timeout(&mut self) {
+        self.timeout_us = None;
     }
 
     /// Whether the timeout at this time counts.
@@ -318,7 +329,7 @@ impl Client {
         let first = random.choice(&plan.known).filter(|_| random.u64(0..1000) < plan.switch_node);
         // A search waits three times the latency.
         let latency = measured(plan.client_timeout_us) / 3;
-        self.proposer.steer(first.copied().map(node_at), latency, measured(limit_us));
+        self.proposer.steer(first.copied().map(node_at), Some(latency), measured(limit_us));
         self.pending = Some(Pending {
             action,
             invoked: now_us,
@@ -336,7 +347,12 @@ impl Client {
         ids: &mut Counter,
     ) -> Result<Option<Recorded>, String> {
         let pending = self.pending.take().expect("an outcome follows an operation");
-        let (key, action) = pending.action.expect("requests of level 2 have receipts");
+        let Some((key, action)) = pending.action else {
+            let Outcome::Ok(_) = outcome else {
+                return Err(format!("unexpected outcome for a mark: {outcome:?}"));
+            };
+            return Ok(None);
+        };
         let action = match (action, outcome) {
             (_, Outcome::Indeterminate(why)) if why != Cause::UnexpectedReply => {
                 return Ok(pending.indeterminate(mem::replace(&mut self.process, ids.next())));

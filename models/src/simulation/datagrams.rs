@@ -11,6 +11,7 @@ use std::rc::Rc;
 
 /// The maximum number of replies kept for each node.
 const COPIES_MAX: usize = 200;
+const LOOPBACK_US: u64 = 50;
 
 #[derive(Clone)]
 pub struct Datagram {
@@ -45,12 +46,31 @@ pub fn node_of(address: SocketAddr) -> Option<usize> {
     Some(usize::from(id) - 1)
 }
 
+/// Returns the address of a [load](super::overload::Load) on the host of a node.
+pub fn load_address(host: usize, load: usize) -> SocketAddr {
+    ([12, 0, host as u8, load as u8], 7003).into()
+}
+
+/// The reverse of [`load_address`].
+fn load_of(address: SocketAddr) -> Option<(usize, usize)> {
+    let IpAddr::V4(ip) = address.ip() else { return None };
+    let [12, _, host, load] = ip.octets() else { return None };
+    Some((host.into(), load.into()))
+}
+
+fn host_of(address: SocketAddr) -> Option<usize> {
+    node_of(address).or(load_of(address).map(|(host, _)| host))
+}
+
 impl World {
     pub(super) fn send(&mut self, from: SocketAddr, to: SocketAddr, bytes: Rc<[u8]>) {
         let size_bytes = bytes.len();
         let datagram = Datagram { from, to, bytes };
         let World { links, queue, random, tally, plan, .. } = self;
-        if let Some(link) = node_of(from).zip(node_of(to)) {
+        if let Some(link) = host_of(from).zip(host_of(to)) {
+            if link.0 == link.1 {
+                return queue.after(LOOPBACK_US, Event::Deliver(datagram));
+            }
             let now_us = queue.now_us();
             let arrives = |delay_us, datagram| queue.after(delay_us, Event::Deliver(datagram));
             return links.send(link, (datagram, size_bytes), now_us, random, tally, arrives);
@@ -70,6 +90,9 @@ impl World {
 
     /// Handles a datagram that has arrived at the host of its receiver.
     pub(super) fn deliver(&mut self, datagram: Datagram) -> Result<(), Violation> {
+        if let Some((_, load)) = load_of(datagram.to) {
+            return self.run_load(load, Some(datagram));
+        }
         let Some(at) = node_of(datagram.to) else { return self.deliver_to_client(datagram) };
         let node = &mut self.nodes[at];
         if !node.is_up() || node.address != datagram.to {

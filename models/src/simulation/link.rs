@@ -44,6 +44,7 @@ pub struct Link {
 pub struct Sent {
     pub node: NodeId,
     pub number: u64,
+    pub may_run: bool,
     /// None unless the request is a write.
     pub entry: Option<Vec<u8>>,
 }
@@ -118,8 +119,9 @@ impl Transport for Link {
     ) -> bool {
         let entry =
             if let RequestBody::Write(entry) = request.body { Some(entry.to_vec()) } else { None };
-        self.sent.push(Sent { node, number: request.number, entry });
-        self.real.send(node, request, now, after_loss)
+        let may_run = self.real.send(node, request, now, after_loss);
+        self.sent.push(Sent { node, number: request.number, entry, may_run });
+        may_run
     }
 
     fn receive(&mut self, now: Instant, mut take: impl FnMut(NodeId, Event)) {

@@ -6,7 +6,7 @@
 //! nodes, `client.rs` the clients, and `nemesis.rs` the faults. `checks.rs` checks each step. `level_2/` adds
 //! transactions, watches and leases.
 //!
-//! A run has these phases:
+//! A few seeds overload a healthy cluster: see `overload/`. All others have these phases:
 //!
 //! 1. **Faults:** lost, delayed and repeated messages, partitions, crashes that lose unsynced
 //!    writes, failing syncs, damaged log records, wrong clocks, and nodes that move to other
@@ -42,6 +42,7 @@ mod network;
 mod node;
 mod operations;
 mod operator;
+mod overload;
 mod partial;
 mod plan;
 mod queue;

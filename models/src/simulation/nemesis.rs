@@ -85,7 +85,11 @@ impl World {
             | Fault::FormatAgain
             | Fault::AbandonedFounding
             | Fault::OlderCopy
-            | Fault::Return => unreachable!("not drawn in the fault phase"),
+            | Fault::Return
+            | Fault::WriteFlood
+            | Fault::ReadFlood
+            | Fault::StalledDisks
+            | Fault::Reordering => unreachable!("not drawn in the fault phase"),
             Fault::SlowDisk => {
                 self.nodes[victim].slow_disk_until_us = self.queue.now_us() + for_us;
                 Ok(())

@@ -11,6 +11,7 @@ use super::queue::Event;
 use node::internal::driver::Driver;
 use node::kv::Store;
 use node::protocol::{DiskId, NodeId, Replica};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 /// A simulated node. Its disk survives crashes.
@@ -22,6 +23,8 @@ pub struct Node {
     /// Whether the node has lost its disk, without a new one that may vote.
     pub(super) wiped: bool,
     pub(super) threads: Threads,
+    /// The request numbers of the writes that the replica has not answered.
+    pub(super) pending_writes: BTreeSet<u64>,
     pub(super) front: Front,
     pub(super) address: SocketAddr,
     /// Its copy of the cluster file.
@@ -105,6 +108,7 @@ impl Node {
             disk,
             wiped: false,
             threads: Threads::default(),
+            pending_writes: BTreeSet::new(),
             front: Front::default(),
             address,
             file,

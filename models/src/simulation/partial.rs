@@ -1,12 +1,11 @@
 //! Measures the recovery from the three partial partitions of Omni-Paxos (EuroSys 2023, section 2):
 //! the time until a write is decided, and unnecessary changes of leader.
 
-use super::plan::{Always, Fault, Network, Plan};
+use super::plan::{Always, Fault, Plan};
 use super::world::World;
 use super::{Run, Tally};
 use fastrand::Rng;
 use node::protocol::Ballot;
-use node::session::Limits;
 
 /// A partition after which each node still reaches some others, but not all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -43,23 +42,11 @@ impl Scenario {
 
     /// A healthy cluster under steady load. The seed determines the delays.
     fn plan(self, random: &mut Rng) -> Plan {
-        let mut plan = Plan::draw(random, Always::default());
-        plan.nodes = if self == Scenario::Chained { 3 } else { 5 };
-        plan.limits = Plan::limits(plan.nodes);
-        // A short log, because the oracle compares whole logs.
-        (plan.limits.snapshot_every, plan.limits.keep) = (500, 100);
-        plan.priorities = vec![0; plan.nodes];
-        plan.sessions = Limits::default();
-        let delay_us = 50..random.u64(100..2_000);
-        plan.network = Network { delay_us, loss: 0, duplicate: 0, replay: 0 };
-        (plan.sync_us, plan.save_us) = (50..500, 500..5_000);
+        let nodes = if self == Scenario::Chained { 3 } else { 5 };
+        let mut plan =
+            Plan::draw(random, Always::default()).healthy(nodes, 50..random.u64(100..2_000));
         plan.clients = 12;
         (plan.think_us, plan.client_timeout_us, plan.attempts_max) = (0..2_000, 10_000, u32::MAX);
-        (plan.faults, plan.late_us, plan.level_2) = (vec![], 0, None);
-        plan.turn_us = 0;
-        if plan.bottleneck.take().is_some() {
-            plan.value_bytes = 0;
-        }
         plan
     }
 

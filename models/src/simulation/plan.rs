@@ -60,6 +60,8 @@ pub struct Plan {
     pub fault_phase_us: u64,
     /// None if the cluster stays at level 1.
     pub level_2: Option<Level2>,
+    /// Replaces all other faults, if there is one.
+    pub overload: Option<Fault>,
     pub settings: Settings,
     pub datagram_bytes: usize,
     /// The size of a file of the log.
@@ -203,10 +205,18 @@ pub enum Fault {
     OlderCopy,
     /// At the end: removed nodes run again, and new clients start.
     Return,
+    /// An overload: clients write ten times as much as the links carry.
+    WriteFlood,
+    /// An overload: the same with reads.
+    ReadFlood,
+    /// An overload: many writes wait for slow disks, which then stall for seconds.
+    StalledDisks,
+    /// An overload: large writes cross links that reorder datagrams.
+    Reordering,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 43] = [
+    pub const ALL: [Fault; 47] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -250,6 +260,10 @@ impl Fault {
         Fault::FormerFront,
         Fault::OlderCopy,
         Fault::Return,
+        Fault::WriteFlood,
+        Fault::ReadFlood,
+        Fault::StalledDisks,
+        Fault::Reordering,
     ];
 
     /// The name in the printed table.
@@ -298,12 +312,18 @@ impl Fault {
             Fault::AbandonedFounding => "last: abandoned founding",
             Fault::Return => "last: removed nodes return",
             Fault::OlderCopy => "last: older copy of a directory",
+            Fault::WriteFlood => "overload: writes on narrow links",
+            Fault::ReadFlood => "overload: reads on narrow links",
+            Fault::StalledDisks => "overload: stalled disks",
+            Fault::Reordering => "overload: links that reorder",
         }
     }
 }
 
 /// One in this many plans has a [`Bottleneck`]. Their large values take several times as long as others.
 const BOTTLENECK_EVERY: u8 = 16;
+/// The same for an overload.
+const OVERLOAD_EVERY: u8 = 32;
 /// The maximum number of pieces in which a snapshot is sent.
 const PIECES_MAX: usize = 160;
 /// The size of a session in a snapshot, with the reply to its last request.
@@ -390,6 +410,7 @@ impl Plan {
             late_us: if random.u8(0..16) == 0 { random.u64(0..2_000_000) } else { 0 },
             fault_phase_us: random.u64(1_000_000..8_000_000),
             level_2: None,
+            overload: None,
             settings: Settings {
                 space_interval: Duration::from_millis(logarithmic(random, 20..1_000)),
                 uses_streams: random.u8(0..3) > 0,
@@ -418,7 +439,56 @@ impl Plan {
         if random.bool() || always.upgrades {
             plan = plan.with_upgrade(&mut random);
         }
+        let is_overload = random.u8(0..OVERLOAD_EVERY) == 0;
+        if is_overload && !always.changes_members && !always.upgrades {
+            return plan.with_overload(&mut random);
+        }
         if random.u8(0..BOTTLENECK_EVERY) == 0 { plan.with_bottleneck(&mut random) } else { plan }
+    }
+
+    /// Returns the plan of a healthy cluster with the default limits, but with a short log, because the oracle compares
+    /// whole logs.
+    pub fn healthy(self, nodes: usize, delay_us: Range<u64>) -> Plan {
+        Plan {
+            nodes,
+            limits: Config { snapshot_every: 500, keep: 100, ..Plan::limits(nodes) },
+            priorities: vec![0; nodes],
+            sessions: Limits::default(),
+            network: Network { delay_us, loss: 0, duplicate: 0, replay: 0 },
+            sync_us: 50..500,
+            save_us: 500..5_000,
+            value_bytes: 0,
+            faults: Vec::new(),
+            late_us: 0,
+            level_2: None,
+            overload: None,
+            settings: Settings::default(),
+            datagram_bytes: DATAGRAM_BYTES,
+            segment_bytes: 1 << 18,
+            turn_us: 0,
+            bottleneck: None,
+            ..self
+        }
+    }
+
+    fn with_overload(self, random: &mut Rng) -> Plan {
+        let fault = *choose(
+            random,
+            &[
+                Fault::WriteFlood,
+                Fault::WriteFlood,
+                Fault::ReadFlood,
+                Fault::StalledDisks,
+                Fault::Reordering,
+            ],
+        );
+        let delay_us = logarithmic(random, 200..12_000);
+        let mut plan = self.healthy(*choose(random, &[3, 3, 3, 5]), delay_us..delay_us + 1);
+        plan.overload = Some(fault);
+        plan.clients = 0;
+        plan.tick_us = Timing::default().heartbeat_ms * 1_000;
+        plan.limits.keep = 2_000;
+        plan
     }
 
     /// Adds limited links. At level 1, each value overflows the queue of such a link.

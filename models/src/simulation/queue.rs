@@ -18,6 +18,7 @@ pub enum Event {
     Recorded { node: usize, incarnation: u64 },
     Applied { node: usize, incarnation: u64, applied: Box<(Applied, Observed)> },
     Watch(usize),
+    Load(usize),
     NextOperation(usize),
     ClientTimeout(usize),
     NextFault,

@@ -2,10 +2,10 @@
 //! return. Nothing of that life may reach the new one, which has its own oracle, nor the other way round.
 
 use super::checks::Violation;
-use super::client::Call;
+use super::client::{Call, Client};
 use super::convergence::HEALED_TIMEOUTS_MAX;
 use super::level_2::{ALL, encoded, same};
-use super::link::File;
+use super::link::{File, Link};
 use super::node::Node;
 use super::plan::Fault;
 use super::queue::Event;
@@ -13,7 +13,8 @@ use super::trace::Subject;
 use super::world::World;
 use node::internal::ClusterId;
 use node::internal::continued_revision;
-use node::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Upgrade, View};
+use node::internal::reserved::restorer_number;
+use node::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Stamp, Upgrade, View};
 use node::session::Limits;
 use std::ops::Range;
 use std::time::Duration;
@@ -82,7 +83,7 @@ impl World {
         let clock = CLOCK + Duration::from_micros(self.queue.now_us());
         let (revision, _) = continued_revision(backup.revision, clock);
         let history_bytes = self.plan.level_2.as_ref().expect("it has had a view").history_bytes;
-        self.start_first_client(None);
+        self.start_restorer();
         self.operate(Call::Upgrade(Upgrade { history_bytes }))?;
         let advance =
             |if_empty| Call::Operation(encoded(&Operation::Advance { revision, if_empty }));
@@ -92,18 +93,73 @@ impl World {
                 "a restored cluster starts at revision {first}, but clients may have seen {seen:?}"
             ));
         }
+        self.change_mark(Call::SetMark)?;
+        let mut overtaken = None;
+        if self.random.bool() {
+            overtaken = Some(self.start_restorer());
+            self.change_mark(Call::SetMark)?;
+        }
+
         for pair in &backup.pairs {
             let load = Operation::Load(vec![(pair.key(), pair.stamp(), pair.value())]);
             self.operate(Call::Operation(encoded(&load)))?;
         }
         let last = self.operate(advance(false))?.after;
+        self.change_mark(Call::RemoveMark)?;
+        if let Some(restorer) = overtaken {
+            self.resume_overtaken(restorer)?;
+        }
+        let views = (0..self.plan.nodes).filter_map(|at| self.view(at));
         let restored =
-            (0..self.plan.nodes).filter_map(|at| self.view(at)).find(|it| it.revision() == last);
+            views.filter(|view| view.revision() >= last).max_by_key(|view| view.revision());
         let pairs = restored.map(|view| view.pairs(ALL).collect::<Vec<Pair>>());
         same("pairs after a restore", pairs.as_ref(), Some(&backup.pairs))?;
         self.forget_stopped_nodes()?;
         self.serve(1, 2 * HEALED_TIMEOUTS_MAX, false)?;
         self.sweep().map(|()| former)
+    }
+
+    /// Replaces the first client by one that restores. Returns the earlier one, which is paused from now on.
+    fn start_restorer(&mut self) -> Client {
+        let link = Link::new(
+            restorer_number(self.ids.next()),
+            self.cluster.clone(),
+            self.epoch,
+            self.now_us(),
+        );
+        let mut restorer =
+            Client::new(link, &self.file_of(0..self.founders.count()), self.plan.client_sizes());
+        restorer.persist(None);
+        restorer.continue_until(0);
+        std::mem::replace(&mut self.clients[0], restorer)
+    }
+
+    fn change_mark(&mut self, call: Call) -> Result<(), Violation> {
+        self.call_unchecked(call)?;
+        self.wait(4 * HEALED_TIMEOUTS_MAX, |world| {
+            world.clients[0].waiting_since().and(Some("a restore cannot change its mark"))
+        })
+    }
+
+    /// Lets a restore continue after another one has taken its mark and has finished. No node has seen that since its
+    /// start. The caller checks that the key was not written.
+    fn resume_overtaken(&mut self, mut restorer: Client) -> Result<(), Violation> {
+        self.note(|| "nemesis: restarts all nodes, and resumes an overtaken restore".to_owned());
+        for at in 0..self.founders.count() {
+            self.crash(at)?;
+            self.restart(at)?;
+        }
+        restorer.forget_timeout();
+        self.clients[0] = restorer;
+        let stamp = Stamp { created: 1, modified: 1, version: 1, lease: LeaseId::NONE };
+        self.call_unchecked(Call::Operation(encoded(&Operation::Load(vec![(
+            b"overtaken",
+            stamp,
+            b"",
+        )]))))?;
+        self.run_until(self.now_us() + HEALED_TIMEOUTS_MAX * self.plan.deadline_unit_us())?;
+        self.start_restorer();
+        self.operate(Call::Barrier).map(drop)
     }
 
     /// Lets the first client, as an operator, make a call that must succeed.

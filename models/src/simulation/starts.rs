@@ -124,6 +124,7 @@ impl World {
         node.paused_until_us = 0;
         node.crash_at_write_us = None;
         node.failing_sync_us = None;
+        node.pending_writes.clear();
         node.inbox.clear();
         node.mailbox.clear();
         Ok(())

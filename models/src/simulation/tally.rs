@@ -17,6 +17,8 @@ pub struct Tally {
     pub duplicated: u64,
     pub replayed: u64,
     pub reordered: u64,
+    /// Entries that have reached a follower again.
+    pub repeated_entries: u64,
     pub elections: u64,
     /// Rosters in which a node has led, besides the first of each run.
     pub rosters: u64,
@@ -181,7 +183,7 @@ impl Tally {
     }
 
     /// All counts that are sums.
-    fn counts(&mut self) -> [&mut u64; 26] {
+    fn counts(&mut self) -> [&mut u64; 27] {
         [
             &mut self.seeds,
             &mut self.events,
@@ -193,6 +195,7 @@ impl Tally {
             &mut self.duplicated,
             &mut self.replayed,
             &mut self.reordered,
+            &mut self.repeated_entries,
             &mut self.elections,
             &mut self.rosters,
             &mut self.suspicions,

@@ -8,6 +8,7 @@ use super::level_2::{Callers, Reference};
 use super::link::{File, Link};
 use super::network::{Active, Links};
 use super::node::{Node, node_at};
+use super::overload::Load;
 use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
 use super::tally::{Case, Tally};
@@ -31,6 +32,7 @@ pub struct World {
     pub(super) nodes: Vec<Node>,
     pub(super) links: Links,
     pub(super) clients: Vec<Client>,
+    pub(super) loads: Vec<Load>,
     pub(super) callers: Callers,
     /// The cluster file, without addresses.
     pub(super) cluster: Rc<Cluster>,
@@ -60,7 +62,8 @@ pub struct World {
     pub(super) never_formed: bool,
 }
 
-/// The number of events between two checks of the whole cluster. It is also checked at every crash.
+/// The number of events between two checks of the whole cluster. It is also checked at every crash. The long logs
+/// of an overload are checked only at its end.
 const SWEEP_EVENTS: u64 = 512;
 /// The maximum number of events in a run. Only a message storm reaches it.
 const EVENTS_MAX: u64 = 3_000_000;
@@ -84,6 +87,7 @@ impl World {
             nodes: Vec::new(),
             links,
             clients,
+            loads: Vec::new(),
             callers: Callers::default(),
             cluster,
             ids,
@@ -113,6 +117,10 @@ impl World {
     /// Runs the fault phase, in which no invariant may break, then the convergence phase, in which
     /// clients must make progress.
     pub fn run(&mut self) -> Result<Tally, Violation> {
+        if let Some(fault) = self.plan.overload {
+            self.survive_overload(fault)?;
+            return Ok(self.tally());
+        }
         self.start()?;
         let first = self.random.u64(self.plan.fault_every_us.clone());
         self.queue.after(first, Event::NextFault);
@@ -229,7 +237,7 @@ impl World {
         if self.tally.events > EVENTS_MAX {
             return Err(format!("message storm: more than {EVENTS_MAX} events in one run"));
         }
-        if self.tally.events.is_multiple_of(SWEEP_EVENTS) {
+        if self.tally.events.is_multiple_of(SWEEP_EVENTS) && self.plan.overload.is_none() {
             self.sweep()?;
         }
         if let Some(event) = self.wait_while_paused(event) {
@@ -259,6 +267,7 @@ impl World {
             },
             Event::Saved { node, .. } => self.finish_order(node),
             Event::Applied { node, applied, .. } => self.finish_applying(node, *applied),
+            Event::Load(at) => self.run_load(at, None),
             Event::Watch(watcher) => self.poll_watch(watcher),
             Event::NextOperation(client) => {
                 let now_us = self.queue.now_us();

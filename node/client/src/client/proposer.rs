@@ -227,7 +227,7 @@ impl<T: Transport> Proposer<T> {
 
     /// For the simulator: sets for the next requests the node that they try first, the latency that they
     /// expect, and their timeout.
-    pub fn steer(&mut self, first: Option<NodeId>, latency: Duration, timeout: Duration) {
+    pub fn steer(&mut self, first: Option<NodeId>, latency: Option<Duration>, timeout: Duration) {
         self.requests.steer(first, latency, timeout);
         self.timeout = timeout;
     }

@@ -17,14 +17,15 @@ impl Requests {
 
     /// Sets for the next requests the node that they try first, if it is a known member; the latency that they
     /// expect; and their timeout.
-    pub fn steer(&mut self, first: Option<NodeId>, latency: Duration, timeout: Duration) {
+    pub fn steer(&mut self, first: Option<NodeId>, latency: Option<Duration>, timeout: Duration) {
         let group = &mut self.groups[0];
         group.leader = first.filter(|node| group.members.contains(node)).or(group.leader);
         self.timeout = timeout;
-        self.expect_latency(latency);
+        self.steered_latency = latency;
     }
 
     /// Lets the next requests expect this latency in place of the measured one.
+    #[cfg(test)]
     pub fn expect_latency(&mut self, latency: Duration) {
         self.steered_latency = Some(latency);
     }
