@@ -192,8 +192,11 @@ impl<Label> Sender<Label> {
             self.measure(ack, now);
         }
         self.mark_arrived(ack, now);
-        self.known_end = ack.known_end();
-        let has_lost = self.mark_lost(ack.packet, now);
+        // An overtaken acknowledgement does not say what was missing when the highest packet arrived.
+        if self.highest_arrived == Some(ack.packet) {
+            self.known_end = ack.known_end();
+        }
+        let has_lost = self.mark_lost(now);
         if has_lost && was_stalled {
             self.congestion.collapse();
         }
@@ -215,10 +218,8 @@ impl<Label> Sender<Label> {
             self.return_path = ReturnPath::default();
             self.offload = Offload::Untested;
         }
-        if let Some(packet) = self.highest_arrived
-            && self.loss_due.is_some_and(|due| due <= now)
-        {
-            self.mark_lost(packet, now);
+        if self.loss_due.is_some_and(|due| due <= now) {
+            self.mark_lost(now);
         }
 
         if self.in_flight_bytes == 0 {
@@ -322,8 +323,9 @@ impl<Label> Sender<Label> {
         }
     }
 
-    /// Marks the segments that `packet` has overtaken by too much. Returns whether there were any.
-    fn mark_lost(&mut self, packet: u64, now: Instant) -> bool {
+    /// Marks the segments that the highest packet has overtaken by too much. Returns whether there were any.
+    fn mark_lost(&mut self, now: Instant) -> bool {
+        let Some(packet) = self.highest_arrived else { return false };
         let end = self.known_end;
         let lost_before = self.lost_count;
         self.loss_due = None;
