@@ -43,9 +43,10 @@ impl RoundTrip {
         self.latest.map(|_| self.smoothed)
     }
 
-    /// Returns the age at which a segment is lost if a later one has arrived.
+    /// Returns the age at which a segment is lost if a later one has arrived (RFC 9002, section 6.1.2).
     pub fn loss_delay(&self) -> Duration {
-        self.smoothed.max(self.latest.unwrap_or_default()) * 9 / 8
+        let round_trip = self.smoothed.max(self.latest.unwrap_or_default());
+        (round_trip * 9 / 8).max(GRANULARITY)
     }
 
     /// Returns the time without an acknowledgement after which the first probe is due.
