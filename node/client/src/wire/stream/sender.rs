@@ -85,6 +85,14 @@ struct SentSegment {
     time: Instant,
     /// Whether that packet was one of several that may have been sent with segmentation offload.
     is_offloaded: bool,
+    /// The latest of its packets that was still missing when a later packet had arrived.
+    overtaken: Option<OvertakenPacket>,
+}
+
+#[derive(Clone, Copy)]
+struct OvertakenPacket {
+    packet: u64,
+    is_offloaded: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -312,11 +320,13 @@ impl<Label> Sender<Label> {
             } else {
                 self.in_flight_bytes -= segment.size_bytes();
             }
+
+            let late = segment.late_packet(ack);
             self.congestion.note_arrival(segment.size_bytes(), now);
             if uses_window {
                 self.congestion.grow(segment.size_bytes(), segment.packet);
             }
-            if segment.is_offloaded {
+            if segment.is_offloaded || late.is_some_and(|late| late.is_offloaded) {
                 self.offload = Offload::Works;
             }
             self.progressed = Some(now);
@@ -333,6 +343,8 @@ impl<Label> Sender<Label> {
             if segment.state != State::InFlight || segment.packet > packet {
                 continue;
             }
+            segment.note_overtaken();
+
             let due = segment.time + self.round_trip.loss_delay();
             if segment.packet + REORDERING_MAX > packet && now < due {
                 self.loss_due = Some(self.loss_due.map_or(due, |earlier| earlier.min(due)));
@@ -373,7 +385,9 @@ impl<Label> Sender<Label> {
                 return;
             }
             if self.segments[at].state == State::Lost {
-                self.segments[at] = self.send(packer, self.segments[at].offsets.clone(), now);
+                let repeat = self.send(packer, self.segments[at].offsets.clone(), now);
+                self.segments[at] =
+                    SentSegment { overtaken: self.segments[at].overtaken, ..repeat };
                 self.lost_count -= 1;
                 self.has_repeated = true;
             }
@@ -411,7 +425,14 @@ impl<Label> Sender<Label> {
         // The window also covers the segments that have arrived since the last acknowledgement.
         let window_time = self.round_trip.smoothed().map(|round_trip| round_trip + ack_interval);
         self.congestion.note_sent(bytes.len(), window_time, now);
-        SentSegment { offsets, state: State::InFlight, packet, time: now, is_offloaded: false }
+        SentSegment {
+            offsets,
+            state: State::InFlight,
+            packet,
+            time: now,
+            is_offloaded: false,
+            overtaken: None,
+        }
     }
 
     fn probe_due(&self) -> Option<Instant> {
@@ -457,6 +478,18 @@ impl<Label> Sender<Label> {
 }
 
 impl SentSegment {
+    fn note_overtaken(&mut self) {
+        let SentSegment { packet, is_offloaded, .. } = *self;
+        self.overtaken = Some(OvertakenPacket { packet, is_offloaded });
+    }
+
+    /// Returns the overtaken packet, if it is certain that no repeat has delivered the segment. `ack` must cover it.
+    fn late_packet(&self, ack: &Ack) -> Option<OvertakenPacket> {
+        let overtaken = self.overtaken?;
+        let may_be_repeat = self.packet != overtaken.packet && self.packet <= ack.packet;
+        if may_be_repeat { None } else { Some(overtaken) }
+    }
+
     fn size_bytes(&self) -> usize {
         (self.offsets.end - self.offsets.start) as usize
     }
