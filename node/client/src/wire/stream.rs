@@ -23,6 +23,7 @@ mod congestion;
 pub(super) mod frames;
 mod queueing;
 mod receiver;
+mod reordering;
 mod return_path;
 mod round_trip;
 mod sender;

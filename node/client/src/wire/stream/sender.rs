@@ -8,6 +8,7 @@
 
 use super::congestion::Congestion;
 use super::frames::{Ack, Segment};
+use super::reordering::Reordering;
 use super::return_path::ReturnPath;
 use super::round_trip::RoundTrip;
 use super::{
@@ -19,7 +20,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-/// A segment is lost when one that was sent this many packets later has arrived.
+/// A segment is lost when one that was sent this many packets later has arrived, unless the path reorders.
 const REORDERING_MAX: u64 = 3;
 /// After this many unanswered probes, the peer gets only probes.
 const STALLED_PROBES: u32 = 3;
@@ -72,6 +73,7 @@ pub struct Sender<Label> {
     /// Whether the last call of `transmit` has repeated a segment.
     has_repeated: bool,
     round_trip: RoundTrip,
+    reordering: Reordering,
     return_path: ReturnPath,
     congestion: Congestion,
 }
@@ -92,6 +94,7 @@ struct SentSegment {
 #[derive(Clone, Copy)]
 struct OvertakenPacket {
     packet: u64,
+    time: Instant,
     is_offloaded: bool,
 }
 
@@ -135,6 +138,7 @@ impl<Label> Sender<Label> {
             offload: Offload::Untested,
             has_repeated: false,
             round_trip: RoundTrip::default(),
+            reordering: Reordering::default(),
             return_path: ReturnPath::default(),
             congestion: Congestion::new(datagram_bytes),
         }
@@ -322,6 +326,10 @@ impl<Label> Sender<Label> {
             }
 
             let late = segment.late_packet(ack);
+            if let Some(late) = late {
+                let age = now.saturating_duration_since(late.time);
+                self.reordering.note_late(age, self.round_trip.smoothed());
+            }
             self.congestion.note_arrival(segment.size_bytes(), now);
             if uses_window {
                 self.congestion.grow(segment.size_bytes(), segment.packet);
@@ -345,14 +353,17 @@ impl<Label> Sender<Label> {
             }
             segment.note_overtaken();
 
-            let due = segment.time + self.round_trip.loss_delay();
-            if segment.packet + REORDERING_MAX > packet && now < due {
+            let margin = self.reordering.margin();
+            let due = segment.time + self.round_trip.loss_delay() + margin.unwrap_or_default();
+            let may_be_late = margin.is_some() || segment.packet + REORDERING_MAX > packet;
+            if may_be_late && now < due {
                 self.loss_due = Some(self.loss_due.map_or(due, |earlier| earlier.min(due)));
                 continue;
             }
             segment.state = State::Lost;
             self.lost_count += 1;
             self.in_flight_bytes -= segment.size_bytes();
+            self.reordering.note_loss(segment.packet, self.next_packet);
             self.congestion.note_loss(segment.packet, self.next_packet, self.round_trip.smoothed());
             if segment.is_offloaded && self.offload == Offload::Untested {
                 self.offload = Offload::Fails;
@@ -479,8 +490,8 @@ impl<Label> Sender<Label> {
 
 impl SentSegment {
     fn note_overtaken(&mut self) {
-        let SentSegment { packet, is_offloaded, .. } = *self;
-        self.overtaken = Some(OvertakenPacket { packet, is_offloaded });
+        let SentSegment { packet, time, is_offloaded, .. } = *self;
+        self.overtaken = Some(OvertakenPacket { packet, time, is_offloaded });
     }
 
     /// Returns the overtaken packet, if it is certain that no repeat has delivered the segment. `ack` must cover it.

@@ -1,0 +1,53 @@
+//! Estimates for how long a path holds back packets that others overtake. Source: RFC 8985, section 6.2.
+//!
+//! Once a path has reordered packets, their count no longer shows a loss. Only time does, with a margin.
+//! Differences from RACK: the margin follows the measured lateness, instead of growing in steps, and may exceed a
+//! short round trip. Samples of the round trip come from the packets that overtake, so they omit most of the jitter.
+
+use std::time::Duration;
+
+/// The margin is at most a round trip, or this time if that is longer. It delays the repair of each real loss.
+const SHORT_PATH_MARGIN_MAX: Duration = Duration::from_millis(50);
+/// The number of round trips with losses in a period. Without losses, an outdated margin costs nothing.
+const PERIOD_ROUNDS: u32 = 16;
+
+/// Invariant: `period_margin <= margin`.
+#[derive(Clone, Copy, Default)]
+pub struct Reordering {
+    /// The widest margin that a late packet has suggested, in this period and the one before.
+    margin: Option<Duration>,
+    /// The same, in this period.
+    period_margin: Option<Duration>,
+    period_rounds: u32,
+    /// The first packet whose loss counts for another round trip.
+    round_end: u64,
+}
+
+impl Reordering {
+    /// Adds an overtaken packet that was acknowledged at this age.
+    pub fn note_late(&mut self, age: Duration, round_trip: Option<Duration>) {
+        let round_trip = round_trip.unwrap_or(age);
+        let lateness = age.saturating_sub(round_trip);
+        let margin = (lateness * 3 / 2).min(round_trip.max(SHORT_PATH_MARGIN_MAX));
+        self.margin = self.margin.max(Some(margin));
+        self.period_margin = self.period_margin.max(Some(margin));
+    }
+
+    /// Counts a lost packet. `next_packet`: the next to be sent.
+    pub fn note_loss(&mut self, packet: u64, next_packet: u64) {
+        if packet < self.round_end {
+            return;
+        }
+        self.round_end = next_packet;
+        self.period_rounds += 1;
+        if self.period_rounds == PERIOD_ROUNDS {
+            self.period_rounds = 0;
+            self.margin = self.period_margin.take();
+        }
+    }
+
+    /// Returns how much longer an overtaken packet may take; none if the path keeps the order.
+    pub fn margin(&self) -> Option<Duration> {
+        self.margin
+    }
+}
