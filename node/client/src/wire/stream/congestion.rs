@@ -7,9 +7,12 @@
 //! Random loss keeps NewReno at its smallest window. On a fast path, most of the time then passes in timeouts,
 //! which are many round trips long. On a long path, a large write misses its deadline. So, as in BBR, a low share of
 //! losses does not shrink a small window, unless the delay shows a queue.
+//!
+//! A reduction is undone if all packets that seemed lost in its round trip arrive after all.
 
 use super::queueing::{Part, Queueing};
 use super::{ACK_DELAY_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 const INITIAL_DATAGRAMS: usize = 10;
@@ -43,6 +46,19 @@ pub struct Congestion {
     loss_share: f64,
     /// When all bytes so far would have been sent at the pacing rate.
     paced_until: Option<Instant>,
+    /// None unless a loss has caused the last reduction.
+    undo: Option<Undo>,
+}
+
+/// The state before a reduction.
+#[derive(Clone)]
+struct Undo {
+    window_bytes: usize,
+    threshold_bytes: usize,
+    recovery_end: u64,
+    loss_share: f64,
+    /// The packets from before the reduction that still count as lost. Never empty.
+    lost_packets: BTreeSet<u64>,
 }
 
 impl Congestion {
@@ -56,6 +72,7 @@ impl Congestion {
             round_end: 0,
             loss_share: 0.0,
             paced_until: None,
+            undo: None,
         }
     }
 
@@ -89,10 +106,36 @@ impl Congestion {
 
     /// Halves the window for a lost packet, at most once in a round trip. `next_packet`: the next to be sent.
     pub fn note_loss(&mut self, packet: u64, next_packet: u64, round_trip: Option<Duration>) {
+        let Congestion { window_bytes, threshold_bytes, recovery_end, loss_share, .. } = *self;
         self.loss_share += (1.0 - self.loss_share) * LOSS_WEIGHT;
         let tolerant_bytes = round_trip.map_or(0, |round_trip| self.tolerant_bytes(round_trip));
         if packet >= self.recovery_end && self.window_bytes > tolerant_bytes {
             self.reduce(tolerant_bytes.max(self.window_bytes / 2), next_packet);
+            let lost_packets = BTreeSet::from([packet]);
+            self.undo = Some(Undo {
+                window_bytes,
+                threshold_bytes,
+                recovery_end,
+                loss_share,
+                lost_packets,
+            });
+        } else if let Some(undo) = &mut self.undo
+            && packet < recovery_end
+        {
+            undo.lost_packets.insert(packet);
+        }
+    }
+
+    /// Notes that an overtaken packet has arrived. Restores the window if no other loss justifies its reduction.
+    pub fn note_late(&mut self, packet: u64) {
+        let Some(undo) = &mut self.undo else { return };
+        undo.lost_packets.remove(&packet);
+        if undo.lost_packets.is_empty() {
+            self.window_bytes = self.window_bytes.max(undo.window_bytes);
+            self.threshold_bytes = self.threshold_bytes.max(undo.threshold_bytes);
+            self.recovery_end = undo.recovery_end;
+            self.loss_share = self.loss_share.min(undo.loss_share);
+            self.undo = None;
         }
     }
 
@@ -105,6 +148,7 @@ impl Congestion {
     /// Starts again from the smallest window, after the path has lost everything for several timeouts.
     pub fn collapse(&mut self) {
         self.window_bytes = self.minimum_bytes();
+        self.undo = None;
     }
 
     /// Forgets the window and the delay of a path that has been idle, and may have changed.
@@ -151,6 +195,7 @@ impl Congestion {
         self.window_bytes = window_bytes.max(self.minimum_bytes());
         self.threshold_bytes = self.window_bytes;
         self.recovery_end = next_packet;
+        self.undo = None;
     }
 
     /// Returns the window that losses do not shrink.

@@ -334,6 +334,9 @@ impl<Label> Sender<Label> {
             if uses_window {
                 self.congestion.grow(segment.size_bytes(), segment.packet);
             }
+            if let Some(late) = late {
+                self.congestion.note_late(late.packet);
+            }
             if segment.is_offloaded || late.is_some_and(|late| late.is_offloaded) {
                 self.offload = Offload::Works;
             }
