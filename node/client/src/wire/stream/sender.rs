@@ -101,6 +101,9 @@ struct OvertakenPacket {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     InFlight,
+    /// A later packet has arrived, but acknowledgements have no room to say whether it has. If it counted as in
+    /// flight, it could fill the window, and block the repeats that make that room.
+    Unreported,
     Lost,
     Arrived,
 }
@@ -319,10 +322,10 @@ impl<Label> Sender<Label> {
             if segment.state == State::Arrived || !ack.covers(&segment.offsets) {
                 continue;
             }
-            if std::mem::replace(&mut segment.state, State::Arrived) == State::Lost {
-                self.lost_count -= 1;
-            } else {
-                self.in_flight_bytes -= segment.size_bytes();
+            match std::mem::replace(&mut segment.state, State::Arrived) {
+                State::InFlight => self.in_flight_bytes -= segment.size_bytes(),
+                State::Lost => self.lost_count -= 1,
+                State::Unreported | State::Arrived => {}
             }
 
             let late = segment.late_packet(ack);
@@ -351,6 +354,10 @@ impl<Label> Sender<Label> {
         let lost_before = self.lost_count;
         self.loss_due = None;
         for segment in self.segments.iter_mut().take_while(|segment| segment.offsets.end <= end) {
+            if segment.state == State::Unreported {
+                segment.state = State::InFlight;
+                self.in_flight_bytes += segment.size_bytes();
+            }
             if segment.state != State::InFlight || segment.packet > packet {
                 continue;
             }
@@ -372,7 +379,21 @@ impl<Label> Sender<Label> {
                 self.offload = Offload::Fails;
             }
         }
+        if self.lost_count > 0 {
+            self.mark_unreported(packet);
+        }
         self.lost_count > lost_before
+    }
+
+    /// Marks the segments up to `packet` about which the latest acknowledgement says nothing.
+    fn mark_unreported(&mut self, packet: u64) {
+        let first = self.segments.partition_point(|segment| segment.offsets.end <= self.known_end);
+        for segment in self.segments.range_mut(first..) {
+            if segment.state == State::InFlight && segment.packet <= packet {
+                segment.state = State::Unreported;
+                self.in_flight_bytes -= segment.size_bytes();
+            }
+        }
     }
 
     fn remove_acknowledged(&mut self) {
@@ -469,7 +490,8 @@ impl<Label> Sender<Label> {
     }
 
     fn awaits_ack(&self) -> bool {
-        self.in_flight_bytes > 0 || self.is_stalled()
+        let awaits_report = self.lost_count == 0 && !self.segments.is_empty();
+        self.in_flight_bytes > 0 || awaits_report || self.is_stalled()
     }
 
     fn may_send(&self, now: Instant) -> bool {
