@@ -21,6 +21,8 @@
 
 mod congestion;
 pub(super) mod frames;
+#[cfg(test)]
+mod jitter_tests;
 mod queueing;
 mod receiver;
 mod reordering;

@@ -4,8 +4,11 @@ use super::*;
 use crate::protocol::NodeId;
 use crate::random::Random;
 use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keys, RequestBody, Window};
+use std::collections::VecDeque;
 
 pub const NODE: NodeId = NodeId(1);
+/// The number of a request that fills only a part of a datagram.
+const SMALL: u64 = u64::MAX;
 
 pub struct End {
     pub keys: Keys,
@@ -16,10 +19,14 @@ pub struct End {
     pub arrived: Vec<u64>,
 }
 
-/// A client and a node, and the datagrams between them, each with its arrival and its receiver.
+/// A client and a node, and the datagrams between them, each with its arrival and its receiver, earliest first.
 pub struct Pair {
     pub ends: [End; 2],
-    in_flight: Vec<(Instant, usize, Vec<u8>)>,
+    in_flight: VecDeque<(Instant, usize, Vec<u8>)>,
+    /// When the latest datagram of each end arrives.
+    last_arrival: [Instant; 2],
+    /// The number of datagrams that a full queue has dropped.
+    pub overflowed: u64,
     /// When the uplink of each end will have sent its queue.
     busy_until: [Instant; 2],
     /// The longest time for which a datagram has waited in that queue.
@@ -35,9 +42,17 @@ pub struct Pair {
 pub struct Path {
     pub lost_percent: u64,
     pub delay_ms_max: u64,
+    /// Each datagram of an end takes up to this much longer.
+    pub jitter_us: [u64; 2],
+    /// The share of datagrams without that jitter.
+    pub punctual_percent: u64,
+    /// Whether a datagram waits for earlier ones, instead of overtaking them.
+    pub keeps_order: bool,
     pub loses_offloaded: bool,
-    /// The rate of each end's uplink. Its queue has no limit.
+    /// The rate of each end's uplink.
     pub kbit_per_s: Option<[u64; 2]>,
+    /// The longest wait in its queue, if there is a limit.
+    pub queue_ms: Option<u64>,
     /// The bytes that an idle uplink passes at once, as a token bucket does.
     pub burst_bytes: usize,
     pub added_delay_ms: u64,
@@ -46,7 +61,8 @@ pub struct Path {
 }
 
 fn content(number: u64) -> Vec<u8> {
-    (0..600 + number * 977 % 9_000).map(|at| (at ^ number) as u8).collect()
+    let size_bytes = if number == SMALL { 50 } else { 600 + number * 977 % 9_000 };
+    (0..size_bytes).map(|at| (at ^ number) as u8).collect()
 }
 
 impl End {
@@ -76,7 +92,9 @@ impl Pair {
         let now = Instant::now();
         Pair {
             ends,
-            in_flight: Vec::new(),
+            in_flight: VecDeque::new(),
+            last_arrival: [now; 2],
+            overflowed: 0,
             busy_until: [now; 2],
             waited_max: [Duration::ZERO; 2],
             clock_lag: Duration::ZERO,
@@ -94,29 +112,47 @@ impl Pair {
         }
     }
 
+    /// Queues a small request, and lets exactly this time pass.
+    pub fn send_small(&mut self, path: Path, pause: Duration) {
+        let body = RequestBody::Write(&content(SMALL));
+        let request = Request { client: 1, number: SMALL, group: GroupId(0), body };
+        self.ends[0].stream.push(request.group, SMALL, |bytes| request.encode(bytes));
+
+        let end = self.now + pause;
+        while self.now < end {
+            let next = self.next_event(path).map_or(end, |next| next.min(end));
+            self.advance(path, next);
+        }
+    }
+
     /// Runs until nothing is left to do, or for this time. Only the timers of the streams wake their ends.
     pub fn run(&mut self, path: Path, duration: Duration) {
         let deadline = self.now + duration;
         while self.now < deadline {
-            self.transmit(path, 0);
-            self.transmit(path, 1);
+            let Some(next) = self.next_event(path) else { return };
+            self.advance(path, next);
+        }
+    }
 
-            let timers =
-                (0..2).filter_map(|at| Some(self.ends[at].stream.next_timer()? + self.lag(at)));
-            let Some(next) =
-                timers.chain(self.in_flight.iter().map(|(arrival, ..)| *arrival)).min()
-            else {
-                return;
-            };
-            assert!(next > self.now, "a timer that is due would make a driver spin");
-            self.clock_lag += (next - self.now) * path.drift_ppm / 1_000_000;
-            self.now = next;
-            let arrived =
-                Vec::from_iter(self.in_flight.extract_if(.., |(arrival, ..)| *arrival <= next));
-            for (_, to, datagram) in arrived {
-                let now = next - self.lag(to);
-                self.ends[to].receive(&datagram, now);
-            }
+    /// Lets both ends transmit. Returns the time of the next timer or arrival.
+    fn next_event(&mut self, path: Path) -> Option<Instant> {
+        self.transmit(path, 0);
+        self.transmit(path, 1);
+
+        let timers =
+            (0..2).filter_map(|at| Some(self.ends[at].stream.next_timer()? + self.lag(at)));
+        timers.chain(self.in_flight.front().map(|(arrival, ..)| *arrival)).min()
+    }
+
+    fn advance(&mut self, path: Path, next: Instant) {
+        assert!(next > self.now, "a timer that is due would make a driver spin");
+        self.clock_lag += (next - self.now) * path.drift_ppm / 1_000_000;
+        self.now = next;
+        while let Some((_, to, datagram)) =
+            self.in_flight.pop_front_if(|(arrival, ..)| *arrival <= next)
+        {
+            let now = next - self.lag(to);
+            self.ends[to].receive(&datagram, now);
         }
     }
 
@@ -136,13 +172,29 @@ impl Pair {
         }
 
         for datagram in datagrams {
-            let delay_ms = 1 + path.added_delay_ms + self.random.below(path.delay_ms_max + 1);
-            let arrival =
-                self.enqueue(path, from, datagram.len()) + Duration::from_millis(delay_ms);
+            let queued = self.busy_until[from].saturating_duration_since(self.now);
+            if path.queue_ms.is_some_and(|queue_ms| queued > Duration::from_millis(queue_ms)) {
+                self.overflowed += 1;
+                continue;
+            }
+
+            let mut arrival = self.enqueue(path, from, datagram.len()) + self.delay(path, from);
+            if path.keeps_order {
+                arrival = arrival.max(self.last_arrival[from]);
+            }
+            self.last_arrival[from] = arrival;
             if self.random.below(100) >= path.lost_percent {
-                self.in_flight.push((arrival, 1 - from, datagram));
+                let at = self.in_flight.partition_point(|(other, ..)| *other <= arrival);
+                self.in_flight.insert(at, (arrival, 1 - from, datagram));
             }
         }
+    }
+
+    fn delay(&mut self, path: Path, from: usize) -> Duration {
+        let delay_ms = 1 + path.added_delay_ms + self.random.below(path.delay_ms_max + 1);
+        let is_punctual = self.random.below(100) < path.punctual_percent;
+        let jitter_us = if is_punctual { 0 } else { self.random.below(path.jitter_us[from] + 1) };
+        Duration::from_millis(delay_ms) + Duration::from_micros(jitter_us)
     }
 
     /// Returns when a datagram leaves the uplink.

@@ -25,6 +25,16 @@ fn messages_arrive_over_a_path_that_damages_offloaded_datagrams() {
 }
 
 #[test]
+fn messages_arrive_after_more_gaps_than_an_acknowledgement_can_name() {
+    let path = Path { added_delay_ms: 50, ..Path::default() };
+    let mut pair = Pair::new();
+    pair.send(0..250);
+    pair.run(path, Duration::from_millis(650));
+    pair.run(Path { lost_percent: 50, ..path }, Duration::from_millis(100));
+    assert_eq!(pair.finish(path).len(), 250);
+}
+
+#[test]
 fn queue_for_a_silent_peer_is_dropped_and_the_stream_then_works_again() {
     let mut pair = Pair::new();
     pair.send(0..40);
