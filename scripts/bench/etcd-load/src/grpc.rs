@@ -1,6 +1,7 @@
 //! gRPC calls over HTTP/2 without TLS, and as much of protobuf as they need.
 
 use std::fmt;
+use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -94,8 +95,26 @@ impl Method {
 
     /// As [`Method::call`], for a message that is encoded.
     pub async fn call_with(&mut self, message: Bytes) -> Result<Bytes, Failure> {
-        let reply = tokio::time::timeout(TIMEOUT, self.exchange(message)).await;
-        reply.unwrap_or(Err(Failure::Unexpected("no reply in time")))
+        within_timeout(self.exchange(message)).await
+    }
+
+    /// Sends a message as soon as flow control has room for it, and returns the future reply. The server learns the
+    /// timeout, as it does from etcd's own client. Fails only if the connection has ended.
+    pub async fn start(
+        &mut self,
+        message: Bytes,
+    ) -> Result<impl Future<Output = Result<Bytes, Failure>> + use<>, Failure> {
+        let timeout = format!("{}S", TIMEOUT.as_secs());
+        let (response, mut stream) =
+            self.send_head(Request::builder().header("grpc-timeout", timeout)).await?;
+
+        stream.reserve_capacity(message.len());
+        while stream.capacity() < message.len() {
+            let Some(Ok(_)) = poll_fn(|context| stream.poll_capacity(context)).await else { break };
+        }
+        // If the server has already refused the call, the response says so.
+        let _ = stream.send_data(message, true);
+        Ok(within_timeout(Method::read_reply(response)))
     }
 
     /// Starts a call with these requests, each made by [`encode`], and leaves it open.
@@ -109,19 +128,32 @@ impl Method {
         messages: Bytes,
         is_last: bool,
     ) -> Result<(ResponseFuture, SendStream<Bytes>), Failure> {
-        let request = Request::post(self.uri.clone())
-            .header("content-type", "application/grpc")
-            .header("te", "trailers")
-            .body(())
-            .expect("the headers are valid");
-        std::future::poll_fn(|context| self.sender.poll_ready(context)).await?;
-        let (response, mut stream) = self.sender.send_request(request, false)?;
+        let (response, mut stream) = self.send_head(Request::builder()).await?;
         stream.send_data(messages, is_last)?;
         Ok((response, stream))
     }
 
+    async fn send_head(
+        &mut self,
+        head: http::request::Builder,
+    ) -> Result<(ResponseFuture, SendStream<Bytes>), Failure> {
+        let request = head
+            .method(http::Method::POST)
+            .uri(self.uri.clone())
+            .header("content-type", "application/grpc")
+            .header("te", "trailers")
+            .body(())
+            .expect("the headers are valid");
+        poll_fn(|context| self.sender.poll_ready(context)).await?;
+        Ok(self.sender.send_request(request, false)?)
+    }
+
     async fn exchange(&mut self, message: Bytes) -> Result<Bytes, Failure> {
         let (response, _) = self.send(message, true).await?;
+        Method::read_reply(response).await
+    }
+
+    async fn read_reply(response: ResponseFuture) -> Result<Bytes, Failure> {
         let (head, mut body) = response.await?.into_parts();
         if head.status != StatusCode::OK {
             return Err(Failure::Http(head.status));
@@ -162,6 +194,13 @@ impl Stream {
             self.received.extend_from_slice(&piece);
         }
     }
+}
+
+async fn within_timeout(
+    call: impl Future<Output = Result<Bytes, Failure>>,
+) -> Result<Bytes, Failure> {
+    let reply = tokio::time::timeout(TIMEOUT, call).await;
+    reply.unwrap_or(Err(Failure::Unexpected("no reply in time")))
 }
 
 fn check_status(headers: &HeaderMap) -> Result<(), Failure> {

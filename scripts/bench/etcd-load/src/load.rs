@@ -14,7 +14,7 @@ const FILLING: u64 = 256;
 const PAGE_KEYS: u64 = 500;
 
 /// etcd reads and writes each connection in one goroutine, which should not limit it.
-const CONNECTIONS: usize = 4;
+pub const CONNECTIONS: usize = 4;
 
 #[derive(Clone, Copy, PartialEq)]
 pub enum Operation {
@@ -50,8 +50,7 @@ impl Client {
             Operation::Put => "/etcdserverpb.KV/Put",
             Operation::Get => "/etcdserverpb.KV/Range",
         };
-        let mut random = fastrand::Rng::with_seed(0);
-        let value = (0..value_bytes).map(|_| random.alphanumeric() as u8).collect();
+        let value = value(value_bytes);
         let mut connections = Vec::new();
         for _ in 0..CONNECTIONS {
             connections.push(Method::connect(server, path).await?);
@@ -112,7 +111,7 @@ impl Client {
     }
 
     async fn send(&self, method: &mut Method, number: u64) -> Result<(), Failure> {
-        let key = format!("bench-{number:010}");
+        let key = key(number);
         if self.operation == Operation::Put {
             return method.call(&[(1, key.as_bytes()), (2, &self.value)]).await.map(drop);
         }
@@ -159,6 +158,16 @@ pub async fn list(server: SocketAddr) -> Result<u64, Failure> {
             return Ok(count);
         }
     }
+}
+
+pub fn key(number: u64) -> String {
+    format!("bench-{number:010}")
+}
+
+/// Returns the value of all puts of this size.
+pub fn value(size_bytes: usize) -> Arc<[u8]> {
+    let mut random = fastrand::Rng::with_seed(0);
+    (0..size_bytes).map(|_| random.alphanumeric() as u8).collect()
 }
 
 /// Whether a linearizable get of the key `number` finds its value.

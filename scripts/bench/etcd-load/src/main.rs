@@ -7,8 +7,10 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::num::NonZero;
 use std::process::ExitCode;
 use std::str::FromStr;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+mod flood;
 mod grpc;
 mod load;
 mod watch;
@@ -19,6 +21,8 @@ const USAGE: &str = "usage: etcd-load ports COUNT | fill ADDRESS,... KEYS VALUE_
                      | put|get ADDRESS,... KEYS VALUE_BYTES IN_FLIGHT WARM_UP_S DURATION_S \
                      | leader ADDRESS,... | watch ADDRESS,... WATCHERS PUTS | clear ADDRESS \
                      | list ADDRESS,... KEYS | serves ADDRESS KEYS VALUE_BYTES \
+                     | flood ADDRESS KEYS VALUE_BYTES PER_SECOND \
+                     | behave ADDRESS VALUE_BYTES DURATION_S \
                      | quiet ADDRESS STREAMS WATCHES_EACH | stuck ADDRESS STREAMS";
 
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(20);
@@ -73,6 +77,18 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
             client.load(keys, in_flight, warm_up).await;
             measure(&client, keys, in_flight, duration).await
         }
+        ["flood", member, keys, value_bytes, per_second] => {
+            let value_bytes = count(value_bytes)? as usize;
+            let counts =
+                flood::start(parse(member)?, count(keys)?, value_bytes, count(per_second)?);
+            print_each_second(&counts).await
+        }
+        ["behave", member, value_bytes, duration] => {
+            let value_bytes = count(value_bytes)? as usize;
+            let tally = flood::behave(parse(member)?, value_bytes, seconds(duration)?).await?;
+            println!(r#"{{"ok":{},"not_ok":{}}}"#, tally.latencies.len(), tally.not_ok);
+            Ok(())
+        }
         ["leader", members] => leader(members).await.map(|leader| println!("{leader}")),
         ["watch", members, watchers, puts] => {
             let (all, leader) = (addresses(members)?, leader(members).await?);
@@ -117,6 +133,18 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
             hold(watch::stuck(parse(member)?, count(streams)?).await?).await
         }
         _ => Err(Error::Usage),
+    }
+}
+
+/// Prints lines of JSON until the program is ended.
+async fn print_each_second(counts: &flood::Counts) -> ! {
+    let started = Instant::now();
+    loop {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let time_s = started.elapsed().as_secs_f64();
+        let sent = counts.sent.load(Relaxed);
+        let ok = counts.ok.load(Relaxed);
+        println!(r#"{{"time_s":{time_s:.3},"sent":{sent},"ok":{ok}}}"#);
     }
 }
 
