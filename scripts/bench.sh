@@ -3,12 +3,14 @@
 # in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: both
 # interfaces beside etcd if that is installed, with large values, and with a million keys.
 # Usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS]
+#        bench.sh --overload [ARGUMENT...]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison
 #   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, lists, restarts, watchers, failed
 #                   writes while leaders are killed; and its memory, and the deletion of a million keys
 #   --regression    only puts and gets beside BEFORE, with the Rust client and through gRPC
 #   --deterministic only `checker run --deterministic` beside the same run in real time, on one core
+#   --overload      only quorate-etcd beside etcd at ten times the load that they can serve; it has its own --help
 # Environment:
 #   BIN=DIR         measure the checker and quorate-node in DIR, instead of building them
 #   BEFORE=DIR      put the programs in DIR beside them in the comparison
@@ -18,6 +20,7 @@
 # The data is in CARGO_TARGET_DIR, by default target. Needs cargo and jq, and an otherwise idle machine.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+[ "${1-}" != --overload ] || exec "$(dirname "$0")/bench/overload.sh" "${@:2}"
 
 refuse() {
     echo "$1" >&2
@@ -29,7 +32,7 @@ for argument; do
     case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; --regression) only=compare_builds ;; --deterministic) only=compare_deterministic ;; *) numbers+=("$argument") ;; esac
 done
 seconds=${numbers[0]-5} rounds=${ROUNDS:-3} large_rounds=${LARGE_ROUNDS:-1}
-[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS]"
+[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS], or bench.sh --overload"
 for name in ROUNDS LARGE_ROUNDS; do
     [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || refuse "bench.sh: $name is '${!name}'; set it to a whole number from 1"
 done
