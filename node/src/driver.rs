@@ -46,10 +46,11 @@ use crate::config::{Cluster, Secret};
 use crate::identity::Stored;
 use crate::kv::Store;
 use crate::protocol::{Envelope, Members, NodeId, Outcome, Output, Replica, Synced};
+use crate::throttle::Pressure;
 use crate::wal::batcher::Batcher;
 use crate::wire::{Dropped, Drops, Mismatch, Packet, PacketKind, ResponseBody, Run, Tokens};
 use admission::Admission;
-use clients::Clients;
+use clients::{Caller, Clients};
 use copies::Copies;
 use gate::{Gate, peer_of};
 use groups::{Group, Groups};
@@ -187,10 +188,11 @@ impl Driver {
             datagram_bytes,
             service: Service::new(cluster),
             peers,
+            pending_writes: PendingWrites::new(groups.iter().count(), now),
             groups,
             envelopes: Vec::new(),
             clients: Clients::new(datagram_bytes),
-            pending_writes: PendingWrites::default(),
+
             copies: Copies::default(),
             report: None,
             challenges: Vec::new(),
@@ -387,7 +389,7 @@ impl Driver {
         while let Some(result) = host.next_result()? {
             self.job_done(host, result);
         }
-        if self.peers.misses_a_member(now) {
+        if self.peers.is_probe_due(now) && self.peers.misses_a_member(now) {
             host.start(Job::Resolve);
         }
         self.peers.act(now, || host.random(), || self.groups.is_connected());
@@ -401,6 +403,7 @@ impl Driver {
         self.groups.run_timers(host, |replica| {
             self.links.iter().for_each(|link| link.peer.note_transit(replica, now));
         });
+        self.release_writes(host);
         self.groups.persist(host)?;
         self.restores.forget_marks();
         if self.groups.log_changes() {
@@ -449,13 +452,17 @@ impl Driver {
 
     /// Returns the numbers for the metrics.
     pub fn sample(&mut self, host: &dyn Host) -> Sample {
-        Sample::of(
-            &mut self.groups,
-            &self.gate,
-            host.statistics(),
-            self.drops,
-            self.clients.count(),
-        )
+        self.groups.update_leaders();
+        Sample::of(self, host.statistics())
+    }
+
+    /// Returns the load of each group. The writes of an embedder are for the first one.
+    fn pressures(&self) -> Vec<Pressure> {
+        let mut pressures = self.pending_writes.pressures(self.groups.now());
+        if let Some(embedder) = &self.process.embedder {
+            pressures[0] = pressures[0].plus(embedder.pressure());
+        }
+        pressures
     }
 
     /// Whether the node must stop, because its data directory is an older copy after all.
@@ -466,6 +473,7 @@ impl Driver {
     /// Passes the messages and replies of the replicas to their links.
     fn queue_output(&mut self, host: &mut dyn Host) {
         let Driver { groups, peers, links, clients, restores, pending_writes, .. } = self;
+        let now = groups.now();
         groups.drain(
             host,
             |envelope| {
@@ -478,8 +486,15 @@ impl Driver {
                 }
             },
             |replica, given| {
-                let Some((client, call)) = clients.caller(given.client) else { return };
-                pending_writes.remove((client, given.number));
+                let write = pending_writes.finish(
+                    given.client,
+                    matches!(given.outcome, Outcome::Reply(_)),
+                    now,
+                );
+                let writer = write.map(|write| write.caller);
+                let Some(caller) = writer.or_else(|| clients.reader(given.client)) else { return };
+                let Caller { client, kind: call, .. } = caller;
+                let group = replica.config().group;
                 let body = match given.outcome {
                     Outcome::Reply(_) if call == Call::Barrier => service::barrier(replica),
                     Outcome::Reply(_) if restores.refuses(replica, client, call) => {
@@ -487,9 +502,12 @@ impl Driver {
                     }
                     Outcome::Reply(reply) => service::response(reply),
                     Outcome::Redirect(node) => ResponseBody::Redirect(node),
+                    Outcome::Busy if writer.is_some() => {
+                        return clients.refuse(caller, given.number, group);
+                    }
                     Outcome::Busy => ResponseBody::Busy,
                 };
-                clients.reply(given.client, given.number, replica.config().group, body);
+                clients.reply(caller, given.number, group, body);
             },
         );
     }
@@ -517,7 +535,7 @@ impl Driver {
         }
         self.refusals.send(send_one);
 
-        for Link { node, peer, .. } in &mut self.links {
+        for Link { node, peer, .. } in self.links.iter_mut().filter(|link| !link.peer.is_idle()) {
             for run in peer.transmit(now, run_max) {
                 if let Some((address, _)) = peers.route(*node) {
                     send(address, &run);
@@ -535,6 +553,6 @@ impl Driver {
 
     /// Whether more can be sent without waiting for an event.
     pub fn has_more(&self) -> bool {
-        self.clients.has_replies()
+        self.clients.has_replies() || self.pending_writes.can_start()
     }
 }

@@ -48,6 +48,7 @@ mod random;
 pub mod server;
 pub mod snapshot;
 pub mod storage;
+mod throttle;
 pub mod wal;
 
 pub use compat::{cli, partition};

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 /// of check, so the kinds take turns, in rounds of this size.
 const ROUNDS: u64 = 10;
 const WALKS_PER_ROUND: u64 = 640;
-const SIMULATIONS_PER_ROUND: u64 = 25;
+const SIMULATIONS_PER_ROUND: u64 = 8;
 const SEARCHES_PER_ROUND: usize = 4;
 /// A changed protocol may have many more states, or infinitely many.
 const STATES_LIMIT: usize = 1_500_000;

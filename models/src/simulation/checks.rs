@@ -110,6 +110,16 @@ impl World {
         for answer in &output.answers {
             self.nodes[at].pending_writes.remove(&answer.number);
         }
+        if !self.nodes[at].pending_writes.is_empty()
+            && before.promised != Observed::of(replica).promised
+            && replica.status().phase == "follower"
+        {
+            // Its driver would drop the copies of these writes forever.
+            return Err(format!(
+                "{} no longer leads, but has not answered all writes",
+                node_at(at)
+            ));
+        }
         let after = Observed::of(replica);
         self.trace.changes(self.queue.now_us(), node_at(at), (before, after), output.elected);
         self.check_events(at, replica)?;

@@ -41,7 +41,7 @@ pub struct Threads {
     pub recording: Option<Stored>,
     /// A costly entry of this turn.
     costly: Option<CostlyEntry>,
-    next_lookup_us: u64,
+
     results: VecDeque<JobResult>,
 }
 
@@ -122,7 +122,6 @@ impl Host for Machine<'_> {
 
 impl World {
     fn start_job(&mut self, at: usize, job: Job) {
-        let now_us = self.now_us();
         let node = &mut self.nodes[at];
         match job {
             Job::Snapshots(Order::Drop(_) | Order::RetireHistory(_)) => {}
@@ -141,9 +140,7 @@ impl World {
                 let took_us = 2 * self.draw_sync_us(at);
                 self.queue.after(took_us, Event::Recorded { node: at, incarnation });
             }
-            Job::Resolve if now_us < node.threads.next_lookup_us => {}
             Job::Resolve => {
-                node.threads.next_lookup_us = now_us + self.plan.election_timeout_us();
                 for (other, address) in &node.file {
                     node.threads.results.push_back(JobResult::Resolved(*other, vec![*address]));
                 }

@@ -2,7 +2,7 @@
 
 use super::datagrams::Datagram;
 use node::config::Cluster;
-use node::internal::transport::Upload;
+use node::internal::transport::{Upload, Way};
 use node::internal::{self, Directory, Endpoint, Event, Transport};
 use node::protocol::NodeId;
 use node::wire::{Request, RequestBody, Run};
@@ -110,16 +110,10 @@ impl Endpoint for Socket {
 }
 
 impl Transport for Link {
-    fn send(
-        &mut self,
-        node: NodeId,
-        request: &Request<'_>,
-        now: Instant,
-        after_loss: bool,
-    ) -> bool {
+    fn send(&mut self, node: NodeId, request: &Request<'_>, way: Way, now: Instant) -> bool {
         let entry =
             if let RequestBody::Write(entry) = request.body { Some(entry.to_vec()) } else { None };
-        let may_run = self.real.send(node, request, now, after_loss);
+        let may_run = self.real.send(node, request, way, now);
         self.sent.push(Sent { node, number: request.number, entry, may_run });
         may_run
     }
@@ -143,8 +137,8 @@ impl Transport for Link {
         self.real.add(node);
     }
 
-    fn has_room(&self, node: NodeId, size_bytes: usize) -> bool {
-        self.real.has_room(node, size_bytes)
+    fn has_room(&self, node: NodeId) -> bool {
+        self.real.has_room(node)
     }
 
     fn upload(&self, node: NodeId, number: u64) -> Upload {

@@ -121,6 +121,7 @@ impl Links {
         mut arrives: impl FnMut(u64, M),
     ) {
         tally.sent += 1;
+        tally.sent_bytes += size_bytes as u64;
         let (mut loss, mut extra_us, mut cut) = (self.behaviour.loss, 0, false);
         for active in &mut self.active {
             let affected = active.cuts.contains(&(from, to));

@@ -482,7 +482,8 @@ impl Plan {
                 Fault::Reordering,
             ],
         );
-        let delay_us = logarithmic(random, 200..12_000);
+        let delay_us =
+            if random.bool() { logarithmic(random, 50..2_000) } else { random.u64(2_000..12_000) };
         let mut plan = self.healthy(*choose(random, &[3, 3, 3, 5]), delay_us..delay_us + 1);
         plan.overload = Some(fault);
         plan.clients = 0;

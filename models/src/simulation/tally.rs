@@ -11,6 +11,7 @@ pub struct Tally {
     pub events: u64,
     pub virtual_us: u64,
     pub sent: u64,
+    pub sent_bytes: u64,
     pub lost: u64,
     pub cut: u64,
     pub overflowed: u64,
@@ -183,12 +184,13 @@ impl Tally {
     }
 
     /// All counts that are sums.
-    fn counts(&mut self) -> [&mut u64; 27] {
+    fn counts(&mut self) -> [&mut u64; 28] {
         [
             &mut self.seeds,
             &mut self.events,
             &mut self.virtual_us,
             &mut self.sent,
+            &mut self.sent_bytes,
             &mut self.lost,
             &mut self.cut,
             &mut self.overflowed,

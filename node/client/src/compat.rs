@@ -23,6 +23,9 @@ pub mod client {
         /// The link was still carrying the request or a reply at the deadline.
         pub const SLOW_LINK: Cause = Cause::Socket(ErrorKind::TimedOut);
 
+        /// The leader has refused the request until its deadline, because it has more than it can do.
+        pub const OVERLOADED: Cause = Cause::Socket(ErrorKind::ResourceBusy);
+
         /// The write sets a key that is reserved for restores.
         pub const RESERVED_KEY: Cause = Cause::Socket(ErrorKind::InvalidFilename);
     }

@@ -73,6 +73,9 @@ pub struct Replica {
     /// For how long a leader's next entry has waited for its decision. Left out if none waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undecided_ms: Option<u64>,
+    /// Whether this node gets more writes than the group can decide. Left out if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub overloaded: bool,
     pub first: u64,
     pub snapshot: u64,
     pub snapshot_bytes: u64,

@@ -146,6 +146,7 @@ pub(crate) mod format;
 pub(crate) mod frame;
 pub(crate) mod greeting;
 mod inbox;
+pub(crate) mod inquiry;
 mod introduction;
 pub(crate) mod keyring;
 pub(crate) mod keys;

@@ -32,7 +32,7 @@ use node::client::Done;
 use node::config::{Cluster, Secret};
 use node::internal::ClusterId;
 use node::internal::metrics::Probe;
-use node::internal::{Proposer, Question};
+use node::internal::{Pressure, Proposer, Question};
 use node::kv::mvcc::{Check, JOINED_BYTES_MAX, Operation, Receipt, Revision};
 use node::protocol::{Index, NodeId};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -88,6 +88,7 @@ pub struct Front {
     pub probe: Probe,
     /// The writes that have found no leader, or have timed out.
     pub failed_proposals: AtomicU64,
+    pressure: Mutex<Pressure>,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
     election_timeout: Duration,
@@ -142,6 +143,7 @@ impl Front {
             expiry: Expiry::new(),
             probe,
             failed_proposals: AtomicU64::new(0),
+            pressure: Mutex::default(),
             condition: watch::Sender::new(Condition::Serving),
             election_timeout: Duration::from_millis(cluster.timing.election_ms()),
             leader_changed: Mutex::new(Instant::now()),
@@ -249,14 +251,16 @@ impl Front {
     /// Runs an operation exactly once. Returns its receipt, and a state that may lack its effect: see
     /// [`Front::reach`].
     pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
-        self.propose_checked(operation, None).await
+        self.propose_checked(operation, None, 0).await
     }
 
-    /// As [`Front::propose`], with the state on which its rights were checked.
+    /// As [`Front::propose`], with the state on which its rights were checked. Under overload, each `connection` gets
+    /// an equal share.
     pub async fn propose_checked(
         &self,
         operation: &Operation<'_>,
         check: Option<Check>,
+        connection: u64,
     ) -> Result<(Receipt, Arc<State>)> {
         let encoded = encoded(operation, check);
         if encoded.len() > JOINED_BYTES_MAX {
@@ -279,7 +283,7 @@ impl Front {
         let (request, share) = match operation {
             Operation::Renew(_) => (Request::Prompt(encoded), Share::Renewal),
             Operation::Grant { .. } => (Request::Prompt(encoded), Share::Small),
-            _ => (Request::Operation(encoded), Share::of(size_bytes)),
+            _ => (Request::Operation(encoded, connection), Share::of(size_bytes)),
         };
         let count = |error: &Error| {
             if matches!(error, Error::NoLeader | Error::TimedOut) {

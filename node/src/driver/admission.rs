@@ -463,6 +463,12 @@ impl Admission {
         if is_due {
             self.next_introduction = Some(now + REPEAT);
         }
+        if !is_due
+            && self.relayed.is_empty()
+            && self.peers.values().all(|peer| peer.reply_to.is_empty())
+        {
+            return;
+        }
         let is_known = self.is_known();
         // A reply reports what is durable, so it waits until the peer's latest introduction is
         // recorded.

@@ -3,7 +3,8 @@
 //! | of a node | one client | all clients | at the limit |
 //! |---|---|---|---|
 //! | addresses, with small buffers | 5 KiB | 80 MiB | the client idle for longest proves its address again |
-//! | requests that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
+//! | reads that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
+//! | writes that wait for room in a log | 8 MiB | 16 MiB | *busy*; also if they would wait for long |
 //! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
 //! | large replies to earlier releases, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
 //! | replies that wait for a later turn, or for their acknowledgement | 2 MiB | 32 MiB | the client gets *busy*, later nothing |
@@ -20,7 +21,7 @@
 //! | the map | | the quota of `quorate-etcd`; else the memory | *too large*; else the node ends |
 //! | images being saved, sent or received | | the map and the sessions, each | they take turns |
 //!
-//! In addition to its groups, all clients together can fill at most 210 MiB of a node. For the
+//! In addition to its groups, all clients together can fill at most 226 MiB of a node. For the
 //! limits of a group see [`Config`](crate::protocol::Config) and
 //! [`session::Limits`](crate::session::Limits).
 
@@ -35,12 +36,14 @@ pub const CLIENTS_MAX: usize = 16_384;
 /// The size of an address with its keys, its window, and its permanent buffers.
 const CLIENT_BYTES: usize = 5 << 10;
 
-/// The largest number of requests that wait for a reply. Older ones get no reply, so their clients
+/// The largest number of reads that wait for a reply. Older ones get no reply, so their clients
 /// repeat them.
 pub const CALLERS_MAX: usize = 1 << 18;
 /// The memory for a request that waits for a reply, and for a reply without a value.
 const CALLER_BYTES: usize = 112;
 
+/// The limit for the writes that wait in the throttles of all groups.
+pub const QUEUED_WRITES_BYTES_MAX: usize = 16 << 20;
 /// The limit for the incomplete requests of one client: on a lossy link, its whole window waits for repairs.
 pub const INCOMPLETE_OF_ONE_BYTES_MAX: usize = 2 << 20;
 /// The largest number of incomplete requests of one client.
@@ -69,9 +72,10 @@ const LOG_LINE_BYTES: usize = 256;
 /// The total that all clients can fill, in addition to the groups.
 const ALL_BYTES_MAX: usize = CLIENTS_MAX * CLIENT_BYTES
     + CALLERS_MAX * CALLER_BYTES
+    + QUEUED_WRITES_BYTES_MAX
     + INCOMPLETE_BYTES_MAX
     + KEPT_BYTES_MAX
     + REPLY_BYTES_MAX
     + MESSAGE_BYTES_MAX
     + LOG_LINES_MAX * LOG_LINE_BYTES;
-const _: () = assert!(ALL_BYTES_MAX < 210 << 20, "the limit stated above");
+const _: () = assert!(ALL_BYTES_MAX < 226 << 20, "the limit stated above");

@@ -11,10 +11,18 @@ use crate::wire::{
     Dropped, Drops, Keys, Packer, Packet, Reassembly, Reply, Response, ResponseBody, Run, Token,
     TooLarge, Window,
 };
-use quorate_client::internal::{Format, Missing, OwnedFrame, Stream, members_digest};
+use quorate_client::internal::{
+    Format, Missing, OwnedFrames, Stream, WriteState, flip_number, members_digest,
+};
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+/// A reply with up to this payload is hardly larger than its request, so the window of the requests limits it, too.
+const SMALL_PAYLOAD_BYTES: usize = 64;
+/// Further reads of a client get *busy* while its stream has held this many congestion windows for this long.
+const BACKLOG_WINDOWS: usize = 8;
+const BACKLOG_TIME: Duration = Duration::from_millis(100);
 
 /// The addresses of verified clients, and the requests that wait for a reply.
 /// Invariant: `incomplete_bytes` and `kept_bytes` are the sums of those of all links.
@@ -63,8 +71,13 @@ struct Link {
 #[derive(Clone)]
 struct Outbox {
     packer: Packer,
-    /// The large requests and replies. A reply has its client and its request number as the label.
+    /// A reply has its client and its request number as the label.
     stream: Stream<(u64, u64)>,
+    /// The highest request number of a reply that was given to the stream.
+    highest_number: u64,
+    /// Since when the stream has not been empty, and whether that was [`BACKLOG_TIME`] ago at the last flush.
+    busy_since: Option<Instant>,
+    is_behind: bool,
     /// Whether the client can receive a stream. Earlier releases get fragments.
     has_stream: bool,
     /// Whether the link is in [`Replies::waiting`].
@@ -89,7 +102,7 @@ struct Replies {
     digest: u32,
 }
 
-/// The clients of pending requests, by a number that the replicas return with the reply.
+/// The clients of pending reads, by a number that the replicas return with the reply.
 #[derive(Clone, Default)]
 struct Callers {
     recent: VecDeque<Caller>,
@@ -97,21 +110,30 @@ struct Callers {
     first: u64,
 }
 
+/// The client of a request that waits for its replica.
 #[derive(Clone, Copy)]
-struct Caller {
+pub struct Caller {
     link: usize,
     address: SocketAddr,
-    client: u64,
-    kind: Call,
-    /// Whether the request has arrived in a stream.
-    is_streamed: bool,
+    pub client: u64,
+    pub kind: Call,
+    arrival: Arrival,
+}
+
+/// How a request has arrived, which determines the way of its reply.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Arrival {
+    Datagram,
+    /// In the stream, as one of many.
+    Stream,
+    /// In the stream, because of its size: see [`Stream::reliable_response`].
+    Large,
 }
 
 /// Sends replies to one client. Borrows everything from [`Clients`] except the reassembly.
 pub struct Responder<'a> {
     replies: &'a mut Replies,
     place: usize,
-    address: SocketAddr,
     outbox: &'a mut Outbox,
 }
 
@@ -179,9 +201,13 @@ impl Clients {
 
     /// Returns the incomplete requests of the client at `place`, and the responder for its replies.
     pub fn at(&mut self, place: usize) -> (&mut Reassembly, Responder<'_>) {
-        let Link { address, outbox, reassembly, .. } = &mut self.links[place];
-        let (address, replies) = (*address, &mut self.replies);
-        (reassembly, Responder { replies, place, address, outbox })
+        let Link { outbox, reassembly, .. } = &mut self.links[place];
+        (reassembly, Responder { replies: &mut self.replies, place, outbox })
+    }
+
+    /// Takes the incomplete requests of the client at `place`. The caller puts them back before [`Clients::settle`].
+    pub fn take_reassembly(&mut self, place: usize) -> Reassembly {
+        std::mem::replace(&mut self.links[place].reassembly, reassembly_of_one())
     }
 
     /// Frees buffers after a packet of the client at `place` was handled. If all clients together
@@ -205,22 +231,47 @@ impl Clients {
         }
     }
 
-    /// Sends a replica's reply to the client of the request, if it is still known. `call`: the
-    /// number from [`Responder::register`]. `number`: the request number of the client.
-    pub fn reply(&mut self, call: u64, number: u64, group: GroupId, body: ResponseBody) {
-        let Some(caller) = self.replies.callers.of(call) else { return };
-        let Caller { link: place, address, client, is_streamed, .. } = caller;
-        let link = &mut self.links[place];
-        if link.address == address {
-            let (replies, outbox) = (&mut self.replies, &mut link.outbox);
-            let mut responder = Responder { replies, place, address, outbox };
-            responder.send(Response { client, number, group, body }, is_streamed);
+    /// Sends a response to the client of a request, if it is still known. `number`: the request number of the client.
+    pub fn reply(&mut self, caller: Caller, number: u64, group: GroupId, body: ResponseBody) {
+        if self.links[caller.link].address == caller.address {
+            self.at(caller.link)
+                .1
+                .send(Response { client: caller.client, number, group, body }, caller.arrival);
         }
     }
 
-    /// Returns the client and the kind of the request with this number from [`Responder::register`].
-    pub fn caller(&self, call: u64) -> Option<(u64, Call)> {
-        self.replies.callers.of(call).map(|caller| (caller.client, caller.kind))
+    /// Reports the state of a write to its client, unless that is of a release without streams.
+    pub fn report_state(&mut self, caller: Caller, number: u64, group: GroupId, state: WriteState) {
+        if self.links[caller.link].outbox.has_stream {
+            self.reply(caller, flip_number(number), group, state.encode());
+        }
+    }
+
+    /// Refuses a write that has not reached the log.
+    pub fn refuse(&mut self, caller: Caller, number: u64, group: GroupId) {
+        self.report_state(caller, number, group, WriteState::Refused);
+        self.reply(caller, number, group, ResponseBody::Busy);
+    }
+
+    /// Returns the caller of a request from the client at `place`.
+    pub fn caller(&self, place: usize, client: u64, arrival: Arrival) -> Caller {
+        Caller {
+            link: place,
+            address: self.links[place].address,
+            client,
+            kind: Call::Ordinary,
+            arrival,
+        }
+    }
+
+    /// Records a pending read. Returns its call: a number that the replica returns with the reply.
+    pub fn add_reader(&mut self, caller: Caller) -> u64 {
+        self.replies.callers.remember(caller)
+    }
+
+    /// Returns the caller of the read with this call, unless many others have followed it.
+    pub fn reader(&self, call: u64) -> Option<Caller> {
+        self.replies.callers.of(call)
     }
 
     /// Sends all small replies and some of the large ones. Sending all of them at once would keep
@@ -290,6 +341,9 @@ impl Clients {
             outbox: Outbox {
                 packer,
                 stream: Stream::new(self.datagram_bytes),
+                highest_number: 0,
+                busy_since: None,
+                is_behind: false,
                 has_stream: false,
                 is_waiting: false,
                 replied_bytes: 0,
@@ -345,6 +399,14 @@ fn reassembly_of_one() -> Reassembly {
     Reassembly::new(INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX)
 }
 
+impl Caller {
+    /// Lets the reply go to the address of a later request of the same client.
+    pub fn follow(&mut self, later: Caller) {
+        self.link = later.link;
+        self.address = later.address;
+    }
+}
+
 impl Callers {
     fn of(&self, call: u64) -> Option<Caller> {
         self.recent.get(call.checked_sub(self.first)? as usize).copied()
@@ -365,6 +427,9 @@ impl Outbox {
     fn flush(&mut self, now: Instant, run_max: usize, mut send: impl FnMut(&Run<'_>)) -> usize {
         self.stream.transmit(&mut self.packer, now);
         self.stream.release();
+        self.busy_since =
+            if self.stream.queued_bytes() > 0 { self.busy_since.or(Some(now)) } else { None };
+        self.is_behind = self.busy_since.is_some_and(|since| now > since + BACKLOG_TIME);
         let mut sent_bytes = 0;
         for run in self.packer.seal(if self.stream.allows_offload() { run_max } else { 1 }) {
             sent_bytes += run.contents.len();
@@ -377,16 +442,11 @@ impl Outbox {
 
 impl Responder<'_> {
     /// Handles the frames of a stream in a new packet. Returns the requests that they complete.
-    pub fn receive(
-        &mut self,
-        packet: &Packet<'_>,
-        now: Instant,
-        drops: &mut Drops,
-    ) -> Vec<OwnedFrame> {
+    pub fn receive(&mut self, packet: &Packet<'_>, now: Instant, drops: &mut Drops) -> OwnedFrames {
         self.outbox.has_stream = packet.offers_streams();
         if !self.outbox.has_stream {
             self.outbox.stream.drop_queue();
-            return Vec::new();
+            return OwnedFrames::default();
         }
         if let Err(reason) = self.outbox.stream.receive(packet, now) {
             drops.count(reason);
@@ -415,34 +475,36 @@ impl Responder<'_> {
         }
     }
 
-    /// Records a pending request of this client. Returns the number that [`Clients::reply`] needs.
-    pub fn register(&mut self, client: u64, kind: Call, is_streamed: bool) -> u64 {
-        let Responder { replies, place, address, .. } = self;
-        replies.callers.remember(Caller {
-            link: *place,
-            address: *address,
-            client,
-            kind,
-            is_streamed,
-        })
-    }
-
     /// Sends a reply. A client that has used up its share of the buffer gets *busy* instead of a
     /// large reply. It gets nothing instead of a large result of a write, because its session can
     /// return the result again; and nothing at all if too many small replies wait behind its large
     /// ones. Then it repeats its requests.
     pub fn give(&mut self, response: Response) {
-        self.send(response, false);
+        self.send(response, Arrival::Datagram);
     }
 
-    /// As [`Responder::give`]. `is_reliable`: see [`Stream::reliable_response`].
-    fn send(&mut self, mut response: Response, is_reliable: bool) {
+    fn send(&mut self, mut response: Response, arrival: Arrival) {
         let label = (response.client, response.number);
+        let payload_bytes = response.body.payload_bytes();
+        let Outbox { stream, highest_number, is_behind, .. } = &mut *self.outbox;
         // The client has repeated its request while the reply was on its way.
-        if response.body.payload_bytes() > 0
-            && self.outbox.stream.queued().any(|queued| *queued == label)
+        if payload_bytes > 0
+            && response.number <= *highest_number
+            && stream.queued().any(|queued| *queued == label)
         {
             return;
+        }
+        if payload_bytes > 0 {
+            *highest_number = response.number.max(*highest_number);
+        }
+
+        let is_streamed = arrival != Arrival::Datagram && payload_bytes > SMALL_PAYLOAD_BYTES;
+        if is_streamed
+            && *is_behind
+            && stream.queued_bytes() > BACKLOG_WINDOWS * stream.window_bytes()
+            && matches!(response.body, ResponseBody::Reply(Reply::Found(_)))
+        {
+            response.body = ResponseBody::Busy;
         }
         if !self.has_room(response.body.payload_bytes()) {
             let is_result =
@@ -461,7 +523,10 @@ impl Responder<'_> {
         }
         self.wake();
         let Outbox { packer, stream, has_stream, .. } = &mut *self.outbox;
-        let packed = if *has_stream && is_reliable {
+        let packed = if *has_stream && is_streamed {
+            stream.queue_response(&response, label);
+            Ok(())
+        } else if *has_stream && arrival == Arrival::Large {
             stream.reliable_response(packer, &response, label)
         } else if *has_stream {
             stream.response(packer, &response, label).map(drop)

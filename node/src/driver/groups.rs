@@ -10,8 +10,8 @@ use super::stall::Stall;
 use super::timers::Timers;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
-    Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Output,
-    Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
+    Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Outcome,
+    Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
 use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
@@ -470,9 +470,12 @@ impl Groups {
                 trace!(group = id.0, to = to.0, %what, "sent");
                 send(&envelope);
             }
-            let may_reply =
-                |answer: &Answer<Reply>| !is_recovering || recovery::may_answer(&answer.outcome);
-            output.answers.drain(..).filter(may_reply).for_each(|answer| reply(replica, answer));
+            for mut answer in output.answers.drain(..) {
+                if is_recovering && !recovery::may_answer(&answer.outcome) {
+                    answer.outcome = Outcome::Redirect(None);
+                }
+                reply(replica, answer);
+            }
             let named = || replica.status().snapshot;
             saves.order(*id, output.saves.drain(..), named, |order| {
                 host.start(Job::Snapshots(order))

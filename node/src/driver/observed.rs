@@ -3,6 +3,7 @@
 use crate::kv::Store;
 use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Index, NodeId, Replica, Roster};
+use crate::throttle::Pressure;
 use quorate_client::internal::ClusterId;
 use quorate_client::internal::status;
 use std::net::SocketAddr;
@@ -23,6 +24,9 @@ pub trait Embedder: Send + Sync {
 
     /// Returns the [size of the store](Store::memory_bytes) at which the program refuses writes.
     fn quota_bytes(&self) -> u64;
+
+    /// Returns the state of the throttle in which the writes of the program wait.
+    fn pressure(&self) -> Pressure;
 
     /// Called in each turn after a signal to stop. Returns whether the program can do without the node.
     fn drain(&self) -> bool;

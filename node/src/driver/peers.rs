@@ -164,6 +164,11 @@ impl Peers {
         self.members.iter().filter_map(|member| self.peers.get(&member.node)).any(is_silent)
     }
 
+    /// Whether the next [`Peers::act`] probes addresses.
+    pub fn is_probe_due(&self, now: Instant) -> bool {
+        now >= self.next_probe
+    }
+
     /// Checks the sender of a packet, and learns its address. `is_greeting`: whether the packet is one.
     pub fn screen(&mut self, sender: &Sender, is_greeting: bool, now: Instant) -> Screened {
         let (ours, theirs) = (self.admission.cluster_id(), sender.format.cluster_id());
@@ -228,7 +233,7 @@ impl Peers {
         is_connected: impl FnOnce() -> bool,
     ) {
         self.admission.act(now, random);
-        if now < self.next_probe {
+        if !self.is_probe_due(now) {
             return;
         }
         self.next_probe = now + self.interval;

@@ -1,83 +1,143 @@
-//! The writes that wait for their decision, and whose copies would do harm in the log.
-//!
-//! - A large write. On a slow link between nodes, a client repeats it long before it is replicated. Each copy
-//!   would delay the reply further.
-//! - The opening of a session. Each copy would open another one, and evict that of another client.
+//! The writes that this node has taken and not answered. Their copies are dropped: each would take room in the log,
+//! and delay the reply further. Those that the log cannot take yet wait in the [`Throttle`] of their group.
 
-use crate::wire::{Command, Operation, SMALL_REQUEST_BYTES_MAX};
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use super::buffers::QUEUED_WRITES_BYTES_MAX;
+use super::clients::Caller;
+use crate::throttle::{Permit, Pressure, Throttle};
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+use std::collections::BTreeSet;
+use std::time::Instant;
 
-/// After these times, a copy is handled again. The answer to the first one may have been discarded.
-const LARGE_WRITE_WAIT: Duration = Duration::from_secs(10);
-const OPEN_WAIT: Duration = Duration::from_secs(1);
+/// Distinguishes the calls of writes from those of reads. The other bits are a place in `writes`.
+const WRITE_BIT: u64 = 1 << 63;
 
-const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The time until which copies are dropped, by client and request number.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct PendingWrites {
-    deadlines: BTreeMap<(u64, u64), Instant>,
-    next_sweep: Option<Instant>,
+    writes: Vec<Option<Write>>,
+    free: Vec<usize>,
+    /// The place of each write, by client and request number.
+    places: HashMap<(u64, u64), usize>,
+    /// For each group, by its position: the places and the entries of the writes that wait.
+    throttles: Vec<Throttle<(usize, Vec<u8>)>>,
+    /// The positions of the groups in which writes wait.
+    waiting: BTreeSet<usize>,
+}
+
+#[derive(Clone)]
+pub struct Write {
+    pub caller: Caller,
+    pub number: u64,
+    /// The position of its group.
+    pub at: usize,
+    /// None while it waits, or if it is exempt.
+    permit: Option<Permit>,
+}
+
+/// What has become of a write that has arrived.
+pub enum Intake {
+    /// It must be passed to its replica, with this call.
+    Started(u64),
+    Queued,
+    /// An earlier copy is pending.
+    Copy,
+    Refused,
+}
+
+impl Write {
+    pub fn new(caller: Caller, number: u64, at: usize) -> Write {
+        Write { caller, number, at, permit: None }
+    }
 }
 
 impl PendingWrites {
-    /// Records a write that is about to reach its replica. Returns false if an earlier copy still waits there.
-    pub fn admit(&mut self, request: (u64, u64), entry: &[u8], now: Instant) -> bool {
-        let wait = if entry.len() > SMALL_REQUEST_BYTES_MAX {
-            LARGE_WRITE_WAIT
-        } else if Command::decode(entry).is_ok_and(|command| command.operation == Operation::Open) {
-            OPEN_WAIT
-        } else {
-            return true;
+    pub fn new(group_count: usize, now: Instant) -> PendingWrites {
+        let throttle = Throttle::new((QUEUED_WRITES_BYTES_MAX / group_count) as u64, now);
+        PendingWrites {
+            writes: Vec::new(),
+            free: Vec::new(),
+            places: HashMap::new(),
+            throttles: vec![throttle; group_count],
+            waiting: BTreeSet::new(),
+        }
+    }
+
+    /// Takes a write. `is_exempt`: whether it bypasses the throttle.
+    pub fn add(&mut self, mut write: Write, entry: &[u8], is_exempt: bool, now: Instant) -> Intake {
+        let Entry::Vacant(vacant) = self.places.entry((write.caller.client, write.number)) else {
+            return Intake::Copy;
         };
-        if self.next_sweep.is_none_or(|sweep| sweep <= now) {
-            self.deadlines.retain(|_, deadline| now < *deadline);
-            self.next_sweep = Some(now + SWEEP_INTERVAL);
+        let place = self.free.last().copied().unwrap_or(self.writes.len());
+        let mut intake = Intake::Started(WRITE_BIT | place as u64);
+        if !is_exempt {
+            let throttle = &mut self.throttles[write.at];
+            write.permit = throttle.start(entry.len(), now);
+            if write.permit.is_none() {
+                if throttle
+                    .enqueue(write.caller.client, entry.len(), (place, entry.to_vec()), now)
+                    .is_err()
+                {
+                    return Intake::Refused;
+                }
+                self.waiting.insert(write.at);
+                intake = Intake::Queued;
+            }
         }
 
-        let is_new = self.deadlines.get(&request).is_none_or(|deadline| *deadline <= now);
-        if is_new {
-            self.deadlines.insert(request, now + wait);
+        vacant.insert(place);
+        match self.free.pop() {
+            Some(place) => self.writes[place] = Some(write),
+            None => self.writes.push(Some(write)),
         }
-        is_new
+        intake
     }
 
-    /// Notes that the replica has answered a request.
-    pub fn remove(&mut self, request: (u64, u64)) {
-        self.deadlines.remove(&request);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn entry(operation: Operation<'_>) -> Vec<u8> {
-        let mut entry = Vec::new();
-        Command { operation, ..Command::OPEN }.encode(&mut entry);
-        entry
+    /// Returns the caller of a pending write.
+    pub fn caller(&mut self, client: u64, number: u64) -> Option<&mut Caller> {
+        Some(&mut self.writes[*self.places.get(&(client, number))?].as_mut()?.caller)
     }
 
-    #[test]
-    fn harmful_copy_is_dropped_until_the_answer_or_the_timeout() {
-        let now = Instant::now();
-        let large = entry(Operation::Put { key: b"k", value: &[0; 60_000] });
-        for (entry, wait) in [(large, LARGE_WRITE_WAIT), (entry(Operation::Open), OPEN_WAIT)] {
-            let mut pending = PendingWrites::default();
-            assert!(pending.admit((1, 2), &entry, now));
-            assert!(!pending.admit((1, 2), &entry, now + wait / 2));
-            assert!(pending.admit((2, 2), &entry, now), "another client");
-            pending.remove((1, 2));
-            assert!(pending.admit((1, 2), &entry, now));
-            assert!(pending.admit((2, 2), &entry, now + wait));
+    /// Whether [`PendingWrites::start_next`] would return a write.
+    pub fn can_start(&self) -> bool {
+        self.waiting.iter().any(|at| self.throttles[*at].can_start())
+    }
+
+    /// Returns the next write that may reach its replica now, with its call and its entry.
+    pub fn start_next(&mut self, now: Instant) -> Option<(&Write, u64, Vec<u8>)> {
+        let ((place, entry), permit) =
+            self.waiting.iter().find_map(|at| self.throttles[*at].start_next(now))?;
+        let write = self.writes[place].as_mut().expect("a queued write has no answer");
+        write.permit = Some(permit);
+        Some((write, WRITE_BIT | place as u64, entry))
+    }
+
+    /// Returns the calls of the writes that have waited for too long.
+    pub fn take_overdue(&mut self, now: Instant) -> Vec<u64> {
+        let mut calls = Vec::new();
+        self.waiting.retain(|at| {
+            let throttle = &mut self.throttles[*at];
+            calls.extend(
+                throttle.take_overdue(now).iter().map(|(place, _)| WRITE_BIT | *place as u64),
+            );
+            !throttle.is_empty()
+        });
+        calls
+    }
+
+    /// Removes the write of a call; none if that is a read.
+    pub fn finish(&mut self, call: u64, is_decided: bool, now: Instant) -> Option<Write> {
+        let place = call.checked_sub(WRITE_BIT)? as usize;
+        let mut write = self.writes.get_mut(place)?.take()?;
+        self.free.push(place);
+        self.places.remove(&(write.caller.client, write.number));
+        if let Some(permit) = write.permit.take() {
+            self.throttles[write.at].finish(permit, is_decided, now);
         }
+        Some(write)
     }
 
-    #[test]
-    fn copy_of_a_small_write_is_handled() {
-        let mut pending = PendingWrites::default();
-        let small = entry(Operation::Put { key: b"k", value: b"v" });
-        assert!((0..2).all(|_| pending.admit((1, 1), &small, Instant::now())));
+    /// Returns the state of each group's throttle.
+    pub fn pressures(&self, now: Instant) -> Vec<Pressure> {
+        self.throttles.iter().map(|throttle| throttle.pressure(now)).collect()
     }
 }

@@ -1,19 +1,37 @@
 //! Handles the packets of clients: verifies their addresses, and passes each request to its replica, or responds.
 
 use super::Driver;
-use super::groups::Groups;
+use super::clients::{Arrival, Caller};
 use super::host::Host;
+use super::pending_writes::{Intake, Write};
 use super::restores::{Call, Restores};
-use super::service::{self, renumbered};
+use super::service::{self, Subject, renumbered};
 use super::status;
 use crate::kv::mvcc::Entry;
-use crate::protocol::{Body, Index};
+use crate::protocol::{Body, GroupId, Index};
 use crate::wire::{
-    CLIENT, Dropped, Packer, Packet, Reply, Request, RequestBody, Response, ResponseBody, Token,
+    CLIENT, Dropped, Frame, Packer, Packet, Reply, Request, RequestBody, Response, ResponseBody,
+    SMALL_REQUEST_BYTES_MAX, Token,
 };
-use quorate_client::internal::{ClusterId, Format, Received, challenge_in};
+use quorate_client::internal::{
+    ClusterId, Format, INQUIRY, Received, WriteState, challenge_in, flip_number,
+};
 use std::net::SocketAddr;
 use tracing::debug;
+
+/// What the requests of a packet have in common.
+struct Source {
+    /// The place of the client.
+    place: usize,
+    is_renumbered: bool,
+    /// Whether writes that need space must be refused.
+    is_full: bool,
+    /// The format of the packet, until the members were announced.
+    unannounced: Option<Format>,
+}
+
+/// A response that needs no replica, and the group that it names.
+type Immediate = Option<(GroupId, ResponseBody)>;
 
 impl Driver {
     /// Handles a client's packet. Returns false if the client belongs to another life of the cluster.
@@ -24,7 +42,7 @@ impl Driver {
         (packet, secret): (&Packet<'_>, usize),
         received: (&[u8], SocketAddr),
     ) -> bool {
-        let (client_count, cluster_id) = (self.clients.count(), self.peers.admission.cluster_id());
+        let cluster_id = self.cluster_id();
         let format = match packet.format {
             Format::Four { cluster_id: theirs, .. } if ClusterId::differ(cluster_id, theirs) => {
                 return false;
@@ -33,138 +51,217 @@ impl Driver {
             _ => Format::of(cluster_id),
         };
         let Some(place) = self.admit(packet, received, (format, secret)) else { return true };
-        let Driver {
-            process,
-            service,
-            peers,
-            groups,
-            copies,
-            report,
-            drops,
-            gate,
-            restores,
-            pending_writes,
-            ..
-        } = self;
-        let (admission, (reassembly, mut responder)) = (&peers.admission, self.clients.at(place));
+
         // All nodes of a cluster must renumber alike, and those of format 3 do not.
         let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
+        let is_full =
+            service::is_full(self.process.embedder.as_deref(), self.groups.at(0).replica());
+        let mut source = Source { place, is_renumbered, is_full, unannounced: Some(packet.format) };
+        let (_, mut responder) = self.clients.at(place);
         responder.set_format(format, is_renumbered);
-        responder.set_keys(&gate.keyring.keys()[secret]);
-        let (mut is_first, embedder) = (true, process.embedder.as_deref());
-        let is_full = service::is_full(embedder, groups.at(0).replica());
-        let streamed = responder.receive(packet, self.received, drops);
-        let direct = packet.frames().map(|frame| (frame, false));
-        for (frame, is_streamed) in direct.chain(streamed.iter().map(|owned| (owned.frame(), true)))
-        {
-            let request = match reassembly.receive(packet.boot, frame) {
-                Ok(Received::Whole(frame)) => frame.request().map_err(Dropped::from),
-                Ok(Received::Fragment) => continue,
-                Ok(Received::Gaps(missing)) => {
-                    responder.report(&missing);
-                    continue;
-                }
-                Ok(Received::Report(missing)) => {
-                    responder.repair(&missing);
-                    continue;
-                }
-                Err(reason) => Err(reason),
-            };
-            let Request { client, number, group, body } = match request {
-                Ok(request) => request,
-                Err(reason) => {
-                    drops.count(reason);
-                    continue;
-                }
-            };
-            let mut forward = |groups: &mut Groups, body: Body<'_>, call| match service
-                .find(group, &body, groups)
-            {
-                Ok(at) if restores.refuses_at_once(groups.at(at).replica(), client, call) => {
-                    Some((group, ResponseBody::Busy))
-                }
-                Ok(at) => {
-                    if std::mem::take(&mut is_first) {
-                        responder.announce(packet.format, client, group);
-                    }
-                    if let Body::Write(entry) = body
-                        && !pending_writes.admit((client, number), entry, groups.now())
-                    {
-                        return None;
-                    }
-                    groups.request(
-                        host,
-                        at,
-                        responder.register(client, call, is_streamed),
-                        number,
-                        body,
-                    );
-                    None
-                }
-                Err(response) => Some(response),
-            };
-            let response = match body {
-                RequestBody::Read(key) => forward(groups, Body::Read(key), Call::of_read(key)),
-                RequestBody::Write(bytes) => match Entry::decode(bytes) {
-                    Ok(Entry::Barrier) => forward(groups, Body::Read(&[]), Call::Barrier),
-                    Ok(Entry::Timer(query)) => Some((group, service::timer(embedder, query))),
-                    Ok(entry) if Restores::forbids(&entry, client, groups.replica(group)) => {
-                        Some((group, ResponseBody::Reply(Reply::Malformed)))
-                    }
-                    Ok(entry)
-                        if is_full
-                            && entry.needs_space()
-                            && Call::of_write(&entry) == Call::Ordinary =>
-                    {
-                        Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }))
-                    }
-                    entry => {
-                        let call = entry.as_ref().map_or(Call::Ordinary, Call::of_write);
-                        let renumbered = is_renumbered.then(|| renumbered(bytes, client)).flatten();
-                        forward(groups, Body::Write(renumbered.as_deref().unwrap_or(bytes)), call)
-                    }
-                },
-                RequestBody::Route(key) => Some(service.route(key, groups)),
-                RequestBody::HandOver(to) => {
-                    Some((group, ResponseBody::Redirect(groups.hand_over_to(host, group, to))))
-                }
-                RequestBody::Page { index, from } => {
-                    Some((group, copies.read(host, groups, group, (Index(index), from))))
-                }
-                RequestBody::Members(change) => {
-                    let body = match (groups.position(group), service.roster(change)) {
-                        (Some(at), Ok(next)) => {
-                            let refusal = next.and_then(|next| groups.change(host, at, &next));
-                            let members = status::members(admission, at, groups, refusal);
-                            ResponseBody::Status(members.to_string().into())
-                        }
-                        _ => ResponseBody::Reply(Reply::Malformed),
-                    };
-                    Some((group, body))
-                }
-                RequestBody::Status => {
-                    let report = report.get_or_insert_with(|| {
-                        let encryption = gate.report(groups.now());
-                        status::report(
-                            host,
-                            process,
-                            admission,
-                            groups,
-                            client_count,
-                            drops,
-                            encryption,
-                        )
-                        .into()
-                    });
-                    Some((group, ResponseBody::Status(report.clone())))
-                }
-            };
-            if let Some((group, body)) = response {
-                responder.give(Response { client, number, group, body });
+        responder.set_keys(&self.gate.keyring.keys()[secret]);
+        let streamed = responder.receive(packet, self.received, &mut self.drops);
+
+        // Its requests are borrowed from it while they are handled.
+        let mut reassembly = self.clients.take_reassembly(place);
+        for frame in packet.frames() {
+            match reassembly.receive(packet.boot, frame) {
+                Ok(Received::Whole(frame)) => self.request(host, &mut source, frame, false),
+                Ok(Received::Fragment) => {}
+                Ok(Received::Gaps(missing)) => self.clients.at(place).1.report(&missing),
+                Ok(Received::Report(missing)) => self.clients.at(place).1.repair(&missing),
+                Err(reason) => self.drops.count(reason),
             }
+        }
+        *self.clients.at(place).0 = reassembly;
+        for frame in streamed.iter() {
+            self.request(host, &mut source, frame, true);
         }
         self.clients.settle(place);
         true
+    }
+
+    /// Refuses the writes that have waited for too long, and passes on those for which the log has room now.
+    pub(super) fn release_writes(&mut self, host: &mut dyn Host) {
+        let Driver { pending_writes, groups, restores, clients, .. } = self;
+        let now = groups.now();
+        let mut refused = pending_writes.take_overdue(now);
+        while let Some((&Write { caller, number, at, .. }, call, entry)) =
+            pending_writes.start_next(now)
+        {
+            if restores.refuses_at_once(groups.at(at).replica(), caller.client, caller.kind) {
+                refused.push(call);
+            } else {
+                groups.request(host, at, call, number, Body::Write(&entry));
+            }
+        }
+        for write in refused.into_iter().filter_map(|call| pending_writes.finish(call, false, now))
+        {
+            clients.refuse(
+                write.caller,
+                write.number,
+                groups.at(write.at).replica().config().group,
+            );
+        }
+    }
+
+    fn request(
+        &mut self,
+        host: &mut dyn Host,
+        source: &mut Source,
+        frame: Frame<'_>,
+        is_streamed: bool,
+    ) {
+        let request = match frame.request() {
+            Ok(request) => request,
+            Err(malformed) => return self.drops.count(malformed.into()),
+        };
+        let Request { client, number, group, body } = request;
+        let arrival = match body {
+            _ if !is_streamed => Arrival::Datagram,
+            RequestBody::Write(entry) if entry.len() > SMALL_REQUEST_BYTES_MAX => Arrival::Large,
+            _ => Arrival::Stream,
+        };
+        let mut caller = self.clients.caller(source.place, client, arrival);
+
+        let response = match body {
+            RequestBody::Read(key) => {
+                caller.kind = Call::of_read(key);
+                self.read(host, source, caller, &request, key)
+            }
+            RequestBody::Write(INQUIRY) => {
+                Some((group, self.state_of_write(caller, flip_number(number)).encode()))
+            }
+            RequestBody::Write(bytes) => self.write(host, source, caller, &request, bytes),
+            RequestBody::Route(key) => Some(self.service.route(key, &self.groups)),
+            RequestBody::HandOver(to) => {
+                Some((group, ResponseBody::Redirect(self.groups.hand_over_to(host, group, to))))
+            }
+            RequestBody::Page { index, from } => {
+                Some((group, self.copies.read(host, &self.groups, group, (Index(index), from))))
+            }
+            RequestBody::Members(change) => Some((group, self.members(host, group, change))),
+            RequestBody::Status => Some((group, self.status(host))),
+        };
+        if let Some((group, body)) = response {
+            self.clients.at(source.place).1.give(Response { client, number, group, body });
+        }
+    }
+
+    fn read(
+        &mut self,
+        host: &mut dyn Host,
+        source: &mut Source,
+        caller: Caller,
+        request: &Request<'_>,
+        key: &[u8],
+    ) -> Immediate {
+        let at = match self.find_replica(source, caller, request.group, Subject::Read(key)) {
+            Ok(at) => at,
+            Err(response) => return Some(response),
+        };
+        self.groups.request(
+            host,
+            at,
+            self.clients.add_reader(caller),
+            request.number,
+            Body::Read(key),
+        );
+        None
+    }
+
+    fn write(
+        &mut self,
+        host: &mut dyn Host,
+        source: &mut Source,
+        mut caller: Caller,
+        request: &Request<'_>,
+        bytes: &[u8],
+    ) -> Immediate {
+        let &Request { client, number, group, .. } = request;
+        let entry = match Entry::decode(bytes) {
+            Ok(Entry::Barrier) => {
+                caller.kind = Call::Barrier;
+                return self.read(host, source, caller, request, &[]);
+            }
+            Ok(Entry::Timer(query)) => {
+                return Some((group, service::timer(self.process.embedder.as_deref(), query)));
+            }
+            Ok(entry) if !Restores::forbids(&entry, client, self.groups.replica(group)) => entry,
+            _ => return Some((group, ResponseBody::Reply(Reply::Malformed))),
+        };
+        caller.kind = Call::of_write(&entry);
+        if source.is_full && entry.needs_space() && caller.kind == Call::Ordinary {
+            return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
+        }
+        let at = match self.find_replica(source, caller, group, Subject::Write(&entry, bytes.len()))
+        {
+            Ok(at) => at,
+            Err(response) => return Some(response),
+        };
+
+        let renumbered = if source.is_renumbered { renumbered(bytes, client) } else { None };
+        let bytes = renumbered.as_deref().unwrap_or(bytes);
+        match self.pending_writes.add(
+            Write::new(caller, number, at),
+            bytes,
+            service::is_exempt(&entry),
+            self.groups.now(),
+        ) {
+            Intake::Started(call) => {
+                self.groups.request(host, at, call, number, Body::Write(bytes))
+            }
+            Intake::Queued => {}
+            Intake::Copy => {
+                let state = self.state_of_write(caller, number);
+                self.clients.report_state(caller, number, group, state);
+            }
+            Intake::Refused => self.clients.refuse(caller, number, group),
+        }
+        None
+    }
+
+    /// Returns the position of the replica for a request, or else its response.
+    fn find_replica(
+        &mut self,
+        source: &mut Source,
+        caller: Caller,
+        group: GroupId,
+        subject: Subject<'_>,
+    ) -> Result<usize, (GroupId, ResponseBody)> {
+        let at = self.service.find(group, subject, &self.groups)?;
+        if self.restores.refuses_at_once(self.groups.at(at).replica(), caller.client, caller.kind) {
+            return Err((group, ResponseBody::Busy));
+        }
+        if let Some(format) = source.unannounced.take() {
+            self.clients.at(source.place).1.announce(format, caller.client, group);
+        }
+        Ok(at)
+    }
+
+    fn state_of_write(&mut self, caller: Caller, number: u64) -> WriteState {
+        let Some(earlier) = self.pending_writes.caller(caller.client, number) else {
+            return WriteState::Unknown;
+        };
+        earlier.follow(caller);
+        WriteState::Pending
+    }
+
+    /// Changes the members of a group, unless `change` is empty, and returns them.
+    fn members(&mut self, host: &mut dyn Host, group: GroupId, change: &[u8]) -> ResponseBody {
+        let (Some(at), Ok(next)) = (self.groups.position(group), self.service.roster(change))
+        else {
+            return ResponseBody::Reply(Reply::Malformed);
+        };
+        let refusal = next.and_then(|next| self.groups.change(host, at, &next));
+        ResponseBody::Status(
+            status::members(&self.peers.admission, at, &self.groups, refusal).to_string().into(),
+        )
+    }
+
+    fn status(&mut self, host: &dyn Host) -> ResponseBody {
+        let report = self.report.take().unwrap_or_else(|| status::report(self, host).into());
+        ResponseBody::Status(self.report.insert(report).clone())
     }
 
     /// Verifies the address of a client's packet. Returns the place of the client, or none if the

@@ -98,6 +98,10 @@ impl Restores {
 
     /// Whether a request that arrives must get *busy*. A follower redirects it, because its state may be old.
     pub fn refuses_at_once(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
+        // A new leader may not know yet that another attempt has taken the mark.
+        if call == Call::Ordinary && mark::is_restorer(client) && replica.is_new_leader() {
+            return true;
+        }
         self.refuses(replica, client, call) && replica.status().leads.is_some()
     }
 

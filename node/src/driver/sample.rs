@@ -1,12 +1,13 @@
 //! The numbers of a node at one moment, and their names as metrics.
 
-use super::gate::Gate;
-use super::groups::{Group, Groups};
+use super::Driver;
+use super::groups::Group;
 use super::host::Statistics;
 use super::status::BY_KERNEL;
 use crate::metrics::{Histogram, Kind, Page};
 use crate::protocol::{GroupId, NodeId, Status};
 use crate::socket::Traffic;
+use crate::throttle::Pressure;
 use crate::wire::Drops;
 use std::collections::BTreeMap;
 
@@ -34,6 +35,7 @@ struct OfGroup {
     votes: bool,
     is_full: bool,
     is_stalled: bool,
+    pressure: Pressure,
     snapshot_bytes: u64,
     pairs_bytes: u64,
     key_count: usize,
@@ -46,7 +48,7 @@ struct OfGroup {
 type Column = (&'static str, &'static str, fn(&OfGroup) -> u64);
 
 #[rustfmt::skip]
-const COLUMNS: [Column; 18] = [
+const COLUMNS: [Column; 21] = [
     ("quorate_has_leader", "1 if the node reaches a quorum, and leads or follows a leader.", |it| it.leader.is_some().into()),
     ("quorate_is_leader", "1 if the node leads, and reaches a quorum.", |it| it.leads.into()),
     ("quorate_leader_id", "The id of the leader; 0 without one.", |it| it.leader.map_or(0, |node| node.0.into())),
@@ -60,6 +62,9 @@ const COLUMNS: [Column; 18] = [
     ("quorate_snapshot_bytes", "Size of the newest snapshot.", |it| it.snapshot_bytes),
     ("quorate_log_is_full", "1 if the log takes no entries until a snapshot is saved.", |it| it.is_full.into()),
     ("quorate_is_stalled", "1 if the node leads, but has decided no waiting entry for 3 s.", |it| it.is_stalled.into()),
+    ("quorate_is_overloaded", "1 if writes have queued for 2 s, or one was refused within 2 s.", |it| it.pressure.is_overloaded.into()),
+    ("quorate_queued_writes", "Writes that wait at the node until the log has room.", |it| it.pressure.queued),
+    ("quorate_refused_writes_total", "Writes that the node has refused because of overload.", |it| it.pressure.refused),
     ("quorate_keys", "Keys in the store.", |it| it.key_count as u64),
     ("quorate_store_bytes", "Size of the keys and values, as in a snapshot.", |it| it.pairs_bytes),
     ("quorate_sessions", "Open sessions of clients.", |it| it.session_count as u64),
@@ -77,16 +82,11 @@ const OF_ETCD: [(&str, &str); 5] = [
 ];
 
 impl Sample {
-    /// Copies the numbers. `client_count`: the number of known client addresses.
-    pub fn of(
-        groups: &mut Groups,
-        gate: &Gate,
-        statistics: Statistics,
-        drops: Drops,
-        client_count: usize,
-    ) -> Sample {
-        groups.update_leaders();
-        let of_groups: Vec<OfGroup> = groups.iter().map(OfGroup::of).collect();
+    /// Copies the numbers.
+    pub(super) fn of(driver: &Driver, statistics: Statistics) -> Sample {
+        let Driver { groups, gate, .. } = driver;
+        let of_groups: Vec<OfGroup> =
+            groups.iter().zip(driver.pressures()).map(OfGroup::of).collect();
         let mut suspected = BTreeMap::new();
         for (group, OfGroup { status, .. }) in groups.iter().zip(&of_groups) {
             let config = group.replica().config();
@@ -101,10 +101,10 @@ impl Sample {
             syncs: statistics.sync_histogram,
             traffic: statistics.traffic,
             dropped_log_lines: statistics.dropped_log_lines,
-            drops,
+            drops: driver.drops,
             unusual: gate.unusual_counts(),
             requires_encryption: gate.requires_encryption(),
-            client_count,
+            client_count: driver.clients.count(),
         }
     }
 
@@ -188,7 +188,7 @@ impl Sample {
 }
 
 impl OfGroup {
-    fn of(group: &Group) -> OfGroup {
+    fn of((group, pressure): (&Group, Pressure)) -> OfGroup {
         let (replica, leaders) = (group.replica(), group.leaders());
         let store = replica.machine();
         OfGroup {
@@ -200,6 +200,7 @@ impl OfGroup {
             votes: replica.votes(),
             is_full: replica.is_full(),
             is_stalled: group.stall().is_stalled(),
+            pressure,
             snapshot_bytes: replica.footprint().image_bytes,
             pairs_bytes: store.pairs_bytes(),
             key_count: store.key_count(),

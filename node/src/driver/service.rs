@@ -4,10 +4,10 @@ use super::groups::Groups;
 use super::observed::Embedder;
 use crate::config::{Cluster, ID_MAX};
 use crate::kv::Store;
-use crate::kv::mvcc::{Entry, PART_BYTES_MAX, Receipt, TimerQuery};
+use crate::kv::mvcc::{self, Entry, PART_BYTES_MAX, Receipt, TimerQuery};
 use crate::placement::Table;
-use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, NodeId, Replica, Roster};
-use crate::wire::{Command, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
+use crate::protocol::{DiskId, GroupId, Malformed, Member, NodeId, Replica, Roster};
+use crate::wire::{Command, Operation, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
 
 /// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
 ///
@@ -57,6 +57,22 @@ pub fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> boo
     embedder.is_some_and(|it| is_over(it.quota_bytes())) && replica.status().leads.is_some()
 }
 
+/// Whether a write must never wait behind others: leases depend on it, and it is small.
+pub fn is_exempt(entry: &Entry<'_>) -> bool {
+    match entry {
+        Entry::Level1(command) => command.operation == Operation::Open,
+        Entry::Level2(command) => matches!(command.operation, mvcc::Operation::Renew(_)),
+        _ => false,
+    }
+}
+
+/// The key of a read, or the entry of a write with its encoded size.
+#[derive(Clone, Copy)]
+pub enum Subject<'a> {
+    Read(&'a [u8]),
+    Write(&'a Entry<'a>, usize),
+}
+
 /// Finds replicas by the lookup table and the cluster file.
 #[derive(Clone)]
 pub struct Service {
@@ -75,21 +91,19 @@ impl Service {
     pub fn find(
         &self,
         group: GroupId,
-        body: &Body<'_>,
+        subject: Subject<'_>,
         groups: &Groups,
     ) -> Result<usize, (GroupId, ResponseBody)> {
-        let (key, values) = match body {
-            Body::Read(key) => (Some(*key), [&[][..]; 2]),
-            Body::Write(bytes) => match Entry::decode(bytes) {
-                Ok(Entry::Level1(command)) => command.operation.key_and_values(),
-                // Several groups share no order of revisions, so they cannot have level 2.
-                Ok(Entry::Level2(_) | Entry::Upgrade(_))
-                    if self.cluster.group_count == 1 && bytes.len() <= PART_BYTES_MAX + 64 =>
-                {
-                    (None, [&[][..]; 2])
-                }
-                _ => return Err((group, ResponseBody::Reply(Reply::Malformed))),
-            },
+        let (key, values) = match subject {
+            Subject::Read(key) => (Some(key), [&[][..]; 2]),
+            Subject::Write(Entry::Level1(command), _) => command.operation.key_and_values(),
+            // Several groups share no order of revisions, so they cannot have level 2.
+            Subject::Write(Entry::Level2(_) | Entry::Upgrade(_), size_bytes)
+                if self.cluster.group_count == 1 && size_bytes <= PART_BYTES_MAX + 64 =>
+            {
+                (None, [&[][..]; 2])
+            }
+            Subject::Write(..) => return Err((group, ResponseBody::Reply(Reply::Malformed))),
         };
         if let Some(limit) = self.cluster.limits.exceeded(key.unwrap_or_default(), values) {
             return Err((group, ResponseBody::TooLarge { size_bytes_max: limit as u32 }));

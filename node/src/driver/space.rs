@@ -80,7 +80,7 @@ impl Space {
 
     /// Whether to check now. `log_bytes`: the size of the shared log.
     pub fn is_due(&mut self, now: Instant, log_bytes: u64) -> bool {
-        if now.duration_since(self.checked) < self.interval {
+        if now < self.checked + self.interval {
             return false;
         }
         let is_quiet = log_bytes.abs_diff(self.log_bytes) <= QUIET_BYTES_MAX;

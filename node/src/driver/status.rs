@@ -1,5 +1,6 @@
 //! Collects the [`Status`] of the node, and its view of the members of a group.
 
+use super::Driver;
 use super::admission::Admission;
 use super::groups::{Group, Groups};
 use super::host::{Host, Statistics};
@@ -8,9 +9,10 @@ use crate::backup::mark;
 use crate::identity::DiskId;
 use crate::kv::mvcc::LEVEL_MAX;
 use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine};
-use crate::wire::{Drops, MESSAGE_BYTES_MAX};
+use crate::throttle::Pressure;
+use crate::wire::MESSAGE_BYTES_MAX;
 use quorate_client::internal::Format;
-use quorate_client::internal::status::{Encryption, Log, Replica, Status, Syncs};
+use quorate_client::internal::status::{Log, Replica, Status, Syncs};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,20 +39,17 @@ pub struct Process {
     pub embedder: Option<Arc<dyn Embedder>>,
 }
 
-/// Returns the status of the node. `client_count`: the number of known client addresses.
-pub fn report(
-    host: &dyn Host,
-    process: &Process,
-    admission: &Admission,
-    groups: &Groups,
-    client_count: usize,
-    drops: &Drops,
-    encryption: Encryption,
-) -> String {
+/// Returns the status of the node.
+pub fn report(driver: &Driver, host: &dyn Host) -> String {
+    let Driver { process, groups, drops, .. } = driver;
+    let admission = &driver.peers.admission;
     let Process { node, boot, started, .. } = process;
     let Statistics { traffic, sync_times, dropped_log_lines, .. } = host.statistics();
     let drops = drops.iter().map(|(reason, count)| (reason.name().to_owned(), Some(count)));
-    let replicas = groups.iter().map(|group| of_group(group, host));
+    let replicas = groups
+        .iter()
+        .zip(driver.pressures())
+        .map(|(group, pressure)| of_group(group, pressure, host));
     let (shown, groups_left_out) = fitting(replicas, GROUPS_BYTES_MAX);
     let size = groups.log().size();
     let ids = |nodes: Vec<NodeId>| nodes.iter().map(|node| node.0).collect();
@@ -70,14 +69,14 @@ pub fn report(
         groups: shown,
         groups_left_out,
         log_lines_dropped: dropped_log_lines as u64,
-        clients: client_count,
+        clients: driver.clients.count(),
         bytes_in: traffic.received_bytes,
         bytes_out: traffic.sent_bytes,
         packets_in: traffic.received,
         packets_out: traffic.sent,
         packets_unsent: traffic.unsent,
         drops: drops.chain([(BY_KERNEL.to_owned(), host.kernel_drops())]).collect(),
-        encryption: Some(encryption),
+        encryption: Some(driver.gate.report(groups.now())),
         log: Log { segments: size.segments, bytes: size.size_bytes },
         sync: sync_times.map(|it| Syncs {
             count: it.count,
@@ -149,7 +148,7 @@ pub fn members(
     })
 }
 
-fn of_group(group: &Group, host: &dyn Host) -> Replica {
+fn of_group(group: &Group, pressure: Pressure, host: &dyn Host) -> Replica {
     let replica = group.replica();
     let (id, status, store) = (replica.config().group, replica.status(), replica.machine());
     Replica {
@@ -162,6 +161,7 @@ fn of_group(group: &Group, host: &dyn Host) -> Replica {
         accepted_ballot: status.accepted_ballot.to_string(),
         full: replica.is_full(),
         undecided_ms: Some(group.stall().duration().as_millis() as u64).filter(|ms| *ms > 0),
+        overloaded: pressure.is_overloaded,
         first: status.first.0,
         snapshot: status.snapshot.0,
         snapshot_bytes: host.snapshot_file_bytes(id, status.snapshot),

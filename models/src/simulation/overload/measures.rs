@@ -18,6 +18,8 @@ pub struct Measured {
     pub indeterminate: u64,
     /// The size of the values of the requests that have succeeded.
     pub useful_bytes: u64,
+    /// The size of the datagrams between hosts.
+    pub sent_bytes: u64,
     pub single_put_us_max: u64,
     pub undecided_bytes_max: u64,
     pub elections: u64,
@@ -81,6 +83,7 @@ impl World {
             measured.misdirected += mem::take(&mut load.misdirected);
             measured.searches_max += duration_us / SEARCH_US;
         }
+        measured.sent_bytes = self.tally.sent_bytes - before.sent_bytes;
         measured.elections = self.tally.elections - before.elections;
         measured.overflowed = self.tally.overflowed - before.overflowed;
         measured.repeated_entries = self.tally.repeated_entries - before.repeated_entries;

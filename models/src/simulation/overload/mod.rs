@@ -13,7 +13,7 @@ use super::lasting::Ailment;
 use super::plan::{Bottleneck, Fault};
 use super::world::World;
 use load::Demand;
-use measures::{at_least, at_most};
+use measures::{Measured, at_least, at_most};
 
 const SECOND_US: u64 = 1_000_000;
 /// The longest acceptable put of the first client beside a flood, and of any client after it.
@@ -138,22 +138,27 @@ impl World {
         self.nodes.iter_mut().for_each(|node| node.ailment = sync_us.map(Ailment::SlowSyncs));
     }
 
-    /// Sends large values over links that lose nothing, first in order, and then with delays that vary.
+    /// Sends large values over links that lose nothing. A copy of the world has the longest delay throughout, and so
+    /// keeps the order. Shorter delays must not cost much time or traffic.
     fn flood_reordering_links(&mut self) -> Result<(), Violation> {
         let delay_us = self.plan.network.delay_us.start;
-        let jitter_us = self.random.u64(delay_us / 4..=delay_us);
-        let value_bytes = self.random.usize(20_000..40_000);
-        let flood = Demand { per_second: 150, in_flight_max: 3, value_bytes, ..ONE_AT_A_TIME };
-        self.links.heal(delay_us + jitter_us..delay_us + jitter_us + 1, 0);
-        let ordered = self.measure_flood(flood, SECOND_US / 2)?;
-        self.links.heal(delay_us..delay_us + jitter_us, 0);
-        let reordered = self.measure_flood(flood, SECOND_US)?;
+        let longest_us = delay_us + self.random.u64(delay_us / 4..=delay_us);
+        let value_bytes = self.random.usize(30_000..60_000);
+        let flood = Demand { per_second: 600, in_flight_max: 12, value_bytes, ..ONE_AT_A_TIME };
+        let duration_us = 100_000 + 40 * longest_us;
+
+        let mut copy = self.clone();
+        copy.links.heal(longest_us..longest_us + 1, 0);
+        let ordered = copy.measure_flood(flood, duration_us)?;
+        self.links.heal(delay_us..longest_us, 0);
+        let reordered = self.measure_flood(flood, duration_us)?;
+
         reordered.check_slow_is_not_lost()?;
-        at_least(
-            "useful bytes, in percent of those without reordering",
-            50 * reordered.useful_bytes / ordered.useful_bytes.max(1),
-            70,
-        )
+        let percent = 100 * reordered.useful_bytes / ordered.useful_bytes.max(1);
+        at_least("useful bytes, in percent of those without reordering", percent, 50)?;
+        let traffic =
+            |measured: &Measured| 100 * measured.sent_bytes / measured.useful_bytes.max(1);
+        at_most("sent bytes for 100 useful ones", traffic(&reordered), traffic(&ordered) * 13 / 10)
     }
 
     /// Ends the flood. Once its requests have their outcomes, each client must soon be served again.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::directory::Directory;
 use super::endpoint::{Endpoint, Udp};
 use super::secrets::{Refreshed, Secrets, TRIAL};
-use super::transport::{Event, Transport, Upload};
+use super::transport::{Event, Transport, Upload, Way};
 use crate::config::{Cluster, Secret, is_unresolved};
 use crate::protocol::DiskId;
 use crate::socket::{Socket, Traffic};
@@ -15,8 +15,7 @@ use crate::wire::reassembly::Received;
 use crate::wire::stream::Stream;
 use crate::wire::{
     Dropped, Format, Frame, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet,
-    PacketKind, Reassembly, Request, RequestBody, ResponseBody, SMALL_REQUEST_BYTES_MAX, Token,
-    Window,
+    PacketKind, Reassembly, Request, RequestBody, ResponseBody, Token, Window,
 };
 
 /// The largest number of incomplete replies kept for each node: those that arrive at the same time,
@@ -74,7 +73,7 @@ struct Peer {
     /// notice cannot bring back a leaked secret.
     has_latest: bool,
     packer: Packer,
-    /// The large requests, with their numbers as labels, and the large replies.
+    /// Its labels are the numbers of the requests.
     stream: Stream<u64>,
     /// Whether the latest request may have followed a loss. It is then sent without segmentation offload.
     is_after_loss: bool,
@@ -223,13 +222,7 @@ impl<E: Endpoint> Transport for Link<E> {
     /// it accepted a copy of the same packet before it restarted. It never accepts a packet without
     /// a token.
     /// Panics on a node that the cluster does not have, and on a key or value above the limits.
-    fn send(
-        &mut self,
-        node: NodeId,
-        request: &Request<'_>,
-        now: Instant,
-        after_loss: bool,
-    ) -> bool {
+    fn send(&mut self, node: NodeId, request: &Request<'_>, way: Way, now: Instant) -> bool {
         self.follow_secret(None, now);
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node);
         let peer = &mut self.peers[at.expect("requests go only to nodes of the cluster")];
@@ -252,9 +245,9 @@ impl<E: Endpoint> Transport for Link<E> {
         // A packet without a token only gets a challenge. It may be unencrypted, so it has no key or value.
         let body = if peer.token.is_some() { request.body } else { RequestBody::Status };
         let request = &Request { body, ..*request };
-        peer.is_after_loss = after_loss;
+        peer.is_after_loss = way.is_after_loss;
         if peer.has_stream() {
-            return peer.stream_request(request);
+            return peer.stream_request(request, way);
         }
         let size_bytes = match body {
             RequestBody::Write(bytes)
@@ -276,10 +269,9 @@ impl<E: Endpoint> Transport for Link<E> {
         peer.token.is_some()
     }
 
-    fn has_room(&self, node: NodeId, size_bytes: usize) -> bool {
+    fn has_room(&self, node: NodeId) -> bool {
         // A request for a silent node must reach its timeout, and go on to another one.
-        size_bytes <= SMALL_REQUEST_BYTES_MAX
-            || self.peer(node).is_none_or(|peer| peer.has_room() || peer.stream.is_stalled())
+        self.peer(node).is_none_or(|peer| peer.has_room() || peer.stream.is_stalled())
     }
 
     fn upload(&self, node: NodeId, number: u64) -> Upload {
@@ -304,9 +296,9 @@ impl<E: Endpoint> Transport for Link<E> {
     }
 
     fn flush(&mut self) {
-        let now = self.endpoint.now();
         for peer in &mut self.peers {
-            if peer.has_stream() {
+            if !peer.stream.is_idle() && peer.has_stream() {
+                let now = self.endpoint.now();
                 peer.packer.set_format(self.directory.format(peer.node));
                 // The program may not call the client again for a long time.
                 peer.stream.acknowledge(&mut peer.packer, now);
@@ -410,15 +402,17 @@ impl Peer {
         self.stream.queued_bytes() < QUEUED_BYTES_MIN.max(2 * self.stream.window_bytes())
     }
 
-    /// Packs a request, or queues it in the stream. Returns false if that is full, or still holds the request.
-    fn stream_request(&mut self, request: &Request<'_>) -> bool {
-        let is_queued = self.stream.queued().any(|number| *number == request.number);
-        let is_large = matches!(request.body, RequestBody::Write(entry) if entry.len() > SMALL_REQUEST_BYTES_MAX);
-        if is_queued || is_large && !self.has_room() {
+    /// Packs a request, or queues it in the stream. Returns false if that is full.
+    fn stream_request(&mut self, request: &Request<'_>, way: Way) -> bool {
+        if !way.is_streamed {
+            self.stream
+                .request(&mut self.packer, request, request.number)
+                .expect("submit checked the sizes");
+        } else if self.has_room() {
+            self.stream.queue_request(request, request.number);
+        } else {
             return false;
         }
-        let sent = self.stream.request(&mut self.packer, request, request.number);
-        sent.expect("submit checked the sizes");
         true
     }
 

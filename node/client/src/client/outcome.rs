@@ -102,6 +102,9 @@ impl fmt::Display for Cause {
                 f,
                 "the link to the node is too slow for this request; raise the timeout (kv --timeout-ms), or send less at a time"
             ),
+            &Cause::OVERLOADED => {
+                f.write_str("the cluster is overloaded; send less at a time, or try again later")
+            }
             &Cause::RESERVED_KEY => f.write_str(crate::reserved::REFUSAL),
             Cause::Socket(kind) => match self.mismatch() {
                 Some(mismatch) => write!(f, "refused: {mismatch}"),

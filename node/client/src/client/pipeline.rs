@@ -5,8 +5,8 @@
 //!             └─ none: wait until one is opened ─┘                         retry, return completions
 //! ```
 //!
-//! Each request has its own search for the leader, its own timeouts and its own deadline. Requests
-//! share datagrams, sessions and the known leader of each group.
+//! Each request has its own timeouts and its own deadline. Requests share datagrams, sessions, the congestion window,
+//! and the search for the leader of each group.
 
 use std::io;
 use std::time::{Duration, Instant};

@@ -286,12 +286,6 @@ impl<T: Transport> Proposer<T> {
         self.requests.retain_sessions(is_open);
     }
 
-    /// For how long the oldest operation that waits for room in the window has waited.
-    pub fn queued_for(&self) -> Duration {
-        let Some(deadline) = self.first_deadline() else { return Duration::ZERO };
-        self.timeout.saturating_sub(deadline.saturating_duration_since(self.link.now()))
-    }
-
     /// Sends a request of level 1. Its outcome is for [`Proposer::completed`].
     pub fn submit(&mut self, tag: u64, request: Request<'_>) {
         self.requests.submit(PLAIN | tag, request, self.link.now());

@@ -8,8 +8,7 @@ use crate::config::Limits;
 use crate::placement::Table;
 use crate::reserved;
 use crate::wire::{
-    Command, GroupId, NodeId, Operation, Reply, RequestBody, Response, ResponseBody,
-    SMALL_REQUEST_BYTES_MAX, SessionId,
+    Command, GroupId, NodeId, Operation, Reply, RequestBody, Response, ResponseBody, SessionId,
 };
 
 /// A request to a cluster.
@@ -203,11 +202,10 @@ impl Kind {
         matches!(self, Kind::Route | Kind::HandOver(_))
     }
 
-    /// Returns the body to send. `is_guess`: the node probably does not lead. Then a large command
-    /// would only delay others, so only a query for the leader is sent.
-    pub fn body(self, bytes: &[u8], is_guess: bool) -> RequestBody<'_> {
+    /// Returns the body to send. `is_query`: whether a command is replaced by a query for the leader.
+    pub fn body(self, bytes: &[u8], is_query: bool) -> RequestBody<'_> {
         match self {
-            _ if is_guess && self.is_command() && bytes.len() > SMALL_REQUEST_BYTES_MAX => {
+            _ if is_query && self.is_command() => {
                 // Commands of level 2 are for the only group, so any key will do.
                 let key =
                     Command::decode(bytes).ok().and_then(|it| it.operation.key_and_values().0);

@@ -1,7 +1,8 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
+mod retries;
+mod sending;
 mod steering;
-mod uploads;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -15,9 +16,9 @@ use super::sessions::{Sessions, Ticket, WINDOW};
 use super::transport::{Event, Transport};
 use crate::config::{Cluster, Limits};
 use crate::placement::Table;
-use crate::wire::{
-    self, Command, GroupId, Mismatch, NodeId, RequestBody, Response, ResponseBody, SessionId,
-};
+use crate::wire::inquiry::{WriteState, flip_number};
+use crate::wire::{Command, GroupId, Mismatch, NodeId, Response, ResponseBody, SessionId};
+use retries::Retries;
 
 /// The number of low bits of a request number that contain the request's place in `pending`. The
 /// other bits are a count.
@@ -25,8 +26,8 @@ const PLACE_BITS: u32 = 20;
 /// The largest number of sessions of one client in one group. A session allows over a hundred
 /// commands in flight; a group holds some thousands of sessions for all clients.
 const SESSIONS_MAX: usize = 64;
-/// For how long a repeated request counts as a sign that the path damages batches of datagrams.
-const LOSS_REMEMBERED: Duration = Duration::from_secs(5);
+/// A check of the timeouts reads all requests. So it is followed by this pause for each of them.
+const CHECK_PAUSE: Duration = Duration::from_micros(1);
 
 /// The outcome of a request, with its tag.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,7 +64,7 @@ pub(super) struct Requests {
     /// Request numbers used so far; a restarted request takes a new one.
     count: u64,
     /// Places of the requests to send.
-    to_send: Vec<usize>,
+    to_send: VecDeque<usize>,
     completions: VecDeque<Completion>,
     /// No timeout or deadline ends before this time.
     next_check: Instant,
@@ -75,8 +76,9 @@ pub(super) struct Requests {
     responded: Option<Instant>,
     /// When a request was last repeated after a timeout.
     repeated: Option<Instant>,
-    /// Places and numbers of the large requests that wait for room in their link, oldest first.
-    blocked: VecDeque<(usize, u64)>,
+    /// Places and numbers of the requests that wait for room in the stream to a node, oldest first.
+    blocked: BTreeMap<NodeId, VecDeque<(usize, u64)>>,
+    last_submission: Instant,
     /// Whether a large reply was arriving at the last check of the timeouts.
     is_downloading: bool,
     /// The node whose response has ended a request last, since the latest submission.
@@ -90,6 +92,8 @@ struct Group {
     members: Arc<[NodeId]>,
     /// The node that sent the latest reply.
     leader: Option<NodeId>,
+    read_retries: Retries,
+    write_retries: Retries,
     latency: Latency,
     sessions: Sessions,
     is_opening: bool,
@@ -107,7 +111,7 @@ struct Pending {
     kind: Kind,
     group: GroupId,
     started: Instant,
-    /// When the request was first queued for a node. It may have waited for a session before.
+    /// When the request was first sent to a node. It may have waited for a session before.
     sent: Instant,
     deadline: Instant,
     /// The key of a read, or the encoded command of a write.
@@ -119,8 +123,14 @@ struct Pending {
     is_queued: bool,
     /// How often the request was sent with a token, so that a node may have accepted it.
     sent_count: u32,
-    /// Whether the request is in `blocked`.
-    is_blocked: bool,
+    /// The node under which the request is in `blocked`.
+    blocked_at: Option<NodeId>,
+    /// The node that has the command, or gets it in a stream, and has not responded. It gets inquiries, not copies.
+    holder: Option<NodeId>,
+    /// Whether the request waits for the retries of another one.
+    is_parked: bool,
+    /// Whether the leader was busy, and the request was not sent since.
+    is_refused: bool,
     /// Whether the link was still delivering the request at its last timeout.
     was_uploading: bool,
 }
@@ -132,6 +142,8 @@ impl Requests {
         let group = |group| Group {
             members: table.preference(group).iter().copied().chain(joined()).collect(),
             leader: None,
+            read_retries: Retries::default(),
+            write_retries: Retries::default(),
             latency: Latency::default(),
             sessions: Sessions::new(WINDOW),
             is_opening: false,
@@ -147,14 +159,15 @@ impl Requests {
             pending: Vec::new(),
             free: Vec::new(),
             count: 0,
-            to_send: Vec::new(),
+            to_send: VecDeque::new(),
             completions: VecDeque::new(),
             next_check: now,
             spare: Vec::new(),
             refusals: BTreeMap::new(),
             responded: None,
             repeated: None,
-            blocked: VecDeque::new(),
+            blocked: BTreeMap::new(),
+            last_submission: now,
             is_downloading: false,
             served_by: None,
             pinned: None,
@@ -216,11 +229,6 @@ impl Requests {
         self.groups.iter_mut().for_each(|group| group.sessions.retain(&is_open));
     }
 
-    /// Whether a request was repeated lately.
-    fn has_repeated(&self, now: Instant) -> bool {
-        self.repeated.is_some_and(|at| now < at + LOSS_REMEMBERED)
-    }
-
     /// Adds a request of level 2. `encode` appends it to a buffer; a command without its session.
     pub fn submit_encoded(
         &mut self,
@@ -251,41 +259,6 @@ impl Requests {
         link.flush();
     }
 
-    /// Packs the requests that are due.
-    pub fn send(&mut self, link: &mut impl Transport) {
-        if self.to_send.is_empty() && self.blocked.is_empty() {
-            return;
-        }
-        let now = link.now();
-        self.send_blocked(link, now);
-        let mut to_send = std::mem::take(&mut self.to_send);
-        for place in to_send.drain(..) {
-            self.pending[place].is_queued = false;
-            if self.has_room(link, place) {
-                self.send_one(link, place, now);
-            } else {
-                self.block(place);
-            }
-        }
-        self.to_send = to_send;
-    }
-
-    fn send_one(&mut self, link: &mut impl Transport, place: usize, now: Instant) {
-        self.pending[place].is_blocked = false;
-        let Pending { number, kind, group, ref bytes, ref search, sent_count, .. } =
-            self.pending[place];
-        // A free place has no search.
-        let Some(search) = search else { return };
-        if sent_count > 0 && search.has_timed_out() {
-            self.repeated = Some(now);
-        }
-        let body = kind.body(bytes, search.is_guess());
-        let request = wire::Request { client: self.client, number, group, body };
-        let has_token = link.send(search.target(), &request, now, self.has_repeated(now));
-        let is_query = matches!(body, RequestBody::Route(_));
-        self.pending[place].sent_count += u32::from(has_token && !is_query);
-    }
-
     /// Handles an event from a node.
     pub fn handle_event(&mut self, from: NodeId, event: Event, now: Instant) {
         let response = match event {
@@ -302,6 +275,9 @@ impl Requests {
         };
         self.responded = Some(now);
         self.refusals.remove(&from);
+        if let Some(state) = WriteState::decode(response.number, &response.body) {
+            return self.handle_state(from, flip_number(response.number), state, now);
+        }
         let ResponseBody::Joined { nodes, .. } = &response.body else {
             return self.pass_to_search(from, response, now);
         };
@@ -316,14 +292,19 @@ impl Requests {
         }
     }
 
+    /// Returns the place of the request with this number, if it is still pending.
+    fn place_of(&self, number: u64) -> Option<usize> {
+        let place = (number & ((1 << PLACE_BITS) - 1)) as usize;
+        let pending = self.pending.get(place)?;
+        (number != 0 && pending.number == number).then_some(place)
+    }
+
     /// Passes a response to the search of its request, if that is still pending.
     fn pass_to_search(&mut self, from: NodeId, response: Response, now: Instant) {
-        let place = (response.number & ((1 << PLACE_BITS) - 1)) as usize;
-        let Some(pending) = self.pending.get_mut(place) else { return };
+        let Some(place) = self.place_of(response.number) else { return };
+        let pending = &mut self.pending[place];
         let Some(search) = &mut pending.search else { return };
-        if pending.number == 0 || pending.number != response.number {
-            return;
-        }
+        pending.holder.take_if(|holder| *holder == from);
         if self.pinned.is_some()
             && matches!(response.body, ResponseBody::Redirect(_) | ResponseBody::Joined { .. })
         {
@@ -340,6 +321,9 @@ impl Requests {
             Step::Send => {
                 self.queue(place);
                 self.redirect_blocked(from, &response);
+            }
+            Step::Wait if response.body == ResponseBody::Busy => {
+                self.note_refusal(place, from, now)
             }
             Step::Wait => {}
             Step::Done => {
@@ -363,6 +347,9 @@ impl Requests {
     /// Returns why a request got no reply before its deadline: a refusal, if there was nothing else.
     fn cause_of_silence(&self, place: usize) -> Cause {
         let Pending { kind, started, search, was_uploading, .. } = &self.pending[place];
+        if self.pending[place].is_refused && self.pending[place].sent_count == 0 {
+            return Cause::OVERLOADED;
+        }
         if *was_uploading || self.is_downloading && !kind.is_command() {
             return Cause::SLOW_LINK;
         }
@@ -392,25 +379,25 @@ impl Requests {
             if pending.deadline <= now {
                 // This node did not reply, so the next request may as well start at the preferred
                 // leader.
-                if pending.search.is_some() && pending.kind.has_leader() {
+                let is_unanswered = pending.search.is_some()
+                    && !pending.is_parked
+                    && !pending.is_refused
+                    && pending.blocked_at.is_none();
+                if is_unanswered && pending.kind.has_leader() {
                     self.groups[pending.group.0 as usize].leader = None;
                 }
                 self.give_up(place, self.cause_of_silence(place), now);
                 continue;
             }
-            let mut until = pending.deadline;
-            if let Some(search) = &mut pending.search {
-                let is_up = search.until() <= now;
-                if is_up {
-                    search.time_out(now);
-                }
-                until = search.until();
-                if is_up {
-                    self.queue(place);
-                }
+            match pending.search.as_ref().filter(|_| !pending.is_parked).map(Search::until) {
+                Some(until) if until <= now => self.time_out(place, now),
+                Some(until) => self.next_check = self.next_check.min(until),
+                None => {}
             }
-            self.next_check = self.next_check.min(until);
+            self.next_check = self.next_check.min(self.pending[place].deadline);
         }
+        self.next_check =
+            self.next_check.max(now + CHECK_PAUSE * (self.pending.len() - self.free.len()) as u32);
     }
 
     /// Gives up all requests for the same reason.
@@ -437,9 +424,9 @@ impl Requests {
     /// token.
     fn send_again(&mut self, node: NodeId) {
         for place in 0..self.pending.len() {
-            let Pending { number, search, .. } = &self.pending[place];
+            let Pending { number, search, is_parked, .. } = &self.pending[place];
             let is_there = search.as_ref().is_some_and(|search| search.target() == node);
-            if *number != 0 && is_there {
+            if *number != 0 && is_there && !is_parked {
                 self.queue(place);
             }
         }
@@ -455,6 +442,7 @@ impl Requests {
                 Some(timeout) => latency.back_off(timeout),
                 None => latency.add(now.saturating_duration_since(sent)),
             }
+            self.note_reply(place, from, now);
         }
         let is_group = |named| named != group && self.table.has(named);
         match kind.interpret(response, sent_count <= 1, is_group) {
@@ -481,6 +469,7 @@ impl Requests {
     /// Completes a request.
     fn complete(&mut self, place: usize, outcome: Outcome<Done>, now: Instant) {
         let Pending { tag, kind, group, started, ticket, .. } = self.pending[place];
+        self.end_search(place, now);
         self.vacate(place);
         let Group { sessions, is_opening, waiting, .. } = &mut self.groups[group.0 as usize];
         if kind == Kind::Open {
@@ -506,11 +495,13 @@ impl Requests {
     /// Starts a request again, with another session or in another group, after it was certainly not
     /// executed.
     fn restart(&mut self, place: usize, group: GroupId, now: Instant) {
+        self.end_search(place, now);
         let number = self.next_number(place);
         let pending = &mut self.pending[place];
         let (left, ticket) = (std::mem::replace(&mut pending.group, group), pending.ticket.take());
         (pending.number, pending.sent_count) = (number, 0);
-        pending.is_blocked = false;
+        pending.blocked_at = None;
+        pending.holder = None;
         ticket.into_iter().for_each(|ticket| self.groups[left.0 as usize].sessions.done(ticket));
         self.start(place, now);
         self.assign_sessions(left, now);
@@ -580,12 +571,13 @@ impl Requests {
         self.next_check = self.next_check.min(search.until());
         pending.search = Some(search);
         pending.sent = now;
-        self.queue(place);
+        self.queue_new(place);
     }
 
     fn queue(&mut self, place: usize) {
+        self.pending[place].is_parked = false;
         if !std::mem::replace(&mut self.pending[place].is_queued, true) {
-            self.to_send.push(place);
+            self.to_send.push_back(place);
         }
     }
 
@@ -596,6 +588,9 @@ impl Requests {
         });
         assert!(place < 1 << PLACE_BITS, "too many requests at a time");
         let (number, deadline) = (self.next_number(place), now + self.timeout);
+        if kind != Kind::Open {
+            self.last_submission = now;
+        }
         let vacant = &mut self.pending[place];
         (vacant.number, vacant.tag, vacant.kind, vacant.group) = (number, tag, kind, group);
         (vacant.started, vacant.deadline) = (now, deadline);
@@ -628,7 +623,10 @@ impl Pending {
             search: None,
             is_queued: false,
             sent_count: 0,
-            is_blocked: false,
+            blocked_at: None,
+            holder: None,
+            is_parked: false,
+            is_refused: false,
             was_uploading: false,
         }
     }
@@ -637,7 +635,9 @@ impl Pending {
     /// request uses both.
     fn vacate(&mut self) {
         (self.number, self.sent_count, self.ticket, self.search) = (0, 0, None, None);
-        self.is_blocked = false;
+        self.blocked_at = None;
+        self.holder = None;
+        self.is_refused = false;
         self.was_uploading = false;
         self.bytes.clear();
     }

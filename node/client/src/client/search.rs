@@ -145,9 +145,18 @@ impl Search {
         self.until = (now + self.wait.max(least.min(half))).min(self.deadline);
     }
 
-    /// Waits for the target for the shortest timeout, however long requests take.
-    pub fn postpone_briefly(&mut self, now: Instant) {
-        self.until = now + WAIT.min(self.deadline.saturating_duration_since(now) / 4);
+    /// Waits for a whole timeout for a node that has just acted as the leader.
+    pub fn continue_at(&mut self, leader: NodeId, now: Instant) {
+        self.unresponsive.take_if(|(unresponsive, _)| *unresponsive == leader);
+        self.is_guess = false;
+        self.origin = leader;
+        self.hops = 0;
+        self.attempt(leader, now);
+    }
+
+    /// Notes that the timeouts so far were too short, and not caused by a loss.
+    pub fn forget_timeouts(&mut self) {
+        self.first_timeout = None;
     }
 
     /// Replaces the target `from`, which has not got the request yet, with the leader that it has named.

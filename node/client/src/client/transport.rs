@@ -1,5 +1,5 @@
-//! What the requests of a client need from the world: the time, and a way to the nodes. A program has the
-//! link with its socket, and the simulator its own network.
+//! What the requests of a client need from the world: the time, and a way to the nodes. Tests
+//! replace the link, and the simulator observes it.
 
 use std::time::Instant;
 
@@ -19,7 +19,16 @@ pub enum Event {
     Listed,
 }
 
-/// The state of a request that exceeds a datagram.
+/// How a request must be sent.
+#[derive(Clone, Copy)]
+pub struct Way {
+    /// Whether it counts against the congestion window, if the node has a stream.
+    pub is_streamed: bool,
+    /// Whether a request was repeated lately, perhaps because the path damages batches.
+    pub is_after_loss: bool,
+}
+
+/// The state of a request in a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Upload {
     /// The link is still delivering it, and the node acknowledges that.
@@ -42,12 +51,10 @@ pub trait Transport {
     fn add(&mut self, node: NodeId);
 
     /// Sends a request, at the latest in [`Transport::flush`]. Returns whether the node may execute it.
-    /// `after_loss`: whether a request was repeated lately, perhaps because the path damages batches.
-    fn send(&mut self, node: NodeId, request: &Request<'_>, now: Instant, after_loss: bool)
-    -> bool;
+    fn send(&mut self, node: NodeId, request: &Request<'_>, way: Way, now: Instant) -> bool;
 
-    /// Whether the link to a node can take a request with a key or command of this size now.
-    fn has_room(&self, _node: NodeId, _size_bytes: usize) -> bool {
+    /// Whether the stream to a node can take a request now.
+    fn has_room(&self, _node: NodeId) -> bool {
         true
     }
 
@@ -61,7 +68,7 @@ pub trait Transport {
         false
     }
 
-    /// Whether large requests to the leader are known to adapt to the path. Those to earlier releases do not.
+    /// Whether streamed requests to the leader are known to adapt to the path. Those to earlier releases do not.
     fn has_congestion_control(&self, _leader: Option<NodeId>) -> bool {
         true
     }

@@ -99,22 +99,29 @@ pub struct Frame<'a> {
     pub(super) content: &'a [u8],
 }
 
-/// A [`Frame`] that owns its content.
-pub struct OwnedFrame {
-    head: Head,
-    content: Vec<u8>,
+/// Copies of frames, in one buffer.
+#[derive(Default)]
+pub struct OwnedFrames {
+    heads: Vec<(Head, std::ops::Range<usize>)>,
+    contents: Vec<u8>,
 }
 
-impl From<Frame<'_>> for OwnedFrame {
-    fn from(frame: Frame<'_>) -> OwnedFrame {
-        OwnedFrame { head: frame.head, content: frame.content.to_vec() }
+impl OwnedFrames {
+    pub(super) fn with_capacity(size_bytes: usize) -> OwnedFrames {
+        OwnedFrames { heads: Vec::new(), contents: Vec::with_capacity(size_bytes) }
     }
-}
 
-impl OwnedFrame {
-    /// Returns the frame.
-    pub fn frame(&self) -> Frame<'_> {
-        Frame { head: self.head, content: &self.content }
+    pub(super) fn push(&mut self, frame: Frame<'_>) {
+        let start = self.contents.len();
+        self.contents.extend_from_slice(frame.content);
+        self.heads.push((frame.head, start..self.contents.len()));
+    }
+
+    /// Returns the frames, in order.
+    pub fn iter(&self) -> impl Iterator<Item = Frame<'_>> {
+        self.heads
+            .iter()
+            .map(|(head, part)| Frame { head: *head, content: &self.contents[part.clone()] })
     }
 }
 

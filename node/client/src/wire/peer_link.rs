@@ -3,7 +3,7 @@
 //!
 //! | message | way |
 //! |---|---|
-//! | entries and pieces of snapshots | the stream, if they exceed a datagram or others wait there |
+//! | entries and pieces of snapshots | the stream, whatever their size |
 //! | a decision | the stream, if its entries wait there |
 //! | heartbeats, votes and all others | a datagram, at once |
 //!
@@ -118,10 +118,11 @@ impl PeerLink {
         let group = envelope.group;
         let delivered = self.without_queued_entries(envelope);
         let message = delivered.as_ref().unwrap_or(&envelope.message);
-        let has_queue = self.stream.queued_bytes() > 0;
         let (queued, is_ordered) = match *message {
-            Message::Accept { index, .. } => (Queued::Accept(index), has_queue),
-            Message::Pulled { .. } | Message::SnapshotPiece { .. } => (Queued::Pulled, has_queue),
+            Message::Accept { index, ref entries, .. } => {
+                (Queued::Accept(index), !entries.is_empty())
+            }
+            Message::Pulled { .. } | Message::SnapshotPiece { .. } => (Queued::Pulled, true),
             Message::Decide { decided, .. } => {
                 (Queued::Other, self.first_queued_entry(group).is_some_and(|index| index < decided))
             }
@@ -149,6 +150,11 @@ impl PeerLink {
         self.packer.seal(if self.stream.allows_offload() { datagrams_max } else { 1 })
     }
 
+    /// Whether there is nothing to send, now or later.
+    pub fn is_idle(&self) -> bool {
+        self.packer.is_empty() && self.stream.is_idle()
+    }
+
     /// Returns when [`PeerLink::transmit`] has more to send, unless a packet arrives before.
     pub fn next_timer(&self) -> Option<Instant> {
         self.stream.next_timer()
@@ -157,6 +163,7 @@ impl PeerLink {
     /// Reports to a replica which of its messages are still on their way over this link, however slow it is. Call
     /// this before each retransmission tick.
     pub fn note_transit<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
+        replica.set_reliable(self.peer, self.has_stream);
         if self.first_queued_entry(replica.config().group).is_some() {
             replica.note_entries_in_transit(self.peer);
         }

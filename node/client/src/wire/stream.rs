@@ -1,5 +1,5 @@
 //! The stream: an ordered, reliable and congestion-controlled sequence of messages to one peer. It carries
-//! every message that exceeds a datagram. Small messages bypass it, so they never wait behind large ones.
+//! all traffic that grows with the load. Heartbeats and votes bypass it, so they never wait behind that.
 //! No socket or clock: the caller passes in packets and the time.
 //!
 //! ```text
@@ -36,7 +36,7 @@ mod test_pair;
 #[cfg(test)]
 mod tests;
 
-use super::frame::{Frame, Head, OwnedFrame, kind};
+use super::frame::{Frame, Head, OwnedFrames, kind};
 use super::{Dropped, Packer, Packet, Request, Response, TooLarge};
 use crate::protocol::{DiskId, GroupId};
 use frames::{Ack, Segment};
@@ -97,6 +97,16 @@ impl<Label> Stream<Label> {
         self.send(packer, response.group, label, |bytes| response.encode(bytes))
     }
 
+    /// Queues a request, however small.
+    pub fn queue_request(&mut self, request: &Request<'_>, label: Label) {
+        self.push(request.group, label, |bytes| request.encode(bytes));
+    }
+
+    /// Queues a response, however small. It must not exceed the size of a message.
+    pub fn queue_response(&mut self, response: &Response, label: Label) {
+        self.push(response.group, label, |bytes| response.encode(bytes));
+    }
+
     /// As [`Stream::response`], but also queues a copy of a small response, unless large ones wait. After the loss of
     /// a response to a large request, the client would wait for a long timeout, and send the whole request again.
     /// The copy alone would not do: a stream advances only while the client polls.
@@ -111,7 +121,7 @@ impl<Label> Stream<Label> {
     {
         let is_queued = self.response(packer, response, label)?;
         if !is_queued && self.queued_bytes() < self.datagram_bytes {
-            self.push(response.group, label, |bytes| response.encode(bytes));
+            self.queue_response(response, label);
         }
         Ok(())
     }
@@ -151,8 +161,13 @@ impl<Label> Stream<Label> {
     }
 
     /// As [`Stream::next_message`], for all messages, and for a caller that replies while it reads them.
-    pub fn take_messages(&mut self) -> Vec<OwnedFrame> {
-        std::iter::from_fn(|| self.next_message().map(OwnedFrame::from)).collect()
+    pub fn take_messages(&mut self) -> OwnedFrames {
+        let mut frames =
+            OwnedFrames::with_capacity(self.receiver.size_bytes().min(self.datagram_bytes));
+        while let Some(frame) = self.next_message() {
+            frames.push(frame);
+        }
+        frames
     }
 
     /// Packs the acknowledgement and the segments that are due.
@@ -170,6 +185,11 @@ impl<Label> Stream<Label> {
         if self.receiver.size_bytes() == 0 || self.receiver.earliest_ack() <= Some(now) {
             self.pack_ack(packer, now);
         }
+    }
+
+    /// Whether neither a message nor an acknowledgement waits.
+    pub fn is_idle(&self) -> bool {
+        self.queued_bytes() == 0 && self.receiver.ack_due().is_none()
     }
 
     /// Returns when [`Stream::transmit`] has more to do, unless a packet arrives before.

@@ -431,6 +431,11 @@ impl<M: StateMachine> Replica<M> {
         self.save_watch.is_overdue(&self.config) && self.lacks_room()
     }
 
+    /// Whether this replica takes writes, but has not applied all entries of earlier leaders.
+    pub fn is_new_leader(&self) -> bool {
+        matches!(&self.role, Role::Leader(leader) if !leader.is_accepting() || leader.has_adopted(self.applied))
+    }
+
     /// Whether this replica leads, and slows its clients down so that a copy to a peer can end.
     pub fn slows_writes(&self) -> bool {
         matches!(self.role, Role::Leader(_))

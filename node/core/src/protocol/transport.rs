@@ -22,6 +22,16 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
+    /// Sets whether the transport repeats lost entries to `peer` itself. A leader then sends entries again only if
+    /// the peer reports that it lacks them.
+    pub fn set_reliable(&mut self, peer: NodeId, is_reliable: bool) {
+        if let Role::Leader(leader) = &mut self.role
+            && let Some(position) = self.config.members.position(peer)
+        {
+            leader.set_reliable(position, is_reliable);
+        }
+    }
+
     /// Notes that a reply of `peer` to a pull is arriving, so the next retransmission tick must not give it up.
     pub fn note_pull_in_transit(&mut self, peer: NodeId) {
         if let Some((adoption, _)) = self.adoption() {

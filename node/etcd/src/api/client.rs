@@ -13,6 +13,8 @@ use crate::users::tokens::Token;
 #[derive(Clone)]
 pub struct Client {
     pub front: Arc<Front>,
+    /// The number of its connection.
+    connection: u64,
     proof: Proof,
 }
 
@@ -27,12 +29,17 @@ enum Proof {
 }
 
 impl Client {
-    pub fn new(front: Arc<Front>, token: Option<&[u8]>, name: Option<&Arc<str>>) -> Client {
+    pub fn new(
+        front: Arc<Front>,
+        connection: u64,
+        token: Option<&[u8]>,
+        name: Option<&Arc<str>>,
+    ) -> Client {
         let proof = match token {
             Some(text) => Proof::Token(front.tokens.read(text).map(Arc::new)),
             None => name.cloned().map_or(Proof::Nothing, Proof::Name),
         };
-        Client { front, proof }
+        Client { front, connection, proof }
     }
 
     /// Returns what the client may do with the keys of a state. Check each state that a call reads.
@@ -119,7 +126,8 @@ impl Client {
         let (mut result, mut deadline): (Result<_>, _) = (checked(&self.front.state()), None);
         loop {
             if let Ok(check) = result {
-                let (receipt, state) = self.front.propose_checked(operation, check).await?;
+                let (receipt, state) =
+                    self.front.propose_checked(operation, check, self.connection).await?;
                 if receipt.result != Err(Refusal::Outdated) {
                     return Ok((receipt, state));
                 }

@@ -32,6 +32,10 @@ impl Embedder for Front {
         self.members.quota_bytes()
     }
 
+    fn pressure(&self) -> node::internal::Pressure {
+        *super::locked(&self.pressure)
+    }
+
     fn drain(&self) -> bool {
         self.set_condition(Condition::Stopped);
         self.condition.is_closed()

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use node::client::{Cause, Done, Outcome};
-use node::internal::{Proposer, Question, Unfinished};
+use node::internal::{Permit, Proposer, Question, Throttle, Unfinished};
 use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::{Index, NodeId};
 use tokio::io::Interest;
@@ -18,7 +18,7 @@ use tokio::time::sleep_until;
 use tracing::warn;
 
 use super::mailbox::Need;
-use super::{Condition, Front, Reserved, Share, State, TIMEOUT, locked};
+use super::{Condition, Front, Reserved, State, locked};
 use crate::error::{Error, Result};
 
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
@@ -26,6 +26,9 @@ use crate::error::{Error, Result};
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The most barriers in flight. Further reads wait, and share the next one.
 const BARRIERS_MAX: usize = 2;
+/// Queued operations take at most this fraction of the budget. Their calls take further memory.
+const QUEUE_FRACTION: u64 = 2;
+
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 pub enum Order {
@@ -39,8 +42,8 @@ pub enum Order {
 }
 
 pub enum Request {
-    /// An encoded operation.
-    Operation(Vec<u8>),
+    /// An encoded operation, and the connection of its client.
+    Operation(Vec<u8>, u64),
     /// An encoded operation on a lease. Its client counts from the reply, so that does not wait for this node.
     Prompt(Vec<u8>),
     Upgrade(Upgrade),
@@ -64,7 +67,11 @@ struct Pump {
     /// The last tag of a request, or number of a waiting caller.
     count: u64,
     /// With what each needs of this node before its reply.
-    writes: HashMap<u64, (Caller, Need)>,
+    writes: HashMap<u64, (Caller, Need, Option<Permit>)>,
+    /// The encoded operations that wait until the cluster has room for them.
+    throttle: Throttle<(Vec<u8>, Caller, Need)>,
+    /// The time of the present round.
+    now: Instant,
     asked: HashMap<u64, oneshot::Sender<Done>>,
     barriers: Vec<(u64, Vec<Caller>)>,
     /// Reads that arrived after the last barrier was sent.
@@ -74,7 +81,7 @@ struct Pump {
     /// Callers that wait for a state.
     reading: Waiting,
     patience: Duration,
-    /// When a write that has missed its deadline was last logged.
+    /// When a refused write was last logged.
     warned: Option<Instant>,
 }
 
@@ -88,6 +95,8 @@ pub fn start(
 ) -> io::Result<()> {
     let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
     let pump = Pump {
+        throttle: Throttle::new(front.budget.limit_bytes() as u64 / QUEUE_FRACTION, Instant::now()),
+        now: Instant::now(),
         state: front.state(),
         applied: Index::ZERO,
         front,
@@ -119,6 +128,7 @@ impl Pump {
                     self.proposer.ready();
                 }
                 Some(order) = orders.recv() => {
+                    self.now = Instant::now();
                     self.take(order);
                     // The other calls that are ready can then share the datagrams.
                     tokio::task::yield_now().await;
@@ -126,6 +136,7 @@ impl Pump {
                 () = mailbox.news() => {}
                 () = &mut timer => {}
             }
+            self.now = Instant::now();
             while let Ok(order) = orders.try_recv() {
                 self.take(order);
             }
@@ -164,11 +175,11 @@ impl Pump {
     }
 
     fn request(&mut self, request: Request, caller: Caller) {
-        let (operation, need) = match request {
-            Request::Operation(operation) => (operation, Need::Applied),
-            Request::Prompt(operation) => (operation, Need::Nothing),
+        let (operation, need, connection) = match request {
+            Request::Operation(operation, connection) => (operation, Need::Applied, connection),
+            Request::Prompt(operation) => (operation, Need::Nothing, 0),
             Request::Upgrade(upgrade) => {
-                self.writes.insert(self.count, (caller, Need::Applied));
+                self.writes.insert(self.count, (caller, Need::Applied, None));
                 return self.proposer.upgrade(self.count, upgrade);
             }
             Request::Barrier => return self.reads.push(caller),
@@ -177,22 +188,42 @@ impl Pump {
                 return self.wait(caller, Receipt::of_barrier(applied, 0), Need::State);
             }
         };
-        // It would wait behind those that take longer than that, until its timeout.
-        if operation.len() > Share::SMALL_BYTES_MAX && self.proposer.queued_for() > TIMEOUT / 2 {
-            return caller.fail(Error::Busy);
+        let size_bytes = operation.len();
+        let write = (operation, caller, need);
+        if let Some(permit) = self.throttle.start(size_bytes, self.now) {
+            self.propose(write, permit);
+        } else if let Err((_, caller, _)) =
+            self.throttle.enqueue(connection, size_bytes, write, self.now)
+        {
+            self.refuse(caller);
         }
+    }
+
+    fn propose(&mut self, (operation, caller, need): (Vec<u8>, Caller, Need), permit: Permit) {
+        self.count += 1;
         if self.writes.is_empty() {
             // Other clients may have evicted the sessions of an idle front.
             let State { store, applied, .. } = &*self.state;
             self.proposer.retain_sessions(|id| id.0 > applied.0 || store.has_session(id));
         }
         self.proposer.propose(self.count, operation);
-        self.writes.insert(self.count, (caller, need));
+        self.writes.insert(self.count, (caller, need, Some(permit)));
     }
 
     /// Sends and receives. Returns when to do that again.
     fn turn(&mut self) -> Instant {
+        for (_, caller, _) in self.throttle.take_overdue(self.now) {
+            self.refuse(caller);
+        }
         loop {
+            while let Some(((operation, caller, need), permit)) = self.throttle.start_next(self.now)
+            {
+                if caller.reply.is_closed() {
+                    self.throttle.finish(permit, false, self.now);
+                } else {
+                    self.propose((operation, caller, need), permit);
+                }
+            }
             if self.may_send_barrier() {
                 self.count += 1;
                 self.proposer.barrier(self.count);
@@ -207,8 +238,9 @@ impl Pump {
                     let _ = reply.send(done);
                 }
             }
-            if !self.may_send_barrier() {
-                return next;
+            if !self.may_send_barrier() && !self.throttle.can_start() {
+                *locked(&self.front.pressure) = self.throttle.pressure(self.now);
+                return self.throttle.next_timer(self.now).map_or(next, |timer| timer.min(next));
             }
         }
     }
@@ -224,26 +256,30 @@ impl Pump {
             barrier.is_some() && result == Err(Unfinished::Unknown(Cause::UnexpectedReply));
         let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
         let readers = readers.into_iter().map(|reader| (reader, Need::State));
-        for (caller, need) in self.writes.remove(&tag).into_iter().chain(readers) {
+        let writer = self.writes.remove(&tag).map(|(caller, need, permit)| {
+            if let Some(permit) = permit {
+                self.throttle.finish(permit, result.is_ok(), self.now);
+            }
+            (caller, need)
+        });
+        for (caller, need) in writer.into_iter().chain(readers) {
             match result {
                 Ok(receipt) => self.wait(caller, receipt, need),
                 Err(_) if is_refused => caller.fail(Error::NotUpgraded),
                 // It has waited behind other writes, or the log of the leader was full.
-                Err(Unfinished::NotRun(_)) if self.state.leader.is_some() => {
-                    self.warn_of_late_write();
-                    caller.fail(Error::Busy)
-                }
+                Err(Unfinished::NotRun(_)) if self.state.leader.is_some() => self.refuse(caller),
                 Err(unfinished) => caller.fail(unfinished.into()),
             }
         }
     }
 
-    /// Logs the cause, because the client must get etcd's text, which does not name it.
-    fn warn_of_late_write(&mut self) {
+    /// Refuses a write that has not run. Logs the cause, because the client must get etcd's text, which does not name it.
+    fn refuse(&mut self, caller: Caller) {
+        caller.fail(if self.state.leader.is_some() { Error::Busy } else { Error::NoLeader });
         if self.warned.is_none_or(|warned| warned.elapsed() >= WARNING_INTERVAL) {
             self.warned = Some(Instant::now());
             warn!(
-                "refused a write with \"too many requests\" after {TIMEOUT:?}: the links or disks of the members are \
+                "refused a write with \"too many requests\": the links or disks of the members are \
                  too slow for it; write smaller values, or fewer at a time"
             );
         }

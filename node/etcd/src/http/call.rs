@@ -164,7 +164,12 @@ impl Call {
     fn client(&self) -> Client {
         let names = ["token", "grpc-metadata-token", "authorization"];
         let token = names.into_iter().find_map(|name| self.request.headers().get(name));
-        Client::new(self.front.clone(), token.map(|it| it.as_bytes()), self.connection.name.get())
+        Client::new(
+            self.front.clone(),
+            self.connection.number,
+            token.map(|it| it.as_bytes()),
+            self.connection.name.get(),
+        )
     }
 
     /// Whether the client prefers an error to a node that is cut off, as Kubernetes does.

@@ -29,6 +29,8 @@ pub struct Connections {
 
 /// What the calls of one connection share.
 pub struct Connection {
+    /// Distinguishes it from all others, from 1 on.
+    pub number: u64,
     /// Closes the connection.
     pub eviction: Arc<Notify>,
     /// The user that the certificate of the client names.
@@ -75,6 +77,7 @@ impl Connections {
         let (_permit, number) = (permit?, self.count.fetch_add(1, Relaxed));
         let (started, (eviction, used_ms, calls)) = (self.started, Default::default());
         let connection = Arc::new(Connection {
+            number: number + 1,
             eviction,
             name: OnceLock::new(),
             started,

@@ -2,15 +2,16 @@
 //!
 //! The status of a node is only its own view. A linearizable read is proof: it succeeds only if the
 //! group has a leader, and a majority confirms this leader after the read has arrived. A read needs no
-//! decision, so the leaders are also asked whether their writes stall.
+//! decision, so the leaders are also asked whether their writes stall, or are more than they can decide.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
+use std::time::Duration;
 
 use node::client::{Completion, Done, Failure, Outcome, Pipeline, Request, Table};
 use node::internal::counted;
 use node::internal::mark;
-use node::internal::status::{STALLED_MS_MIN, Status};
+use node::internal::status::{Replica, STALLED_MS_MIN, Status};
 use node::wire::GroupId;
 use serde_json::{Value, json};
 
@@ -18,6 +19,8 @@ use super::{FAILED, Kv, OK, Stop, complain};
 
 /// The largest number of groups that a message names.
 const NAMED_MAX: usize = 8;
+
+const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Kv {
     /// Reads a key in all groups at the same time, and prints the result. Returns the exit code.
@@ -40,13 +43,24 @@ impl Kv {
         if !failed.is_empty() && self.is_restoring() {
             failed.values_mut().for_each(|why| *why = mark::UNFINISHED.to_owned());
         }
+        let mut overloaded = BTreeSet::new();
         if failed.is_empty() {
-            failed = self.stalled_groups(&mut pipeline, &keys);
+            for replica in self.replicas_with_writes(&mut pipeline, &keys) {
+                if let Some(ms) = replica.undecided_ms.filter(|ms| *ms >= STALLED_MS_MIN) {
+                    let why = format!(
+                        "the leader has decided no write for {} s; check the links to its followers, and their disks",
+                        ms / 1_000
+                    );
+                    failed.insert(replica.group.into(), why);
+                } else if replica.overloaded {
+                    overloaded.insert(replica.group.into());
+                }
+            }
         }
         let code = if failed.is_empty() { OK } else { FAILED };
-        let text = sentence(keys.len(), &failed);
+        let text = sentence(keys.len(), &failed, &overloaded);
         let printed = match code {
-            _ if json => writeln!(io::stdout(), "{}", object(keys.len(), &failed)),
+            _ if json => writeln!(io::stdout(), "{}", object(keys.len(), &failed, &overloaded)),
             OK => writeln!(io::stdout(), "{text}"),
             _ => {
                 complain(text);
@@ -56,15 +70,16 @@ impl Kv {
         printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, false))
     }
 
-    /// Returns the groups whose leaders decide nothing, each with the reason.
-    fn stalled_groups(
+    /// Returns the replicas of the leaders. With etcd's API, writes also queue at followers, so it adds those that reply
+    /// soon.
+    fn replicas_with_writes(
         &self,
         pipeline: &mut Pipeline,
         keys: &BTreeMap<GroupId, Vec<u8>>,
-    ) -> BTreeMap<u64, String> {
+    ) -> Vec<Replica> {
         keys.values().for_each(|key| pipeline.submit(0, Request::Route { key }));
         let mut leaders = BTreeSet::new();
-        let mut stalled = BTreeMap::new();
+        let mut statuses = Vec::new();
         while pipeline.in_flight() > 0 {
             match pipeline.poll(self.timeout).map(|completion| completion.outcome) {
                 Some(Outcome::Ok(Done::Routed(route))) => {
@@ -76,21 +91,25 @@ impl Kv {
                     }
                 }
                 Some(Outcome::Ok(Done::Status(json))) => {
-                    for replica in Status::parse(&json).into_iter().flat_map(|status| status.groups)
-                    {
-                        if let Some(ms) = replica.undecided_ms.filter(|ms| *ms >= STALLED_MS_MIN) {
-                            let why = format!(
-                                "the leader has decided no write for {} s; check the links to its followers, and their disks",
-                                ms / 1_000
-                            );
-                            stalled.insert(replica.group.into(), why);
-                        }
-                    }
+                    statuses.extend(Status::parse(&json));
                 }
                 _ => {}
             }
         }
-        stalled
+
+        if statuses.iter().any(|status| !status.front.client_urls.is_empty()) {
+            for node in self.cluster.all_nodes().filter(|node| !leaders.contains(&node.id)) {
+                pipeline.submit(0, Request::Status { node: node.id });
+            }
+            while pipeline.in_flight() > 0
+                && let Some(completion) = pipeline.poll(FOLLOWER_TIMEOUT)
+            {
+                if let Outcome::Ok(Done::Status(json)) = completion.outcome {
+                    statuses.extend(Status::parse(&json));
+                }
+            }
+        }
+        statuses.into_iter().flat_map(|status| status.groups).collect()
     }
 }
 
@@ -111,16 +130,31 @@ fn key_of_each_group(table: &Table, key_bytes: usize) -> BTreeMap<GroupId, Vec<u
     keys
 }
 
-fn sentence(group_count: usize, failed: &BTreeMap<u64, String>) -> String {
+fn sentence(
+    group_count: usize,
+    failed: &BTreeMap<u64, String>,
+    overloaded: &BTreeSet<u64>,
+) -> String {
     let all = counted(group_count as u64, "group");
     let serving = format!("serving: {} of {all}", group_count - failed.len());
-    let Some(why) = failed.values().next() else { return serving };
-    let named: Vec<String> = failed.keys().take(NAMED_MAX).map(u64::to_string).collect();
-    let more = if failed.len() > NAMED_MAX { ", ..." } else { "" };
-    format!("{serving}; not group {}{more}: {why}; see: kv status", named.join(", "))
+    if let Some(why) = failed.values().next() {
+        format!("{serving}; not group {}: {why}; see: kv status", named(failed.keys()))
+    } else if overloaded.is_empty() {
+        serving
+    } else {
+        let groups = named(overloaded.iter());
+        format!(
+            "{serving}; overloaded: group {groups} refuses some writes; write less, or use faster links and disks"
+        )
+    }
 }
 
-fn object(group_count: usize, failed: &BTreeMap<u64, String>) -> Value {
+fn named<'a>(groups: impl ExactSizeIterator<Item = &'a u64>) -> String {
+    let more = if groups.len() > NAMED_MAX { ", ..." } else { "" };
+    Vec::from_iter(groups.take(NAMED_MAX).map(u64::to_string)).join(", ") + more
+}
+
+fn object(group_count: usize, failed: &BTreeMap<u64, String>, overloaded: &BTreeSet<u64>) -> Value {
     let listed = failed.iter().map(|(group, why)| json!({"group": group, "why": why}));
     let mut object = json!({
         "outcome": if failed.is_empty() { "ok" } else { "fail" },
@@ -128,8 +162,11 @@ fn object(group_count: usize, failed: &BTreeMap<u64, String>) -> Value {
         "serving": group_count - failed.len(),
         "not_serving": listed.collect::<Value>(),
     });
+    if !overloaded.is_empty() {
+        object["overloaded"] = json!(overloaded);
+    }
     if !failed.is_empty() {
-        object["why"] = json!(sentence(group_count, failed));
+        object["why"] = json!(sentence(group_count, failed, overloaded));
     }
     object
 }

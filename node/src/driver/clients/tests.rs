@@ -17,11 +17,11 @@ fn admit(clients: &mut Clients, port: usize, token_us: u64, number: u64) -> Resu
     clients.admit(address(port), (token_us, number), packer)
 }
 
-/// Sends a request in its own packet; returns its number.
-fn request(clients: &mut Clients, port: usize) -> u64 {
+/// Sends a request in its own packet; returns its caller.
+fn request(clients: &mut Clients, port: usize) -> Caller {
     let number = clients.clock;
     let place = admit(clients, port, 1 + port as u64, number).expect("a new packet");
-    clients.at(place).1.register(7, Call::Ordinary, false)
+    clients.caller(place, 7, Arrival::Datagram)
 }
 
 fn sent(clients: &mut Clients) -> Vec<SocketAddr> {
@@ -47,7 +47,8 @@ fn only_the_reply_to_a_streamed_request_awaits_an_acknowledgement() {
         let mut clients = Clients::new(DATAGRAM_BYTES);
         let place = admit(&mut clients, 1, 1, 0).unwrap();
         clients.links[place].outbox.has_stream = true;
-        let call = clients.at(place).1.register(7, Call::Ordinary, is_streamed);
+        let call =
+            clients.caller(place, 7, if is_streamed { Arrival::Large } else { Arrival::Datagram });
         clients.reply(call, 1, GroupId(0), ResponseBody::Busy);
         assert_eq!(sent(&mut clients), [address(1)]);
         assert_eq!(clients.next_timer().is_some(), is_streamed);
@@ -57,7 +58,7 @@ fn only_the_reply_to_a_streamed_request_awaits_an_acknowledgement() {
 #[test]
 fn new_address_replaces_the_one_idle_for_longest() {
     let mut clients = Clients::new(DATAGRAM_BYTES);
-    let calls: Vec<u64> = (0..CLIENTS_MAX).map(|port| request(&mut clients, port)).collect();
+    let calls: Vec<Caller> = (0..CLIENTS_MAX).map(|port| request(&mut clients, port)).collect();
     request(&mut clients, 0);
     request(&mut clients, CLIENTS_MAX);
     assert_eq!(clients.count(), CLIENTS_MAX);
@@ -80,11 +81,10 @@ fn client_whose_session_was_evicted_need_not_repeat_its_write() {
 #[test]
 fn pending_requests_are_limited() {
     let mut clients = Clients::new(DATAGRAM_BYTES);
-    let calls: Vec<u64> = (0..=CALLERS_MAX).map(|_| request(&mut clients, 1)).collect();
-    clients.reply(calls[0], 1, GroupId(0), ResponseBody::Busy);
-    assert!(sent(&mut clients).is_empty());
-    clients.reply(calls[1], 1, GroupId(0), ResponseBody::Busy);
-    assert_eq!(sent(&mut clients), [address(1)]);
+    let caller = request(&mut clients, 1);
+    let calls = Vec::from_iter((0..=CALLERS_MAX).map(|_| clients.add_reader(caller)));
+    assert!(clients.reader(calls[0]).is_none());
+    assert!(clients.reader(calls[1]).is_some());
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Tests of large requests, over a link whose room the test sets.
 
 use super::super::directory::Directory;
+use super::super::transport::Way;
 use super::tests::{TIMEOUT, requests_to_three};
 use super::*;
-use crate::wire::Reply;
+use crate::wire::{self, Reply};
 
 const COUNT: usize = 8;
 
@@ -26,12 +27,12 @@ impl Transport for RecordingLink {
 
     fn add(&mut self, _: NodeId) {}
 
-    fn send(&mut self, node: NodeId, request: &wire::Request<'_>, _: Instant, _: bool) -> bool {
+    fn send(&mut self, node: NodeId, request: &wire::Request<'_>, _: Way, _: Instant) -> bool {
         self.sent.push((node, request.number));
         true
     }
 
-    fn has_room(&self, _: NodeId, _: usize) -> bool {
+    fn has_room(&self, _: NodeId) -> bool {
         self.sent.len() < self.sent_max
     }
 
@@ -79,7 +80,10 @@ impl Uploading {
             self.link.now += Duration::from_millis(1);
             self.requests.exchange(&mut self.link);
         }
-        std::collections::BTreeSet::from_iter(self.link.sent.iter().map(|(_, number)| number)).len()
+        std::collections::BTreeSet::from_iter(
+            self.link.sent.iter().map(|(_, number)| flip_number(*number).min(*number)),
+        )
+        .len()
     }
 }
 
@@ -93,10 +97,9 @@ fn blocked_requests_follow_the_redirect_of_the_first() {
 }
 
 #[test]
-fn only_the_oldest_request_is_repeated_until_half_of_the_time_has_passed() {
+fn only_the_oldest_request_is_repeated_while_no_node_replies() {
     let mut uploading = Uploading::new(usize::MAX);
-    assert_eq!(uploading.count_sent(2_400), 1);
-    assert_eq!(uploading.count_sent(1_000), COUNT);
+    assert_eq!(uploading.count_sent(4_900), 1);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::super::acceptor::Acceptor;
 use super::super::ballot::{Ballot, Index, Members, NodeId};
+use super::super::entries::Entries;
 use super::super::failure_detector::Detector;
 use super::super::interface::{Body, Config, Origin, Outcome, Output, Request, StateMachine};
 use super::super::message::{Leading, Message, Report};
@@ -230,6 +231,10 @@ impl<M: StateMachine> Leader<M> {
         self.peers[peer].replied();
     }
 
+    pub fn set_reliable(&mut self, peer: usize, is_reliable: bool) {
+        self.peers[peer].is_reliable = is_reliable;
+    }
+
     /// Starts the time until entries are sent to `peer` again from zero.
     pub fn postpone_retransmission(&mut self, peer: usize) {
         self.peers[peer].postpone();
@@ -394,7 +399,23 @@ impl<M: StateMachine> Leader<M> {
                     accept.offer(config, acceptor, node, report, out);
                 }
                 (Phase::Accept(_), Stage::Accepting) if progress.acked < progress.next => {
-                    progress.rewind(progress.acked);
+                    if progress.is_reliable {
+                        // Its disk may be slow, or its reply was lost. An empty accept requests that reply again.
+                        let index = progress.acked;
+                        let entries = Entries::of([]);
+                        out.send(
+                            config,
+                            node,
+                            Message::Accept {
+                                ballot: self.ballot,
+                                index,
+                                entries,
+                                decided: acceptor.decided,
+                            },
+                        );
+                    } else {
+                        progress.rewind(progress.acked);
+                    }
                 }
                 (Phase::Accept(_), Stage::Accepting) => {
                     progress.decided_sent = acceptor.decided;

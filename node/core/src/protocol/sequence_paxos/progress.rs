@@ -14,6 +14,8 @@ pub(super) struct Progress {
     pub acked: Index,
     /// The highest decided index that was sent to the follower.
     pub decided_sent: Index,
+    /// Whether the transport repeats lost entries itself.
+    pub is_reliable: bool,
     /// Retransmission ticks since the follower made progress, or since the first unacknowledged
     /// message.
     quiet_ticks: u32,

@@ -1,0 +1,212 @@
+//! Keeps more writes than a cluster can decide out of its log, where they could no longer be refused. A leader has a
+//! throttle for its clients, and `quorate-etcd` one for its connections. The caller passes the time in.
+//!
+//! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A burst only
+//! waits. If the queue stands for seconds, it is kept short: a write is refused at once if it would wait for long.
+//!
+//! Sources: Golestani, A self-clocked fair queueing scheme for broadband applications (1994); Nichols and Jacobson,
+//! Controlling queue delay (2012).
+
+mod window;
+
+pub use window::Permit;
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use window::Window;
+
+/// What a write counts besides its bytes: its headers, and the work for it.
+const OVERHEAD_BYTES: u64 = 100;
+/// A queue that has not been empty for this long means overload. So does a refusal, for this long.
+const BURST_MAX: Duration = Duration::from_secs(2);
+/// The longest wait in the queue, however slow the disks are. It leaves half of the usual timeouts.
+const WAIT_MAX: Duration = Duration::from_secs(3);
+const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A window, and the writes of type `T` that wait for it.
+#[derive(Clone)]
+pub struct Throttle<T> {
+    window: Window,
+    /// By rank and client. The rank of a write exceeds that of its client's previous one by its size.
+    queue: BTreeMap<(u64, u64), Queued<T>>,
+    /// The clients with queued writes.
+    shares: BTreeMap<u64, Share>,
+    /// The rank of the write that has started last.
+    rank: u64,
+    queued_bytes: u64,
+    queued_bytes_max: u64,
+    /// When the queue was last empty.
+    emptied: Instant,
+    next_sweep: Instant,
+    refused: u64,
+    last_refusal: Option<Instant>,
+}
+
+#[derive(Clone)]
+struct Queued<T> {
+    write: T,
+    size_bytes: u64,
+    arrived: Instant,
+}
+
+#[derive(Clone)]
+struct Share {
+    last_rank: u64,
+    queued_bytes: u64,
+}
+
+/// The state of a throttle, for the status and the metrics.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Pressure {
+    /// The number of writes that wait.
+    pub queued: u64,
+    /// The number of writes that were refused since the start.
+    pub refused: u64,
+    /// Whether clients have lately sent more than the cluster can decide.
+    pub is_overloaded: bool,
+}
+
+impl<T> Throttle<T> {
+    /// Creates a throttle whose queue holds about `queued_bytes_max` at most.
+    pub fn new(queued_bytes_max: u64, now: Instant) -> Throttle<T> {
+        Throttle {
+            window: Window::new(now),
+            queue: BTreeMap::new(),
+            shares: BTreeMap::new(),
+            rank: 0,
+            queued_bytes: 0,
+            queued_bytes_max,
+            emptied: now,
+            next_sweep: now,
+            refused: 0,
+            last_refusal: None,
+        }
+    }
+
+    /// Starts a write, unless it must be [queued](Throttle::enqueue).
+    pub fn start(&mut self, size_bytes: usize, now: Instant) -> Option<Permit> {
+        self.window.advance(now);
+        (self.queue.is_empty() && self.window.has_room())
+            .then(|| self.window.start(size_bytes as u64 + OVERHEAD_BYTES, now))
+    }
+
+    /// Queues a write. Returns it if it is refused.
+    pub fn enqueue(
+        &mut self,
+        client: u64,
+        size_bytes: usize,
+        write: T,
+        now: Instant,
+    ) -> Result<(), T> {
+        if self.queue.is_empty() {
+            self.emptied = now;
+        }
+        let own_bytes = self.shares.get(&client).map_or(0, |share| share.queued_bytes);
+        let ahead_bytes = self.queued_bytes.min(own_bytes * self.shares.len() as u64);
+        // No client takes more than is free, so some room is left for the next one.
+        let is_full = self.queued_bytes + own_bytes > self.queued_bytes_max;
+        if is_full || self.is_overloaded(now) && ahead_bytes > self.window.limit_bytes / 2 {
+            self.count_refusal(now);
+            return Err(write);
+        }
+
+        let size_bytes = size_bytes as u64 + OVERHEAD_BYTES;
+        let share =
+            self.shares.entry(client).or_insert(Share { last_rank: self.rank, queued_bytes: 0 });
+        share.last_rank += size_bytes;
+        share.queued_bytes += size_bytes;
+        self.queued_bytes += size_bytes;
+        self.queue.insert((share.last_rank, client), Queued { write, size_bytes, arrived: now });
+        Ok(())
+    }
+
+    /// Whether no write waits.
+    pub fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Whether [`Throttle::start_next`] would return a write.
+    pub fn can_start(&self) -> bool {
+        !self.queue.is_empty() && self.window.has_room()
+    }
+
+    /// Starts the next queued write, if the window has room.
+    pub fn start_next(&mut self, now: Instant) -> Option<(T, Permit)> {
+        self.window.advance(now);
+        if !self.window.has_room() {
+            return None;
+        }
+        let ((rank, client), Queued { write, size_bytes, .. }) = self.queue.pop_first()?;
+        self.rank = rank;
+        self.release(client, size_bytes);
+        Some((write, self.window.start(size_bytes, now)))
+    }
+
+    /// Removes the writes that have waited for too long. The caller must refuse them.
+    pub fn take_overdue(&mut self, now: Instant) -> Vec<T> {
+        if now < self.next_sweep {
+            return Vec::new();
+        }
+        self.next_sweep = now + SWEEP_INTERVAL;
+        if !self.is_overloaded(now) {
+            return Vec::new();
+        }
+        let wait_max = (2 * self.window.horizon).min(WAIT_MAX);
+        let overdue =
+            Vec::from_iter(self.queue.extract_if(.., |_, queued| now - queued.arrived > wait_max));
+        for ((_, client), queued) in &overdue {
+            self.release(*client, queued.size_bytes);
+            self.count_refusal(now);
+        }
+        overdue.into_iter().map(|(_, queued)| queued.write).collect()
+    }
+
+    /// Returns when to call [`Throttle::take_overdue`]; none if time alone changes nothing.
+    pub fn next_timer(&self, now: Instant) -> Option<Instant> {
+        (!self.queue.is_empty() || self.is_overloaded(now)).then_some(self.next_sweep)
+    }
+
+    /// Ends a write. `has_succeeded`: whether it was decided.
+    pub fn finish(&mut self, permit: Permit, has_succeeded: bool, now: Instant) {
+        self.window.finish(permit, has_succeeded, now);
+    }
+
+    /// Returns the present state.
+    pub fn pressure(&self, now: Instant) -> Pressure {
+        Pressure {
+            queued: self.queue.len() as u64,
+            refused: self.refused,
+            is_overloaded: self.is_overloaded(now),
+        }
+    }
+
+    fn is_overloaded(&self, now: Instant) -> bool {
+        !self.queue.is_empty() && now > self.emptied + BURST_MAX
+            || self.last_refusal.is_some_and(|refusal| now < refusal + BURST_MAX)
+    }
+
+    fn count_refusal(&mut self, now: Instant) {
+        self.refused += 1;
+        self.last_refusal = Some(now);
+    }
+
+    fn release(&mut self, client: u64, size_bytes: u64) {
+        self.queued_bytes -= size_bytes;
+        let share = self.shares.get_mut(&client).expect("it has a queued write");
+        share.queued_bytes -= size_bytes;
+        if share.queued_bytes == 0 {
+            self.shares.remove(&client);
+        }
+    }
+}
+
+impl Pressure {
+    /// Returns the state of two throttles together.
+    pub fn plus(self, other: Pressure) -> Pressure {
+        Pressure {
+            queued: self.queued + other.queued,
+            refused: self.refused + other.refused,
+            is_overloaded: self.is_overloaded || other.is_overloaded,
+        }
+    }
+}

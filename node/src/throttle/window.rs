@@ -1,0 +1,110 @@
+//! The bytes of writes that may be in flight: as many as have succeeded within the *horizon*. By Little's law, a write
+//! then takes about that long at most, whether links, disks or processors are the limit. While writes take less, the
+//! window grows with each success.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+/// What may be in flight in addition, so that the window can grow from nothing.
+const BASE_BYTES: u64 = 128 << 10;
+const HORIZON_MIN: Duration = Duration::from_millis(400);
+const HORIZON_MAX: Duration = Duration::from_secs(3);
+/// A slow disk decides writes in batches, however few they are. The horizon covers this many pauses between them.
+const PAUSES: u32 = 5;
+/// It also covers this many times the latency of a write that waits for no other, for members that are far apart.
+const LATENCIES: u32 = 3;
+const SLOT: Duration = Duration::from_millis(25);
+
+#[derive(Clone)]
+pub struct Window {
+    in_flight_bytes: u64,
+    pub limit_bytes: u64,
+    pub horizon: Duration,
+    /// The successes of recent intervals, oldest first.
+    slots: VecDeque<Slot>,
+    slot_end: Instant,
+    /// The last success, or the end of a time without writes.
+    progressed: Instant,
+    /// The least latency since the last write that was alone.
+    latency: Duration,
+}
+
+#[derive(Clone)]
+struct Slot {
+    start: Instant,
+    size_bytes: u64,
+    longest_pause: Duration,
+}
+
+/// A write in flight.
+#[derive(Clone)]
+#[must_use = "the window stays taken until the write is finished"]
+pub struct Permit {
+    size_bytes: u64,
+    started: Instant,
+    is_alone: bool,
+}
+
+impl Window {
+    pub fn new(now: Instant) -> Window {
+        Window {
+            in_flight_bytes: 0,
+            limit_bytes: BASE_BYTES,
+            horizon: HORIZON_MIN,
+            slots: VecDeque::new(),
+            slot_end: now,
+            progressed: now,
+            latency: Duration::ZERO,
+        }
+    }
+
+    pub fn has_room(&self) -> bool {
+        self.in_flight_bytes < self.limit_bytes
+    }
+
+    pub fn start(&mut self, size_bytes: u64, now: Instant) -> Permit {
+        let is_alone = self.in_flight_bytes == 0;
+        if is_alone {
+            self.progressed = now;
+        }
+        self.in_flight_bytes += size_bytes;
+        Permit { size_bytes, started: now, is_alone }
+    }
+
+    pub fn finish(&mut self, permit: Permit, has_succeeded: bool, now: Instant) {
+        self.advance(now);
+        self.in_flight_bytes -= permit.size_bytes;
+        if !has_succeeded {
+            return;
+        }
+        self.limit_bytes += permit.size_bytes;
+        let slot = self.slots.back_mut().expect("one has just started");
+        slot.size_bytes += permit.size_bytes;
+        // The other writes of a batch add little to what the first one shows.
+        if now > self.progressed {
+            slot.longest_pause = slot.longest_pause.max(now - self.progressed);
+            self.progressed = now;
+            let latency = now - permit.started;
+            self.latency = if permit.is_alone { latency } else { self.latency.min(latency) };
+        }
+    }
+
+    /// Updates the horizon and the limit, at the start of each slot.
+    pub fn advance(&mut self, now: Instant) {
+        if now < self.slot_end {
+            return;
+        }
+        self.slot_end = now + SLOT;
+        while self.slots.pop_front_if(|slot| now - slot.start > HORIZON_MAX).is_some() {}
+        self.slots.push_back(Slot { start: now, size_bytes: 0, longest_pause: Duration::ZERO });
+
+        let present_pause =
+            if self.in_flight_bytes > 0 { now - self.progressed } else { Duration::ZERO };
+        let pause =
+            self.slots.iter().map(|slot| slot.longest_pause).fold(present_pause, Duration::max);
+        self.horizon =
+            (PAUSES * pause).max(LATENCIES * self.latency).clamp(HORIZON_MIN, HORIZON_MAX);
+        let recent = self.slots.iter().rev().take_while(|slot| now - slot.start <= self.horizon);
+        self.limit_bytes = BASE_BYTES + recent.map(|slot| slot.size_bytes).sum::<u64>();
+    }
+}
