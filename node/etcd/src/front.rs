@@ -12,11 +12,13 @@ mod budget;
 mod condition;
 mod embedding;
 mod expiry;
+mod leases;
 mod mailbox;
 mod members;
 mod operator;
 mod pump;
 mod registry;
+mod renewals;
 pub mod seats;
 mod state;
 mod upgrade;
@@ -41,6 +43,7 @@ use tokio::time::{sleep, timeout};
 pub use budget::{Budget, Debt, Reserved, Share};
 pub use condition::Condition;
 use expiry::Expiry;
+use leases::Leases;
 pub use mailbox::Mailbox;
 pub use members::{Members, Names};
 use pump::{Order, Request};
@@ -85,6 +88,7 @@ pub struct Front {
     pub tokens: Tokens,
     pub watchers: Watchers,
     expiry: Expiry,
+    leases: Leases,
     pub probe: Probe,
     /// The writes that have found no leader, or have timed out.
     pub failed_proposals: AtomicU64,
@@ -122,8 +126,11 @@ impl Front {
             // The socket of the proposer must have the same family.
             local.place(node, bound);
         }
-        let mut proposer = Proposer::connect(&local, secret.as_ref(), TIMEOUT)?;
-        proposer.introduce_local(node, bound);
+        let connect = || -> io::Result<Proposer> {
+            let mut proposer = Proposer::connect(&local, secret.as_ref(), TIMEOUT)?;
+            proposer.introduce_local(node, bound);
+            Ok(proposer)
+        };
         let (state, (orders, received)) = (Arc::new(State::default()), mpsc::unbounded_channel());
         let front = Arc::new(Front {
             node,
@@ -141,6 +148,7 @@ impl Front {
             tokens,
             watchers: Watchers::new(state.clone(), mailbox.clone(), limits.watches_bytes),
             expiry: Expiry::new(),
+            leases: Leases::default(),
             probe,
             failed_proposals: AtomicU64::new(0),
             pressure: Mutex::default(),
@@ -153,7 +161,8 @@ impl Front {
             state: Mutex::new(state),
             orders,
         });
-        pump::start(front.clone(), proposer, received)?;
+        pump::start(front.clone(), connect()?, received)?;
+        leases::start(front.clone(), connect()?)?;
         tokio::spawn(condition::run(front.clone()));
         tokio::spawn(expiry::run(front.clone()));
         tokio::spawn(members::run(front.clone()));
@@ -293,13 +302,6 @@ impl Front {
         let (receipt, state) = self.request(request, size_bytes, share).await.inspect_err(count)?;
         self.acknowledged.fetch_max(receipt.applied.0, Ordering::AcqRel);
         Ok((receipt, state))
-    }
-
-    /// Proposes an operation of this node, even if clients have used up the budget.
-    async fn propose_own(&self, operation: &Operation<'_>) -> Result<()> {
-        self.caught_up().await?;
-        let reserved = self.budget.count(WAITING_BYTES);
-        self.request_counted(Request::Prompt(encoded(operation, None)), reserved).await.map(drop)
     }
 
     /// Asks a node, which may run at `address`. None if it does not reply soon.

@@ -1,16 +1,18 @@
 //! Leases. Grants, renewals and revocations are entries of the log.
 
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{StreamExt, TryStreamExt};
+use futures_util::stream::FuturesOrdered;
+use futures_util::{FutureExt, StreamExt, stream};
 use node::kv::mvcc::{LeaseId, Operation, Refusal, TimerQuery};
 use node::protocol::Index;
 
 use super::{Client, Messages};
 use crate::error::{Error, Result};
-use crate::front::{Front, State};
+use crate::front::{Budget, Front, Share, State};
 use crate::proto::{
     self, Empty, HeaderResponse, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
@@ -20,8 +22,10 @@ use crate::users::{Right, Rights};
 /// The shortest and the longest lease, as in etcd with its default timing.
 const TTL_S_MIN: i64 = 2;
 const TTL_S_MAX: i64 = 9_000_000_000;
-/// The most renewals of one stream in flight. A client renews all its leases over one stream.
-const RENEWALS_MAX: usize = 128;
+/// A stream may always have this many renewals without a response. Further ones count as unread events.
+const FEW_RENEWALS_MAX: usize = 128;
+/// The memory of a renewal without a response.
+const RENEWAL_BYTES: usize = 512;
 /// A reply with more keys or leases waits for memory.
 const FEW_ITEMS_MAX: usize = 256;
 
@@ -58,8 +62,29 @@ pub async fn revoke(client: Client, lease: proto::LeaseId) -> Result<HeaderRespo
     Ok(HeaderResponse { header: front.header(&state, receipt.after) })
 }
 
+/// Reads all requests that memory allows, because expiries wait only for the renewals that a node has read. A
+/// client renews all its leases over one stream, and that of Go repeats unanswered ones twice a second.
 pub fn keep_alive(client: Client, requests: Messages<proto::LeaseId>) -> Messages<LeaseResponse> {
-    requests.map_ok(move |lease| renew(client.clone(), lease)).try_buffered(RENEWALS_MAX).boxed()
+    let mut requests = requests.fuse();
+    let mut renewals = FuturesOrdered::new();
+    let responses = stream::poll_fn(move |context| {
+        let budget = &client.front.events;
+        while has_room_for_renewal(budget, renewals.len())
+            && let Poll::Ready(Some(request)) = requests.poll_next_unpin(context)?
+        {
+            let is_counted = renewals.len() >= FEW_RENEWALS_MAX;
+            let reserved = is_counted.then(|| budget.count(RENEWAL_BYTES));
+            renewals.push_back(renew(client.clone(), request).map(|response| (response, reserved)));
+        }
+
+        if renewals.is_empty() && !requests.is_done() {
+            // Frees the memory of the largest burst.
+            renewals = FuturesOrdered::new();
+            return Poll::Pending;
+        }
+        renewals.poll_next_unpin(context).map(|next| next.map(|(response, _reserved)| response))
+    });
+    responses.boxed()
 }
 
 /// An unknown lease has -1 seconds.
@@ -130,6 +155,13 @@ async fn with_room(front: &Front, count: impl Fn(&State) -> usize) -> Result<Arc
     Ok(front.state())
 }
 
+/// Whether a stream with `count` renewals may read another. It leaves three quarters of the budget to others.
+fn has_room_for_renewal(budget: &Budget, count: usize) -> bool {
+    count < FEW_RENEWALS_MAX
+        || count * RENEWAL_BYTES < budget.limit_bytes() / 4
+            && budget.reserve(RENEWAL_BYTES, Share::Renewal).is_ok()
+}
+
 /// An unknown lease has zero seconds.
 async fn renew(client: Client, proto::LeaseId { id }: proto::LeaseId) -> Result<LeaseResponse> {
     let front = &client.front;
@@ -138,6 +170,7 @@ async fn renew(client: Client, proto::LeaseId { id }: proto::LeaseId) -> Result<
         rights.lease(Right::Write, state.store.view().and_then(|view| view.lease(LeaseId(id))))
     };
     drop(client.allowed_unless_legacy(state_with_users(front).await?, may_renew).await?);
-    let (receipt, state) = front.propose(&Operation::Renew(LeaseId(id))).await?;
-    Ok(LeaseResponse { header: front.header(&state, receipt.after), id, ttl: receipt.count as i64 })
+    let receipt = front.renew(LeaseId(id)).await?;
+    let header = front.header(&front.state(), receipt.after);
+    Ok(LeaseResponse { header, id, ttl: receipt.count as i64 })
 }

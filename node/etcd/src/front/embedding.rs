@@ -20,10 +20,11 @@ impl Embedder for Front {
     }
 
     fn time_left_ms(&self, query: TimerQuery) -> Option<u64> {
-        self.expiry.left_ms(query)
+        self.answer_timer(query)
     }
 
     fn locate(&self, node: NodeId, address: SocketAddr) {
+        self.leases.locate(node, address);
         // The receiver ends only with the program.
         let _ = self.orders.send(Order::Locate(node, address));
     }

@@ -1,17 +1,20 @@
 //! Ends leases, and reports the time that they have left.
 //!
-//! A lease must not end only because its renewals could not reach the log. Time without a leader does not count.
-//! But a dead leader is trusted for an election timeout, and one with a full log takes no writes. So before it
-//! proposes expiries, a node writes a probe. If that was held up, renewals were, too, and they get a head start.
+//! A lease must not end only because its renewals could not reach the log. Time without a leader does not count,
+//! nor does that of a restore. But a dead leader is trusted for an election timeout, and one with a full log takes
+//! no writes. So before it proposes expiries, a node writes a probe. If that was held up, renewals were, too, and
+//! they get a head start. The node also waits for the renewals that are queued at any member.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use node::kv::mvcc::{LeaseId, Operation, TimerQuery, Timers, View};
-use tokio::time::sleep;
+use node::kv::mvcc::{LeaseId, TimerQuery, Timers, View};
+use node::protocol::Index;
+use tokio::time::{sleep, timeout};
 
-use super::{Front, State, locked};
+use super::{Front, State, WAITING_BYTES, locked};
+use crate::error::Result;
 
 const TICK: Duration = Duration::from_millis(100);
 /// Of a longer time between two ticks, only this much counts. The process was paused, so its leader may be gone.
@@ -22,6 +25,11 @@ const PROBE_MAX: Duration = Duration::from_millis(400);
 const HEAD_START: Duration = Duration::from_secs(1);
 /// The most expiries in flight.
 const PROPOSED_MAX: usize = 1_000;
+/// The longest wait for queued renewals, so that a faulty member cannot keep all leases alive.
+const QUEUE_WAIT_MAX: Duration = Duration::from_secs(60);
+/// Asks for how long the oldest renewal in the queue of a member has waited. Up to release 0.5, the reply is
+/// *not found*, as for an empty queue.
+const QUEUE_QUERY: TimerQuery = TimerQuery { lease: LeaseId::NONE, renewed_at: Index::ZERO };
 
 /// The timers of the leases, and the time up to which they have counted.
 pub struct Expiry(Mutex<(Timers, Instant)>);
@@ -32,7 +40,7 @@ impl Expiry {
     }
 
     /// Returns the time after which this node ends a lease, for another member.
-    pub(super) fn left_ms(&self, TimerQuery { lease, renewed_at }: TimerQuery) -> Option<u64> {
+    fn left_ms(&self, TimerQuery { lease, renewed_at }: TimerQuery) -> Option<u64> {
         let (timers, counted) = &*locked(&self.0);
         let uncounted_ms = GAP_MS_MAX.min(counted.elapsed().as_millis() as u64);
         Some(timers.left_since_ms(lease, renewed_at)?.saturating_sub(uncounted_ms))
@@ -43,11 +51,21 @@ impl Front {
     /// Returns the time that a lease has left after the renewal in `query`. The first node that has counted it
     /// ends the lease, and this one may have started late.
     pub async fn time_left(&self, query: TimerQuery) -> Duration {
-        let (asked, of_others) = (Instant::now(), self.times_left_ms(query).await);
+        let asked = Instant::now();
+        let of_others = self.ask_timers(query).await.into_iter().min();
         let own = self.with_timers(|timers, _, _| timers.left_ms(query.lease)).flatten();
         let of_others =
             of_others.map(|ms| Duration::from_millis(ms).saturating_sub(asked.elapsed()));
         of_others.into_iter().fold(Duration::from_millis(own.unwrap_or(0)), Duration::min)
+    }
+
+    /// Answers the query of another member, in milliseconds.
+    pub(super) fn answer_timer(&self, query: TimerQuery) -> Option<u64> {
+        if query == QUEUE_QUERY {
+            self.leases.longest_wait().map(|wait| wait.as_millis() as u64)
+        } else {
+            self.expiry.left_ms(query)
+        }
     }
 
     /// Counts the time and the renewals up to now.
@@ -62,7 +80,7 @@ impl Front {
         let state = self.state();
         let elapsed_ms = counted.elapsed().as_millis() as u64;
         *counted += Duration::from_millis(elapsed_ms);
-        if state.leader.is_some() {
+        if takes_renewals(&state) {
             timers.advance(elapsed_ms.min(GAP_MS_MAX));
         }
         let view = state.store.view()?;
@@ -73,12 +91,31 @@ impl Front {
     /// Waits until the log takes writes, and has done so for long enough that waiting renewals have arrived.
     async fn await_renewals(&self) {
         let started = Instant::now();
-        while self.propose_own(&Operation::Renew(LeaseId::NONE)).await.is_err() {
+        let mut had_outage = false;
+        while self.write_probe().await.is_err() {
+            had_outage = true;
             sleep(TICK).await;
         }
-        if started.elapsed() > PROBE_MAX || self.leader_age() < HEAD_START {
+        had_outage |= self.leader_age() < started.elapsed() + HEAD_START;
+        if had_outage || started.elapsed() > PROBE_MAX {
             sleep(HEAD_START).await;
         }
+
+        // After an outage, clients have had to send their renewals again.
+        let cutoff = if had_outage { Instant::now() } else { started };
+        let _ = timeout(QUEUE_WAIT_MAX, await_queues(cutoff, || self.longest_renewal_wait())).await;
+    }
+
+    /// Writes an entry without an effect, even if clients have used up the budget.
+    async fn write_probe(&self) -> Result<()> {
+        self.caught_up().await?;
+        self.leases.renew(LeaseId::NONE, self.budget.count(WAITING_BYTES)).await.map(drop)
+    }
+
+    /// For how long the oldest renewal in the queue of any member has waited.
+    async fn longest_renewal_wait(&self) -> Option<Duration> {
+        let of_others = self.ask_timers(QUEUE_QUERY).await.into_iter().map(Duration::from_millis);
+        of_others.chain(self.leases.longest_wait()).max()
     }
 }
 
@@ -86,13 +123,41 @@ pub(super) async fn run(front: Arc<Front>) {
     loop {
         sleep(TICK).await;
         let expiries = front.with_timers(|timers, state, view| {
-            let room = if state.leader.is_some() { PROPOSED_MAX } else { 0 };
+            let room = if takes_renewals(state) { PROPOSED_MAX } else { 0 };
             timers.expiries(view, state.leader == Some(front.node), room)
         });
         if let Some(expiries) = expiries.filter(|expiries| !expiries.is_empty()) {
             front.await_renewals().await;
             // After a failure, the timer repeats it.
-            join_all(expiries.iter().map(|expiry| front.propose_own(expiry))).await;
+            join_all(expiries.iter().map(|expiry| front.leases.expire(expiry))).await;
         }
+    }
+}
+
+fn takes_renewals(state: &State) -> bool {
+    state.leader.is_some() && !state.is_restoring
+}
+
+/// Waits until the renewals that were queued before `cutoff` have their results. Later ones do not prolong the wait.
+async fn await_queues<Wait: Future<Output = Option<Duration>>>(
+    cutoff: Instant,
+    mut longest_wait: impl FnMut() -> Wait,
+) {
+    let mut waited = cutoff.elapsed();
+    while longest_wait().await.is_some_and(|wait| wait >= waited) {
+        sleep(TICK).await;
+        waited = cutoff.elapsed();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn expiries_wait_for_earlier_renewals_but_not_for_later_ones() {
+        let mut waits = [3_600, 3_600, 0, 0].map(Duration::from_secs).into_iter();
+        await_queues(Instant::now(), || std::future::ready(waits.next())).await;
+        assert_eq!(waits.len(), 1);
     }
 }

@@ -274,16 +274,16 @@ impl Front {
         statuses
     }
 
-    /// Returns the least time that another member gives a lease. It does not wait for one that is down.
-    pub(super) async fn times_left_ms(&self, query: TimerQuery) -> Option<u64> {
-        let roster = self.state().roster.clone()?;
+    /// Returns the answers of the other members, in milliseconds. It does not wait for one that is down.
+    pub(super) async fn ask_timers(&self, query: TimerQuery) -> Vec<u64> {
+        let Some(roster) = self.state().roster.clone() else { return Vec::new() };
         let silent = locked(&self.members.known).silent.clone();
         let others = roster.members.iter().filter(|it| *it != self.node && !silent.contains(it));
-        let left_ms = async |node| match self.ask(node, None, Question::Timer(query)).await? {
+        let answer = async |node| match self.ask(node, None, Question::Timer(query)).await? {
             Done::Found(bytes) => Some(u64::from_le_bytes(bytes[..].try_into().ok()?)),
             _ => None,
         };
-        join_all(others.map(left_ms)).await.into_iter().flatten().min()
+        join_all(others.map(answer)).await.into_iter().flatten().collect()
     }
 }
 

@@ -8,6 +8,7 @@ mod failures;
 mod founding;
 mod history;
 mod input;
+mod leases;
 mod limits;
 mod locks;
 mod members;

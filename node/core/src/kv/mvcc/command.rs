@@ -32,6 +32,7 @@ pub const BARRIER: &[u8] = b"\0barrier";
 
 /// Sent in place of a command to one node, this asks for how long that node lets a lease last after one of its
 /// renewals. The reply has the milliseconds, 8 bytes; or is *not found* if the node does not count that time.
+/// With no lease and the index zero, it asks for how long the oldest renewal in that node's queue has waited.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct TimerQuery {
     pub lease: LeaseId,
