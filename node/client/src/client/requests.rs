@@ -96,7 +96,8 @@ struct Group {
     write_retries: Retries,
     latency: Latency,
     sessions: Sessions,
-    is_opening: bool,
+    /// The number of sessions that are being opened.
+    opening: usize,
     /// Places and numbers of the commands that wait for a session. If the number differs by now,
     /// the place has a new request.
     waiting: VecDeque<(usize, u64)>,
@@ -146,7 +147,7 @@ impl Requests {
             write_retries: Retries::default(),
             latency: Latency::default(),
             sessions: Sessions::new(WINDOW),
-            is_opening: false,
+            opening: 0,
             waiting: VecDeque::new(),
         };
         Requests {
@@ -460,8 +461,8 @@ impl Requests {
     fn opened(&mut self, place: usize, id: SessionId, now: Instant) {
         let group = self.pending[place].group;
         self.vacate(place);
-        let Group { sessions, is_opening, .. } = &mut self.groups[group.0 as usize];
-        *is_opening = false;
+        let Group { sessions, opening, .. } = &mut self.groups[group.0 as usize];
+        *opening -= 1;
         sessions.opened(id);
         self.assign_sessions(group, now);
     }
@@ -471,9 +472,9 @@ impl Requests {
         let Pending { tag, kind, group, started, ticket, .. } = self.pending[place];
         self.end_search(place, now);
         self.vacate(place);
-        let Group { sessions, is_opening, waiting, .. } = &mut self.groups[group.0 as usize];
+        let Group { sessions, opening, waiting, .. } = &mut self.groups[group.0 as usize];
         if kind == Kind::Open {
-            *is_opening = false;
+            *opening -= 1;
             // After a timeout, the waiting commands still have time until their own deadlines.
             // After an unexpected reply they fail at once, because another attempt would get the
             // same reply.
@@ -537,12 +538,13 @@ impl Requests {
         }
     }
 
-    /// Opens a session, unless one is being opened. A repeated command may open more than one; the
-    /// client uses only the first that is reported.
+    /// Opens a session, unless those being opened have room for all waiting commands. A repeated
+    /// command may open more than one; the client uses only the first that is reported.
     fn open_session(&mut self, group: GroupId, now: Instant) {
-        let Group { sessions, is_opening, .. } = &mut self.groups[group.0 as usize];
-        if !*is_opening && sessions.count() < SESSIONS_MAX {
-            *is_opening = true;
+        let Group { sessions, opening, waiting, .. } = &mut self.groups[group.0 as usize];
+        let needed = waiting.len().div_ceil(WINDOW as usize);
+        if *opening < needed && sessions.count() + *opening < SESSIONS_MAX {
+            *opening += 1;
             let place = self.place(0, Kind::Open, group, now);
             Command::OPEN.encode(&mut self.pending[place].bytes);
             self.send_to_group(place, now);

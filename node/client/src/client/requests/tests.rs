@@ -54,6 +54,16 @@ fn late_reply_does_not_complete_a_newer_request() {
 }
 
 #[test]
+fn burst_of_commands_opens_its_sessions_together() {
+    let now = Instant::now();
+    let mut requests = requests(now);
+    for tag in 0..3 * WINDOW {
+        requests.submit(tag, Request::Delete { key: b"k" }, now);
+    }
+    assert_eq!(requests.pending.iter().filter(|pending| pending.kind == Kind::Open).count(), 3);
+}
+
+#[test]
 fn reply_to_a_request_for_one_node_only_adds_members() {
     let now = Instant::now();
     let mut requests = requests_to_three(TIMEOUT, now);
