@@ -8,17 +8,28 @@
 //! With [`OF_LEASES`] instead, `from` is a number of leases to skip, 8, and a page has the id and the seconds of
 //! the next ones, 8 each. Release 7925483 replies that it has no such copy. With both flags, `from` is a number of
 //! bytes to skip, 8, and a page has the next bytes of the [users](all_users).
+//!
+//! With [`NUMBERED`], at any level, `from` is the number of a page of pairs, 8; the first has the number zero. So a
+//! client can request a page before it has the one before. Up to release 0.5, a node replies that it has no such copy.
 
 use super::{BLOCK_BYTES, pairs, put_stamped, successor};
 use crate::bytes::put_bytes;
-use crate::kv::mvcc::{LeaseId, Revision, Span, USERS, View};
+use crate::kv::Store;
+use crate::kv::mvcc::{LeaseId, Revision, Span, Stamp, USERS, View};
 use crate::protocol::{Index, Malformed};
 
 /// The flag in the index of a request.
 pub const OF_LEVEL_2: u64 = 1 << 63;
 /// The flag for the leases of a copy.
 pub const OF_LEASES: u64 = 1 << 62;
+/// The flag for a page that is requested by its number.
+pub const NUMBERED: u64 = 1 << 61;
+/// How many pages a request may be ahead of all earlier ones. It bounds the work for one request.
+pub const AHEAD_MAX: u64 = 96;
 
+/// The size of the index and the number of keys, with which each page starts. At level 1, it counts towards
+/// [`BLOCK_BYTES`].
+pub const HEAD_BYTES: usize = 16;
 /// The size of a lease in a page.
 pub const LEASE_BYTES: usize = 16;
 
@@ -28,6 +39,13 @@ pub struct Joiner {
     /// The lowest key that is not complete, and the bytes of its pair that have arrived.
     key: Vec<u8>,
     started: Vec<u8>,
+}
+
+/// Where the pages of one copy start, as far as they were requested: the `from` of each, by its number.
+#[derive(Default)]
+pub struct Starts {
+    plain: Vec<Vec<u8>>,
+    stamped: Vec<Vec<u8>>,
 }
 
 /// Appends the revision and the bytes that `from` requests to `page`.
@@ -88,6 +106,35 @@ pub fn split(page: &[u8]) -> Result<(Revision, &[u8]), Malformed> {
     Ok((Revision::from_le_bytes(*revision), piece))
 }
 
+impl Starts {
+    /// Translates the `from` of a [`NUMBERED`] request. None if it is malformed, or too far ahead.
+    pub fn find(&mut self, store: &Store, has_stamps: bool, from: &[u8]) -> Option<&[u8]> {
+        let number = u64::from_le_bytes(from.try_into().ok()?);
+        let starts = if has_stamps { &mut self.stamped } else { &mut self.plain };
+        if starts.is_empty() {
+            starts.push(Vec::new());
+        }
+
+        for _ in 0..=AHEAD_MAX {
+            if number < starts.len() as u64 {
+                return Some(&starts[number as usize]);
+            }
+            let last = starts.last()?;
+            let next = if has_stamps {
+                after_stamped(&store.view()?, last)
+            } else {
+                after_plain(store, last)
+            };
+            match next {
+                Some(next) => starts.push(next),
+                // All pages behind the end are empty.
+                None => return starts.last().map(Vec::as_slice),
+            }
+        }
+        None
+    }
+}
+
 impl Joiner {
     /// Takes the bytes of pairs in the next page. Returns the pairs that are complete now, as a block.
     pub fn add(&mut self, piece: &[u8]) -> Vec<u8> {
@@ -109,12 +156,35 @@ impl Joiner {
     }
 }
 
+/// Returns the start of the page of level 1 after that at `from`; none if that is empty.
+fn after_plain(store: &Store, from: &[u8]) -> Option<Vec<u8>> {
+    let mut page = Vec::new();
+    store.put_page(from, BLOCK_BYTES - HEAD_BYTES, &mut page);
+    pairs(&page).flatten().last().map(|(key, _)| successor(key))
+}
+
+/// As [`after_plain`], for the pages of [`put`].
+fn after_stamped(view: &View<'_>, from: &[u8]) -> Option<Vec<u8>> {
+    let (skipped, key) = from.split_first_chunk().unwrap_or((&[0; 4], &[]));
+    let mut rest_bytes = u32::from_le_bytes(*skipped) as usize + BLOCK_BYTES;
+    let mut last = None;
+    for pair in view.pairs(Span { key, end: &[0] }) {
+        let size_bytes = 8 + pair.key().len() + Stamp::BYTES + pair.value().len();
+        if rest_bytes < size_bytes {
+            return Some([&(rest_bytes as u32).to_le_bytes(), pair.key()].concat());
+        }
+        rest_bytes -= size_bytes;
+        last = Some(pair);
+    }
+    last.map(|pair| [&[0; 4], &successor(pair.key())[..]].concat())
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::stamped;
     use super::*;
     use crate::kv::mvcc::Upgrade;
-    use crate::kv::{Command, Operation, Store};
+    use crate::kv::{Command, Operation};
     use crate::protocol::{Index, StateMachine};
     use crate::random::Random;
     use crate::wire::SessionId;
@@ -138,9 +208,15 @@ mod tests {
                 store.apply(Index(1 + number), &entry);
             }
             let (mut joiner, mut from, mut all) = (Joiner::default(), Vec::new(), Vec::new());
-            loop {
+            let mut starts = Starts::default();
+            for number in 0_u64.. {
                 let mut page = Vec::new();
                 put(&store.view().expect("it was upgraded"), &from, &mut page);
+                let start = starts.find(&store, true, &number.to_le_bytes()).expect("it is next");
+                let mut numbered = Vec::new();
+                put(&store.view().expect("it was upgraded"), start, &mut numbered);
+                assert!(numbered == page);
+
                 let (revision, piece) = split(&page).expect("it has a revision");
                 assert!(revision == 10 && piece.len() <= BLOCK_BYTES);
                 if piece.is_empty() {
