@@ -33,6 +33,7 @@ struct Copy {
     group: GroupId,
     index: Index,
     store: Store,
+    starts: pages::Starts,
     read: Instant,
 }
 
@@ -50,7 +51,8 @@ impl Copies {
         };
         let (applied, has_stamps) = (replica.status().applied, index.0 & pages::OF_LEVEL_2 != 0);
         let has_leases = index.0 & pages::OF_LEASES != 0;
-        let index = Index(index.0 & !(pages::OF_LEVEL_2 | pages::OF_LEASES));
+        let is_numbered = index.0 & pages::NUMBERED != 0;
+        let index = Index(index.0 & !(pages::OF_LEVEL_2 | pages::OF_LEASES | pages::NUMBERED));
         let index = match from {
             [] if applied < index => return ResponseBody::Busy,
             [] => applied,
@@ -65,13 +67,16 @@ impl Copies {
                     let oldest = self.held.iter().map(|copy| copy.read).min();
                     self.drop_if(host, |copy| Some(copy.read) == oldest);
                 }
-                self.held.push(Copy { group, index, store, read: groups.now() });
+                let starts = pages::Starts::default();
+                self.held.push(Copy { group, index, store, starts, read: groups.now() });
                 self.held.len() - 1
             }
             None => return ResponseBody::Reply(Reply::NotFound),
         };
-        let Copy { store, read, .. } = &mut self.held[at];
+        let Copy { store, starts, read, .. } = &mut self.held[at];
         *read = groups.now();
+        let from = if is_numbered { starts.find(store, has_stamps, from) } else { Some(from) };
+        let Some(from) = from else { return ResponseBody::Reply(Reply::NotFound) };
         let mut page = index.0.to_le_bytes().to_vec();
         page.extend_from_slice(&(store.key_count() as u64).to_le_bytes());
         let start = page.len();
