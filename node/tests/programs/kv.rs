@@ -4,6 +4,7 @@ mod addresses;
 mod backups;
 mod backups_2;
 mod console;
+mod distance;
 mod encryption;
 mod founding;
 mod health;

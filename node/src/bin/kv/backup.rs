@@ -3,9 +3,10 @@
 //! `kv` has the secret of clients, which does not allow it to join as a replica and to receive the log.
 //! So it reads the pairs page by page from a copy of the state that the leader makes on request: see
 //! [`Request::Page`]. The leader first names an index that covers all acknowledged writes, and makes the
-//! copy when it has applied as many entries. The copy takes no time, and one page is in flight at a time,
-//! so the load on the cluster is small.
+//! copy when it has applied as many entries. The copy takes no time.
 
+mod backlog;
+mod download;
 mod etcd;
 mod load;
 mod restore;
@@ -14,8 +15,9 @@ mod users;
 mod verified;
 
 use super::{Kv, Report, Stop, status};
+use download::Download;
 use node::backup::{self, Writer};
-use node::client::{Done, Failure, Outcome, Page, Request};
+use node::client::{Done, Outcome, Page, Request};
 use node::internal::counted;
 use node::internal::{Head, mark, pages};
 use node::kv::mvcc::{LeaseId, Revision};
@@ -107,16 +109,15 @@ impl Kv {
     fn read_all(&mut self, writer: &mut Writer) -> Result<Option<Copied>, Stop> {
         let (mut progress, mut size_bytes) = (Progress::new(), 0);
         for group in self.client.table().groups() {
-            let mut page = self.first_page(group, 0)?;
+            let (mut download, mut page) = Download::start(self, group, 0)?;
             while let Some((last, _)) = backup::pairs(&page.pairs).flatten().last() {
                 backup::pairs(&page.pairs).flatten().try_for_each(|(key, _)| refuse_mark(key))?;
                 size_bytes += page.pairs.len() as u64;
                 progress.add(writer.block(&page.pairs).map_err(Stop::failed)?);
-                let (index, from) = (page.index, &backup::successor(last));
-                match self.client.run(Request::Page { group, index, from }) {
-                    Outcome::Ok(Done::Page(next)) => page = next,
-                    _ => return Ok(None),
-                }
+                let Some(next) = download.next_page(&backup::successor(last)) else {
+                    return Ok(None);
+                };
+                page = next;
             }
         }
         Ok(Some(Copied { size_bytes, level_2: None }))
@@ -128,10 +129,11 @@ impl Kv {
         let malformed = |_| Stop::failed("a node has sent a malformed page; use kv of its release");
         let (group, mut joiner) = (GroupId(0), pages::Joiner::default());
         let (mut progress, mut size_bytes, mut left_out) = (Progress::new(), 0, 0);
-        let mut page = self.first_page(group, pages::OF_LEVEL_2)?;
+        let (mut download, mut page) = Download::start(self, group, pages::OF_LEVEL_2)?;
         let (revision, _) = pages::split(&page.pairs).map_err(malformed)?;
-        let leases = self.read_list(page.index | pages::OF_LEASES, pages::LEASE_BYTES)?;
-        let (has_leases, users) = (leases.is_some(), self.read_users(page.index)?);
+        let leases = download.leases()?;
+        let has_leases = leases.is_some();
+        let users = download.users()?;
         let leases = pages::leases(&leases.unwrap_or_default()).collect();
         writer.set_head(&Head { revision, leases, users });
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
@@ -146,38 +148,11 @@ impl Kv {
                 }
                 progress.add(1);
             }
-            let (index, from) = (page.index | pages::OF_LEVEL_2, &joiner.from());
-            match self.client.run(Request::Page { group, index, from }) {
-                Outcome::Ok(Done::Page(next)) => page = next,
-                _ => return Ok(None),
-            }
+            let Some(next) = download.next_page(&joiner.from()) else { return Ok(None) };
+            page = next;
         }
         let is_complete = progress.pairs == page.key_count;
         Ok(is_complete.then_some(Copied { size_bytes, level_2: Some((revision, left_out)) }))
-    }
-
-    /// Returns the users of the copy with this index.
-    fn read_users(&mut self, index: u64) -> Result<Vec<u8>, Stop> {
-        Ok(self.read_list(index | pages::OF_LEASES | pages::OF_LEVEL_2, 1)?.unwrap_or_default())
-    }
-
-    /// Joins the pages for this index and its flags, which have items of `item_bytes`. None if the node has lost
-    /// the copy, or is of release 7925483.
-    fn read_list(&mut self, index: u64, item_bytes: usize) -> Result<Option<Vec<u8>>, Stop> {
-        let (group, mut all) = (GroupId(0), Vec::new());
-        loop {
-            let from = &((all.len() / item_bytes) as u64).to_le_bytes();
-            match self.client.run(Request::Page { group, index, from }) {
-                Outcome::Ok(Done::Page(page)) if page.pairs.is_empty() => return Ok(Some(all)),
-                Outcome::Ok(Done::Page(page)) => all.extend(page.pairs),
-                Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => return Ok(None),
-                _ => {
-                    return Err(Stop::failed(
-                        "no backup: the leader does not reply; see kv status",
-                    ));
-                }
-            }
-        }
     }
 
     /// Returns the first page of a new copy of a group, with all writes that are acknowledged now.

@@ -1,7 +1,7 @@
 //! Restores a backup of format 2, with the revisions of its keys.
 //!
 //! ```text
-//!   Advance ─► mark ─► Register users ─► Load keys ─► Grant leases ─► Load their keys ─► unmark ─► Advance
+//!   Advance ─► mark ─► Register users ─► Load keys ─► Grant leases ─► Load their keys ─► Renew ─► unmark ─► Advance
 //! ```
 //! Clients may have seen later revisions than the backup has, and must never see them go back. So the
 //! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revisions at
@@ -54,8 +54,9 @@ impl Kv {
         load_keys(&mut restorer, backup, false)?;
         // Last, because the time of a lease starts with its grant.
         if !head.leases.is_empty() {
-            grant(&mut restorer, &head.leases, target)?;
+            grant(&mut restorer, &head.leases)?;
             load_keys(&mut restorer, backup, true)?;
+            renew(&mut restorer, &head.leases)?;
         }
         if has_users {
             users::keep(&mut restorer)?;
@@ -87,19 +88,19 @@ impl Kv {
     }
 }
 
-/// Grants leases with their full time.
-fn grant(restorer: &mut Restorer, leases: &[(LeaseId, u64)], target: Target) -> Result<(), Stop> {
+fn grant(restorer: &mut Restorer, leases: &[(LeaseId, u64)]) -> Result<(), Stop> {
     for &(lease, ttl_s) in leases {
         restorer.propose(&Operation::Grant { lease, ttl_s })?;
     }
-    restorer.wait(0)?;
-    if target == Target::Unfinished {
-        // An earlier attempt may have granted them.
-        for &(lease, _) in leases {
-            restorer.propose(&Operation::Renew(lease))?;
-        }
+    restorer.flush()
+}
+
+/// Gives leases their full time. Up to release 0.5, members count the time of a restore.
+fn renew(restorer: &mut Restorer, leases: &[(LeaseId, u64)]) -> Result<(), Stop> {
+    for &(lease, _) in leases {
+        restorer.propose(&Operation::Renew(lease))?;
     }
-    restorer.wait(0)
+    restorer.flush()
 }
 
 /// Loads the keys that have a lease, or the others.
@@ -114,5 +115,5 @@ fn load_keys(restorer: &mut Restorer, backup: &Verified, with_lease: bool) -> Re
             restorer.propose(&Operation::Load(pairs))?;
         }
     }
-    restorer.wait(0)
+    restorer.flush()
 }

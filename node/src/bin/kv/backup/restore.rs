@@ -15,6 +15,7 @@ use node::kv::mvcc::{REVISION_MAX, Revision};
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
+use super::download::Download;
 use super::restorer::Restorer;
 use super::verified::Verified;
 use super::{etcd, stream, users};
@@ -250,7 +251,7 @@ impl Kv {
         let flag = if is_level_2 { pages::OF_LEVEL_2 } else { 0 };
         for group in self.client.table().groups() {
             let mut joiner = pages::Joiner::default();
-            let mut page = self.first_page(group, flag)?;
+            let (mut download, mut page) = Download::start(self, group, flag)?;
             loop {
                 let from = if is_level_2 {
                     let Ok((_, piece @ [_, ..])) = pages::split(&page.pairs) else { break };
@@ -268,13 +269,12 @@ impl Kv {
                     backup::successor(last)
                 };
 
-                let next = Request::Page { group, index: page.index | flag, from: &from };
-                let Outcome::Ok(Done::Page(next)) = self.client.run(next) else {
+                let Some(next) = download.next_page(&from) else {
                     return Err(restorer.stopped("a node was restarted, or does not reply"));
                 };
                 page = next;
             }
         }
-        restorer.wait(0)
+        restorer.flush()
     }
 }

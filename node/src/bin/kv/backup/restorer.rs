@@ -1,9 +1,10 @@
 //! The client of one attempt to restore. Only its requests pass the [mark].
 
+use std::collections::HashMap;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use node::client::{Done, Failure, Outcome, Request};
 use node::internal::{Proposer, Unfinished, counted, mark};
@@ -12,15 +13,14 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::super::{Kv, Stop};
 use super::Progress;
+use super::backlog::{Backlog, Started};
 
-/// The limit for the bytes of writes in flight.
-const IN_FLIGHT_BYTES: usize = 256 << 10;
-/// The size of a write in flight, without its key and value.
-const WRITE_BYTES: usize = 100;
+/// What a write counts in the backlog, besides its key and value. So sessions have room for all writes.
+const WRITE_BYTES: usize = 1 << 10;
 /// The longest time until a signal is noticed.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The tag of a request is its size. This bit marks one that restores keys.
+/// The tag of a request is its number. This bit marks one that restores keys.
 const RESTORES_KEYS: u64 = 1 << 40;
 
 /// This bit marks a request that compares a mark.
@@ -36,7 +36,10 @@ pub(super) struct Restorer {
     proposer: Proposer,
     /// The keys of the marks that this attempt sets and removes.
     pub marks: Vec<Vec<u8>>,
-    in_flight_bytes: usize,
+    backlog: Backlog,
+    /// The requests in the backlog, by their tags.
+    in_flight: HashMap<u64, Started>,
+    last_number: u64,
     /// The receipt of the latest operation.
     receipt: Option<Receipt>,
     progress: Progress,
@@ -54,7 +57,9 @@ impl Restorer {
         Ok(Restorer {
             proposer: Proposer::connect_for_restore(&kv.cluster, kv.secret.as_ref(), kv.timeout)?,
             marks: mark::keys(&kv.cluster),
-            in_flight_bytes: 0,
+            backlog: Backlog::new(kv.timeout),
+            in_flight: HashMap::new(),
+            last_number: 0,
             receipt: None,
             progress: Progress::new(),
             count,
@@ -73,23 +78,23 @@ impl Restorer {
         for key in &self.marks.clone() {
             self.submit(Request::Put { key, value }, key.len(), 0)?;
         }
-        self.wait(0)
+        self.flush()
     }
 
     /// Waits for all writes, and then opens the cluster to clients.
     pub fn remove_marks(&mut self) -> Result<(), Stop> {
-        self.wait(0)?;
+        self.flush()?;
         // A leader of release 0.4 would let this attempt continue after the other one.
         for key in &self.marks.clone() {
             self.submit(Request::Get { key }, key.len(), CHECKS_MARK)?;
         }
-        self.wait(0)?;
+        self.flush()?;
         // From here on, the restore is completed.
         self.is_interrupted = Arc::default();
         for key in &self.marks.clone() {
             self.submit(Request::Delete { key }, key.len(), 0)?;
         }
-        self.wait(0)
+        self.flush()
     }
 
     /// Writes a key of format 1.
@@ -105,10 +110,10 @@ impl Restorer {
 
     /// Raises the revision, and compacts all before it. With `if_empty`, the receipt may be a refusal.
     pub fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
-        self.wait(0)?;
+        self.flush()?;
         self.receipt = None;
         let waited =
-            self.propose(&Operation::Advance { revision, if_empty }).and_then(|()| self.wait(0));
+            self.propose(&Operation::Advance { revision, if_empty }).and_then(|()| self.flush());
         self.receipt.ok_or_else(|| waited.expect_err("each finished operation has a receipt"))
     }
 
@@ -118,16 +123,19 @@ impl Restorer {
         if encoded.len() > JOINED_BYTES_MAX {
             return Err(self.stopped("the users and roles have more than 8 MiB"));
         }
-        let size_bytes = WRITE_BYTES + encoded.len();
-        self.in_flight_bytes += size_bytes;
         let is_load = matches!(operation, Operation::Load(_));
-        self.proposer.propose(size_bytes as u64 | if is_load { RESTORES_KEYS } else { 0 }, encoded);
-        self.wait(IN_FLIGHT_BYTES)
+        let tag = self.start(encoded.len(), if is_load { RESTORES_KEYS } else { 0 });
+        self.proposer.propose(tag, encoded);
+        self.wait_until(Backlog::has_room)
     }
 
-    /// Waits until at most this many bytes are in flight.
-    pub fn wait(&mut self, bytes_max: usize) -> Result<(), Stop> {
-        while self.in_flight_bytes > bytes_max {
+    /// Waits until all requests have finished.
+    pub fn flush(&mut self) -> Result<(), Stop> {
+        self.wait_until(Backlog::is_empty)
+    }
+
+    fn wait_until(&mut self, is_reached: fn(&Backlog) -> bool) -> Result<(), Stop> {
+        while !is_reached(&self.backlog) {
             if self.is_interrupted.load(Ordering::Relaxed) {
                 return Err(self.stopped("interrupted"));
             }
@@ -158,13 +166,22 @@ impl Restorer {
     }
 
     fn submit(&mut self, request: Request<'_>, size_bytes: usize, flag: u64) -> Result<(), Stop> {
-        self.in_flight_bytes += WRITE_BYTES + size_bytes;
-        self.proposer.submit((WRITE_BYTES + size_bytes) as u64 | flag, request);
-        self.wait(IN_FLIGHT_BYTES)
+        let tag = self.start(size_bytes, flag);
+        self.proposer.submit(tag, request);
+        self.wait_until(Backlog::has_room)
+    }
+
+    /// Adds a request to the backlog, and returns its tag.
+    fn start(&mut self, size_bytes: usize, flag: u64) -> u64 {
+        self.last_number += 1;
+        let tag = self.last_number | flag;
+        self.in_flight.insert(tag, self.backlog.start(WRITE_BYTES + size_bytes, Instant::now()));
+        tag
     }
 
     fn finish(&mut self, tag: u64, keys: u64) {
-        self.in_flight_bytes -= (tag & !(RESTORES_KEYS | CHECKS_MARK)) as usize;
+        let started = self.in_flight.remove(&tag).expect("each request finishes once");
+        self.backlog.finish(started, Instant::now());
         if tag & RESTORES_KEYS != 0 {
             self.progress.add(keys);
         }
@@ -178,8 +195,8 @@ impl Restorer {
             Err(why) => return Err(self.stopped(why)),
         };
         match receipt.result {
-            // An earlier attempt may have granted a lease.
-            Ok(_) | Err(Refusal::LeaseExists) => Ok(receipt.count),
+            // An earlier attempt may have granted a lease, and a leader of an earlier release may have ended one.
+            Ok(_) | Err(Refusal::LeaseExists | Refusal::NoLease) => Ok(receipt.count),
             Err(Refusal::NotEmpty) => Err(self.stopped(ANOTHER_CLIENT)),
             Err(_) => Err(self.stopped("a key has impossible revisions")),
         }

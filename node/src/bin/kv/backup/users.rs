@@ -7,6 +7,7 @@ use node::kv::mvcc::{Edit, Operation};
 use node::wire::GroupId;
 
 use super::super::{Kv, Stop};
+use super::download::Download;
 use super::restorer::Restorer;
 
 /// An item of the registry that exists while the users are those of a restore that has not finished.
@@ -15,8 +16,8 @@ const OF_RESTORE: &[u8] = b"users/of-restore";
 impl Kv {
     /// Returns the items of the users and roles of a cluster at level 2, as a block of pairs.
     pub(super) fn current_users(&mut self) -> Result<Vec<u8>, Stop> {
-        let index = self.first_page(GroupId(0), pages::OF_LEVEL_2)?.index;
-        self.read_users(index)
+        let (mut download, _) = Download::start(self, GroupId(0), pages::OF_LEVEL_2)?;
+        download.users()
     }
 }
 
@@ -65,5 +66,5 @@ fn removals(users: &[u8]) -> Vec<Edit<'_>> {
 
 fn register(restorer: &mut Restorer, edits: Vec<Edit<'_>>) -> Result<(), Stop> {
     restorer.propose(&Operation::Register { version: None, edits })?;
-    restorer.wait(0)
+    restorer.flush()
 }
