@@ -144,7 +144,10 @@ impl Proposer {
         secret: Option<&Secret>,
         timeout: Duration,
     ) -> io::Result<Proposer> {
-        Ok(Proposer::with_link(Link::new(cluster, secret)?.for_restore(), cluster, timeout))
+        let link = Link::new(cluster, secret)?.for_restore();
+        // A restore limits its own backlog.
+        let sizes = Sizes { window_bytes: JOINED_BYTES_MAX, ..SIZES };
+        Ok(Proposer { sizes, ..Proposer::with_link(link, cluster, timeout) })
     }
 
     fn with_link(link: Link, cluster: &Cluster, timeout: Duration) -> Proposer {
