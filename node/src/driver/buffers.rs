@@ -7,7 +7,7 @@
 //! | writes that wait for room in a log | 8 MiB | 16 MiB | *busy*; also if they would wait for long |
 //! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
 //! | large replies to earlier releases, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
-//! | replies that wait for a later turn, or for their acknowledgement | 2 MiB | 32 MiB | the client gets *busy*, later nothing |
+//! | replies that wait for a later turn, or for their acknowledgement | 2 MiB; up to 9 MiB on a fast, long path | 32 MiB | the client gets *busy*, later nothing |
 //! | copies of groups for backups | | 4 copies of the map, shared with it but for later writes | the backup starts again |
 //! | the status of the node | | 132 KiB | it is created once per turn, for all requests |
 //! | lines of the node's log | | 2 MiB | lines are dropped and counted |
@@ -61,7 +61,8 @@ pub const REPLY_BYTES_MAX: usize = 32 << 20;
 pub const SMALL_REPLY_BYTES: usize = 24;
 /// After sending this many bytes of large replies, a node handles new messages before it sends more.
 pub const FLUSH_BYTES: usize = 1 << 19;
-/// The large replies of one client can use at most this fraction of the free bytes: 1/32.
+/// The large replies of one client can use at most this fraction of the free bytes: 1/32. A stream with a large
+/// window gets up to six times as much.
 pub const REPLY_SHARE: usize = 32;
 
 /// The largest number of log lines that wait to be written.

@@ -574,6 +574,8 @@ impl Responder<'_> {
     fn has_room(&mut self, payload_bytes: usize) -> bool {
         let (all, own) = (&mut self.replies.replied_bytes, &mut self.outbox.replied_bytes);
         let share = (REPLY_BYTES_MAX - *all) / REPLY_SHARE;
+        // A long path needs more to stay busy. Only a client that reads its replies gets a large window.
+        let share = (3 * self.outbox.stream.window_bytes()).clamp(share, 6 * share);
         let (size_bytes, own_bytes_max) = match payload_bytes {
             0 if *own == 0 => return true,
             0 => (SMALL_REPLY_BYTES, 2 * share),
