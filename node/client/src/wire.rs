@@ -103,7 +103,7 @@
 //! the earlier. A packet has at most one segment.
 //!
 //! - A new token or boot restarts the streams of both directions.
-//! - A sender stays within 1 MiB and 4,096 segments of its first byte that is not acknowledged.
+//! - A sender stays within 2 MiB and 4,096 segments of its first byte that is not acknowledged.
 //! - A receiver acknowledges within 2 ms, and at once after four segments, a gap or a probe. But a packet with only an
 //!   ack may wait for the interval in the segment with the highest packet number.
 //! - The arrival time counts from the first segment of the stream that has arrived, and wraps.

@@ -45,8 +45,8 @@ use sender::Sender;
 use std::time::{Duration, Instant};
 
 /// The most bytes between the first one that is not acknowledged and the last one sent. It bounds the
-/// memory of a receiver.
-const SPAN_BYTES_MAX: u64 = 1 << 20;
+/// memory of a receiver. One of release 0.5 keeps half as much behind a gap; the rest counts as lost.
+const SPAN_BYTES_MAX: u64 = 2 << 20;
 /// The most segments in that span.
 const SEGMENTS_MAX: usize = 4096;
 /// The size of what precedes a message in the stream.
