@@ -158,13 +158,13 @@ class Cluster:
             "--initial-cluster=" + ",".join(f"{other.name}={self.peer_url(other)}" for other in member.initial),
         ]
 
-    def start(self, member: Member) -> None:
+    def start(self, member: Member, client_port: int = CLIENT_PORT) -> None:
         command = [
             str(member.program),
             *self.identity_flags(member),
             f"--initial-cluster-state={'new' if member.is_founder else 'existing'}",
             f"--listen-peer-urls={self.scheme()}://0.0.0.0:{PEER_PORT}",
-            f"--listen-client-urls=http://{self.client_address}:{CLIENT_PORT}",
+            f"--listen-client-urls=http://{self.client_address}:{client_port}",
             f"--advertise-client-urls=http://127.0.0.1:{CLIENT_PORT}",
             *(self.certificate_flags(member) if self.uses_tls else []),
             *self.flags,

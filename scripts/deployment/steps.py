@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from clients import Clients
-from members import CallFailed, Cluster, Member, eventually
+from members import CallFailed, Cluster, Failure, Member, eventually
 
 MEMBERS_MAX = 5
 NAME_DELAY_S = 3
@@ -17,6 +17,8 @@ NAME_DELAY_S = 3
 EMPTY_START_S = 7
 # Many times what the queue of a narrow link holds.
 LARGE_VALUE_BYTES = 500_000
+# The port for clients during a restore. No client knows it.
+PRIVATE_PORT = 12379
 
 
 @dataclass
@@ -135,23 +137,44 @@ class Deployment:
             cluster.start(member)
 
     def restore(self) -> None:
-        """The clients pause, because a snapshot lacks all later writes."""
+        """The clients pause until the old cluster is gone, because a snapshot lacks all later writes."""
         cluster = self.cluster
         snapshot = cluster.directory / "snapshot.db"
-        is_etcd = self.program.name == "etcd"
         with self.clients.paused():
             source = self.random.choice(cluster.members)
             source.await_service()
             source.save_snapshot(snapshot)
             for member in cluster.members:
                 member.lose_disk()
-            for member in cluster.members:
                 member.initial = list(cluster.members)
                 member.is_founder = True
-                if is_etcd:
-                    member.run("etcdutl", "snapshot", "restore", snapshot, *cluster.identity_flags(member))
-                cluster.start(member)
-            if not is_etcd:
-                eventually("the new cluster serves", lambda: source.call("kv/range", {"key": "AA=="}))
-                file = source.directory / "cluster.json"
-                source.run(self.program.with_name("kv"), "--cluster", file, "restore", snapshot)
+
+        if self.program.name == "etcd":
+            for member in cluster.members:
+                member.run("etcdutl", "snapshot", "restore", snapshot, *cluster.identity_flags(member))
+        else:
+            self.restore_in_private(source, snapshot)
+        for member in cluster.members:
+            cluster.start(member)
+
+    def restore_in_private(self, operator: Member, snapshot: Path) -> None:
+        """Follows "Keep clients out" in docs/tasks/backup.md, up to the last start."""
+        cluster = self.cluster
+        kv = partial(operator.run, self.program.with_name("kv"), "--cluster", operator.directory / "cluster.json")
+
+        def is_healthy() -> bool:
+            try:
+                kv("health")
+            except Failure as failure:
+                raise CallFailed(failure) from failure
+            return True
+
+        for member in cluster.members:
+            cluster.start(member, PRIVATE_PORT)
+        eventually("the new cluster is healthy", is_healthy)
+        for member in cluster.members:
+            if self.clients.read(member):
+                raise Failure(f"{member.name} serves a client before the restore")
+        kv("restore", snapshot)
+        for member in cluster.members:
+            member.stop()
