@@ -1,4 +1,5 @@
-//! The released types stay at the border: no source outside a module `compat` uses one.
+//! The released types stay at the border: no source outside a module `compat` uses one. And a node's driver
+//! stays free of I/O.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -150,6 +151,34 @@ fn plan_is_changed_only_in_its_own_module() {
                 "{}",
                 file.display()
             );
+        }
+    }
+}
+
+#[test]
+fn driver_reads_no_clock_and_has_no_socket_thread_or_file() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/src");
+    let forbidden = [
+        "Instant::now",
+        ".elapsed()",
+        "SystemTime",
+        "Socket::",
+        "thread",
+        "fs::",
+        "getrandom",
+        "server::",
+    ];
+    for module in ["driver", "throttle", "wal/batcher"] {
+        let mut files = sources(&root.join(module));
+        files.push(root.join(module).with_extension("rs"));
+        for file in files.iter().filter(|file| !file.ends_with("tests.rs")) {
+            for statement in statements(&fs::read_to_string(file).expect("a source")) {
+                assert!(
+                    !forbidden.iter().any(|word| statement.contains(word)),
+                    "{}: {statement}",
+                    file.display()
+                );
+            }
         }
     }
 }

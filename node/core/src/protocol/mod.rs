@@ -4,8 +4,7 @@
 //!   replica.step(input, &mut output)        processes one input; called by
 //!
 //!   node/core/tests/scenarios.rs            hand-written runs
-//!   models/src/simulation                   seeded runs in virtual time
-//!   node/src/server                         real sockets, disks and clocks
+//!   node/src/driver                         real nodes, and seeded runs of them in virtual time
 //!   models/src/cluster                      every interleaving, by a model checker
 //! ```
 //! A driver feeds one input after another. After each, it processes the output:
