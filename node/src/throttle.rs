@@ -19,8 +19,6 @@ use window::Window;
 const OVERHEAD_BYTES: u64 = 100;
 /// A queue that has not been empty for this long means overload. So does a refusal, for this long.
 const BURST_MAX: Duration = Duration::from_secs(2);
-/// The longest wait in the queue, however slow the disks are. It leaves half of the usual timeouts.
-const WAIT_MAX: Duration = Duration::from_secs(3);
 const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A window, and the writes of type `T` that wait for it.
@@ -151,7 +149,7 @@ impl<T> Throttle<T> {
         if !self.is_overloaded(now) {
             return Vec::new();
         }
-        let wait_max = (2 * self.window.horizon).min(WAIT_MAX);
+        let wait_max = self.window.wait_max();
         let overdue =
             Vec::from_iter(self.queue.extract_if(.., |_, queued| now - queued.arrived > wait_max));
         for ((_, client), queued) in &overdue {
@@ -208,5 +206,76 @@ impl Pressure {
             refused: self.refused + other.refused,
             is_overloaded: self.is_overloaded || other.is_overloaded,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::VecDeque;
+
+    const MS: Duration = Duration::from_millis(1);
+
+    /// Offers writes of 1 kB for 30 s: `per_ms` of one client, and ten a second of another. The cluster decides up to
+    /// `batch` in each `period_ms`, of those that are at least that old. Returns the latencies of each client in the last
+    /// 10 s.
+    fn offer(per_ms: usize, batch: usize, period_ms: u32) -> ([Vec<Duration>; 2], Pressure) {
+        let start = Instant::now();
+        let mut throttle = Throttle::new(16 << 20, start);
+        let mut log = VecDeque::new();
+        let mut latencies = [Vec::new(), Vec::new()];
+        for ms in 0..30_000 {
+            let now = start + ms * MS;
+            for client in std::iter::repeat_n(0, per_ms).chain((ms % 100 == 0).then_some(1)) {
+                match throttle.start(1_000, now) {
+                    Some(permit) => log.push_back(((client, now), permit, ms)),
+                    None => _ = throttle.enqueue(client, 1_000, (client, now), now),
+                }
+            }
+            for _ in (0..batch).take_while(|_| ms % period_ms == 0) {
+                let Some(((client, sent), permit, _)) =
+                    log.pop_front_if(|(.., started)| *started + period_ms <= ms)
+                else {
+                    break;
+                };
+                throttle.finish(permit, true, now);
+                if ms >= 20_000 {
+                    latencies[client as usize].push(now - sent);
+                }
+            }
+            throttle.take_overdue(now);
+            while let Some((write, permit)) = throttle.start_next(now) {
+                log.push_back((write, permit, ms));
+            }
+        }
+        (latencies, throttle.pressure(start + 30_000 * MS))
+    }
+
+    #[test]
+    fn flood_gets_the_whole_rate_and_leaves_others_their_share() {
+        for (batch, period_ms) in [(1, 2), (10, 20), (50, 100)] {
+            let ([flood, other], pressure) = offer(5, batch, period_ms);
+            assert_eq!(flood.len() + other.len(), 5_000);
+            assert!(other.len() >= 99, "{}", other.len());
+            assert!(flood.iter().chain(&other).all(|latency| *latency < 1_500 * MS));
+            assert!(pressure.is_overloaded && pressure.queued < 500, "{pressure:?}");
+        }
+    }
+
+    #[test]
+    fn slow_syncs_alone_are_no_overload() {
+        for period_ms in [1, 100, 1_000] {
+            let ([flood, _], pressure) = offer(1, usize::MAX, period_ms);
+            assert_eq!(flood.len(), 10_000);
+            assert!(!pressure.is_overloaded, "{period_ms}: {pressure:?}");
+        }
+    }
+
+    #[test]
+    fn one_client_fills_only_half_of_the_queue() {
+        let now = Instant::now();
+        let mut throttle = Throttle::new(100_000, now);
+        assert_eq!((0..100).filter(|_| throttle.enqueue(1, 900, (), now).is_ok()).count(), 51);
+        assert!(throttle.enqueue(2, 900, (), now).is_ok());
     }
 }

@@ -42,7 +42,7 @@ pub struct Joiner {
 }
 
 /// Where the pages of one copy start, as far as they were requested: the `from` of each, by its number.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Starts {
     plain: Vec<Vec<u8>>,
     stamped: Vec<Vec<u8>>,

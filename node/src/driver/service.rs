@@ -61,7 +61,9 @@ pub fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> boo
 pub fn is_exempt(entry: &Entry<'_>) -> bool {
     match entry {
         Entry::Level1(command) => command.operation == Operation::Open,
-        Entry::Level2(command) => matches!(command.operation, mvcc::Operation::Renew(_)),
+        Entry::Level2(command) => {
+            matches!(command.operation, mvcc::Operation::Renew(_) | mvcc::Operation::Expire { .. })
+        }
         _ => false,
     }
 }

@@ -13,13 +13,16 @@ const HORIZON_MAX: Duration = Duration::from_secs(3);
 const PAUSES: u32 = 5;
 /// It also covers this many times the latency of a write that waits for no other, for members that are far apart.
 const LATENCIES: u32 = 3;
+/// One write raises that latency by at most this. It may have met an election, and a flood would never correct it.
+const LATENCY_STEP: Duration = Duration::from_millis(200);
 const SLOT: Duration = Duration::from_millis(25);
 
 #[derive(Clone)]
 pub struct Window {
     in_flight_bytes: u64,
     pub limit_bytes: u64,
-    pub horizon: Duration,
+    horizon: Duration,
+    longest_pause: Duration,
     /// The successes of recent intervals, oldest first.
     slots: VecDeque<Slot>,
     slot_end: Instant,
@@ -51,11 +54,17 @@ impl Window {
             in_flight_bytes: 0,
             limit_bytes: BASE_BYTES,
             horizon: HORIZON_MIN,
+            longest_pause: Duration::ZERO,
             slots: VecDeque::new(),
             slot_end: now,
             progressed: now,
             latency: Duration::ZERO,
         }
+    }
+
+    /// Returns for how long a write may reasonably wait for room.
+    pub fn wait_max(&self) -> Duration {
+        (2 * self.horizon + self.longest_pause).min(HORIZON_MAX)
     }
 
     pub fn has_room(&self) -> bool {
@@ -85,7 +94,11 @@ impl Window {
             slot.longest_pause = slot.longest_pause.max(now - self.progressed);
             self.progressed = now;
             let latency = now - permit.started;
-            self.latency = if permit.is_alone { latency } else { self.latency.min(latency) };
+            self.latency = latency.min(if permit.is_alone {
+                self.latency + LATENCY_STEP
+            } else {
+                self.latency
+            });
         }
     }
 
@@ -100,10 +113,15 @@ impl Window {
 
         let present_pause =
             if self.in_flight_bytes > 0 { now - self.progressed } else { Duration::ZERO };
-        let pause =
-            self.slots.iter().map(|slot| slot.longest_pause).fold(present_pause, Duration::max);
+        // One long pause is an election or a hiccup. Only a second one shows how the cluster works.
+        self.longest_pause = present_pause;
+        let mut second_pause = Duration::ZERO;
+        for slot in &self.slots {
+            second_pause = second_pause.max(slot.longest_pause.min(self.longest_pause));
+            self.longest_pause = self.longest_pause.max(slot.longest_pause);
+        }
         self.horizon =
-            (PAUSES * pause).max(LATENCIES * self.latency).clamp(HORIZON_MIN, HORIZON_MAX);
+            (PAUSES * second_pause).max(LATENCIES * self.latency).clamp(HORIZON_MIN, HORIZON_MAX);
         let recent = self.slots.iter().rev().take_while(|slot| now - slot.start <= self.horizon);
         self.limit_bytes = BASE_BYTES + recent.map(|slot| slot.size_bytes).sum::<u64>();
     }
