@@ -52,7 +52,7 @@ impl Backlog {
         self.latency_min = self.latency_min.min(latency);
 
         // The rest of the timeout is left for losses and elections.
-        let acceptable = self.latency_min + (self.timeout - self.latency_min) / 4;
+        let acceptable = self.latency_min + (self.timeout - self.latency_min) / 8;
         let by_rate = started.backlog_bytes as f64 * acceptable.div_duration_f64(latency);
         // A narrow link may pass a first burst at once. This still grows faster than the stream's slow start.
         let grown = self.limit_bytes + 3 * started.size_bytes;

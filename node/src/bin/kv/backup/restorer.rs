@@ -17,6 +17,8 @@ use super::backlog::{Backlog, Started};
 
 /// What a write counts in the backlog, besides its key and value. So sessions have room for all writes.
 const WRITE_BYTES: usize = 1 << 10;
+/// A write may take this many timeouts while others finish, because the rate of a link can drop suddenly.
+const TIMEOUTS_MAX: u32 = 8;
 /// The longest time until a signal is noticed.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -28,12 +30,17 @@ const CHECKS_MARK: u64 = 1 << 41;
 
 const OVERTAKEN: &str = "another kv restore has taken over. If that has finished, the cluster may hold keys of \
                          both backups; create it again with empty data directories";
+const NO_REPLY: &str = "no reply in time; see kv status, or raise --timeout-ms for a slow link";
 const ANOTHER_CLIENT: &str = "another client writes to this cluster";
 const QUOTA: &str = "the store has reached its quota; start all nodes with more memory, or a higher \
                      --quota-backend-bytes";
 
 pub(super) struct Restorer {
     proposer: Proposer,
+    /// The longest wait for any reply.
+    timeout: Duration,
+    /// When a request has last finished, or the wait for one has started.
+    progressed: Instant,
     /// The keys of the marks that this attempt sets and removes.
     pub marks: Vec<Vec<u8>>,
     backlog: Backlog,
@@ -55,7 +62,13 @@ impl Restorer {
             signal_hook::flag::register(signal, Arc::clone(&is_interrupted))?;
         }
         Ok(Restorer {
-            proposer: Proposer::connect_for_restore(&kv.cluster, kv.secret.as_ref(), kv.timeout)?,
+            proposer: Proposer::connect_for_restore(
+                &kv.cluster,
+                kv.secret.as_ref(),
+                kv.timeout * TIMEOUTS_MAX,
+            )?,
+            timeout: kv.timeout,
+            progressed: Instant::now(),
             marks: mark::keys(&kv.cluster),
             backlog: Backlog::new(kv.timeout),
             in_flight: HashMap::new(),
@@ -135,9 +148,13 @@ impl Restorer {
     }
 
     fn wait_until(&mut self, is_reached: fn(&Backlog) -> bool) -> Result<(), Stop> {
+        self.progressed = Instant::now();
         while !is_reached(&self.backlog) {
             if self.is_interrupted.load(Ordering::Relaxed) {
                 return Err(self.stopped("interrupted"));
+            }
+            if self.progressed.elapsed() > self.timeout {
+                return Err(self.stopped(NO_REPLY));
             }
             self.proposer.wait(POLL_INTERVAL);
             while let Some((tag, result)) = self.proposer.finished() {
@@ -181,7 +198,8 @@ impl Restorer {
 
     fn finish(&mut self, tag: u64, keys: u64) {
         let started = self.in_flight.remove(&tag).expect("each request finishes once");
-        self.backlog.finish(started, Instant::now());
+        self.progressed = Instant::now();
+        self.backlog.finish(started, self.progressed);
         if tag & RESTORES_KEYS != 0 {
             self.progress.add(keys);
         }
