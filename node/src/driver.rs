@@ -456,6 +456,11 @@ impl Driver {
         Sample::of(self, host.statistics())
     }
 
+    /// Returns the number of segments that the streams to other nodes have sent again.
+    pub fn repeated_segments(&self) -> u64 {
+        self.links.iter().map(|link| link.peer.repeats()).sum()
+    }
+
     /// Returns the load of each group. The writes of an embedder are for the first one.
     fn pressures(&self) -> Vec<Pressure> {
         let mut pressures = self.pending_writes.pressures(self.groups.now());

@@ -149,6 +149,8 @@ impl World {
             self.crash(at)?;
             self.restart(at)?;
         }
+        // With slow syncs, the write may arrive while a leader is being elected.
+        let usual_us = std::mem::replace(&mut self.plan.sync_us, 50..20_000);
         restorer.forget_timeout();
         self.clients[0] = restorer;
         let stamp = Stamp { created: 1, modified: 1, version: 1, lease: LeaseId::NONE };
@@ -158,6 +160,7 @@ impl World {
             b"",
         )]))))?;
         self.run_until(self.now_us() + HEALED_TIMEOUTS_MAX * self.plan.deadline_unit_us())?;
+        self.plan.sync_us = usual_us;
         self.start_restorer();
         self.operate(Call::Barrier).map(drop)
     }

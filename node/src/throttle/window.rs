@@ -5,8 +5,9 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// What may be in flight in addition, so that the window can grow from nothing.
-const BASE_BYTES: u64 = 128 << 10;
+const LIMIT_BYTES_MIN: u64 = 128 << 10;
+/// What may be in flight in addition, so that the window also grows if writes take the whole horizon.
+const GROWTH_BYTES: u64 = 32 << 10;
 const HORIZON_MIN: Duration = Duration::from_millis(400);
 const HORIZON_MAX: Duration = Duration::from_secs(3);
 /// A slow disk decides writes in batches, however few they are. The horizon covers this many pauses between them.
@@ -52,7 +53,7 @@ impl Window {
     pub fn new(now: Instant) -> Window {
         Window {
             in_flight_bytes: 0,
-            limit_bytes: BASE_BYTES,
+            limit_bytes: LIMIT_BYTES_MIN,
             horizon: HORIZON_MIN,
             longest_pause: Duration::ZERO,
             slots: VecDeque::new(),
@@ -123,6 +124,7 @@ impl Window {
         self.horizon =
             (PAUSES * second_pause).max(LATENCIES * self.latency).clamp(HORIZON_MIN, HORIZON_MAX);
         let recent = self.slots.iter().rev().take_while(|slot| now - slot.start <= self.horizon);
-        self.limit_bytes = BASE_BYTES + recent.map(|slot| slot.size_bytes).sum::<u64>();
+        self.limit_bytes =
+            LIMIT_BYTES_MIN.max(GROWTH_BYTES + recent.map(|slot| slot.size_bytes).sum::<u64>());
     }
 }

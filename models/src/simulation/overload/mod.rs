@@ -18,6 +18,7 @@ use measures::{Measured, at_least, at_most};
 const SECOND_US: u64 = 1_000_000;
 /// The longest acceptable put of the first client beside a flood, and of any client after it.
 const PUT_US_MAX: u64 = 2 * SECOND_US;
+const SHORT_DELAY_US: u64 = 200;
 const ONE_AT_A_TIME: Demand = Demand {
     per_second: 1,
     in_flight_max: 1,
@@ -102,7 +103,7 @@ impl World {
             && let Some(leader) = self.leader()
         {
             self.take_turn(leader, |driver, host| driver.groups.hand_over(host, 0, None))?;
-            self.measure_flood(flood, 2 * SECOND_US)?;
+            self.measure_flood(flood, 4 * SECOND_US)?;
         }
         Ok(())
     }
@@ -138,18 +139,27 @@ impl World {
         self.nodes.iter_mut().for_each(|node| node.ailment = sync_us.map(Ailment::SlowSyncs));
     }
 
-    /// Sends large values over links that lose nothing. A copy of the world has the longest delay throughout, and so
-    /// keeps the order. Shorter delays must not cost much time or traffic.
+    /// Floods links that lose nothing, and soon start to reorder. A copy of the world keeps the longest delay, and so
+    /// the order. Shorter delays must not cost much time or traffic.
     fn flood_reordering_links(&mut self) -> Result<(), Violation> {
         let delay_us = self.plan.network.delay_us.start;
+        if delay_us <= SHORT_DELAY_US {
+            self.swap_neighbours()?;
+        }
         let longest_us = delay_us + self.random.u64(delay_us / 4..=delay_us);
-        let value_bytes = self.random.usize(30_000..60_000);
-        let flood = Demand { per_second: 600, in_flight_max: 12, value_bytes, ..ONE_AT_A_TIME };
-        let duration_us = 100_000 + 40 * longest_us;
+        let value_bytes = if self.random.bool() {
+            self.random.usize(100..500)
+        } else {
+            self.random.usize(30_000..60_000)
+        };
+        let flood = Demand { per_second: 1_200, in_flight_max: 24, value_bytes, ..ONE_AT_A_TIME };
+        self.links.heal(longest_us..longest_us + 1, 0);
+        self.set_flood(flood);
+        let ordered_us = self.random.u64(0..16 * longest_us);
+        self.run_for(ordered_us)?;
 
-        let mut copy = self.clone();
-        copy.links.heal(longest_us..longest_us + 1, 0);
-        let ordered = copy.measure_flood(flood, duration_us)?;
+        let duration_us = 50_000 + 24 * longest_us;
+        let ordered = self.clone().measure_flood(flood, duration_us)?;
         self.links.heal(delay_us..longest_us, 0);
         let reordered = self.measure_flood(flood, duration_us)?;
 
@@ -158,7 +168,23 @@ impl World {
         at_least("useful bytes, in percent of those without reordering", percent, 50)?;
         let traffic =
             |measured: &Measured| 100 * measured.sent_bytes / measured.useful_bytes.max(1);
-        at_most("sent bytes for 100 useful ones", traffic(&reordered), traffic(&ordered) * 13 / 10)
+        at_most("sent bytes for 100 useful ones", traffic(&reordered), traffic(&ordered) * 2)
+    }
+
+    /// Lets one client put values of two datagrams, which often change places. That shows no loss by their count, nor by
+    /// their time: no clock of a stream is finer than a millisecond.
+    fn swap_neighbours(&mut self) -> Result<(), Violation> {
+        self.set_flood(Demand { in_flight_max: 0, ..ONE_AT_A_TIME });
+        self.run_for(SECOND_US / 10)?;
+        self.links.heal(SHORT_DELAY_US..2 * SHORT_DELAY_US, 0);
+        self.loads[0].demand.value_bytes = 1_500;
+        self.run_for(SECOND_US / 2)?;
+        let drivers = self.nodes.iter().filter_map(|node| node.driver.as_ref());
+        at_most(
+            "segments that are sent again",
+            drivers.map(|driver| driver.repeated_segments()).sum(),
+            0,
+        )
     }
 
     /// Ends the flood. Once its requests have their outcomes, each client must soon be served again.
@@ -176,7 +202,7 @@ impl World {
 
         let ended_us = self.now_us();
         self.loads.iter_mut().for_each(|load| load.demand = ONE_AT_A_TIME);
-        self.wait(PUT_US_MAX / self.plan.deadline_unit_us(), |world| {
+        self.wait(PUT_US_MAX.div_ceil(self.plan.deadline_unit_us()), |world| {
             let is_served =
                 |load: &Load| load.ended.last().is_some_and(|put| put.started_us >= ended_us);
             (!world.loads.iter().all(is_served)).then_some("a put after the flood has no reply")

@@ -150,6 +150,11 @@ impl PeerLink {
         self.packer.seal(if self.stream.allows_offload() { datagrams_max } else { 1 })
     }
 
+    /// See [`Stream::repeats`].
+    pub fn repeats(&self) -> u64 {
+        self.stream.repeats()
+    }
+
     /// Whether there is nothing to send, now or later.
     pub fn is_idle(&self) -> bool {
         self.packer.is_empty() && self.stream.is_idle()

@@ -212,6 +212,11 @@ impl<Label> Stream<Label> {
         self.sender.queued_bytes()
     }
 
+    /// Returns the number of segments that were sent again.
+    pub fn repeats(&self) -> u64 {
+        self.sender.repeats
+    }
+
     /// Whether the peer has left several probes in a row unanswered. It then gets nothing but probes.
     pub fn is_stalled(&self) -> bool {
         self.sender.is_stalled()

@@ -41,13 +41,17 @@ impl Requests {
         }
     }
 
-    /// Whether a request that no node holds would get its reply too late, and take the place of a newer one.
+    /// Whether a request that has waited behind many others would get its reply too late. If much newer ones wait, the
+    /// risk of that is enough.
     pub(super) fn is_too_late(&self, place: usize, now: Instant) -> bool {
         let Pending { kind, group, started, deadline, sent_count, .. } = self.pending[place];
-        (kind == Kind::Get || kind.is_command() && sent_count == 0)
-            && self.has_many()
-            && self.last_submission - started > self.timeout / 8
-            && now + 2 * self.groups[group.0 as usize].latency.expected() > deadline
+        let has_no_effect = kind == Kind::Get || kind.is_command() && sent_count == 0;
+        if !has_no_effect || !self.has_many() || now - started < self.timeout / 8 {
+            return false;
+        }
+        let latency = self.groups[group.0 as usize].latency.expected();
+        let has_newer = self.last_submission - started > self.timeout / 8;
+        deadline - now < if has_newer { 2 * latency } else { latency.min(self.timeout / 2) }
     }
 
     /// Lets the blocked requests follow the redirect of another request. Each would otherwise cross a slow link only

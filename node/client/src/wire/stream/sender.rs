@@ -72,6 +72,8 @@ pub struct Sender<Label> {
     offload: Offload,
     /// Whether the last call of `transmit` has repeated a segment.
     has_repeated: bool,
+    /// The number of segments that were sent again.
+    pub repeats: u64,
     round_trip: RoundTrip,
     reordering: Reordering,
     return_path: ReturnPath,
@@ -140,6 +142,7 @@ impl<Label> Sender<Label> {
             is_peer_active: false,
             offload: Offload::Untested,
             has_repeated: false,
+            repeats: 0,
             round_trip: RoundTrip::default(),
             reordering: Reordering::default(),
             return_path: ReturnPath::default(),
@@ -425,6 +428,7 @@ impl<Label> Sender<Label> {
                     SentSegment { overtaken: self.segments[at].overtaken, ..repeat };
                 self.lost_count -= 1;
                 self.has_repeated = true;
+                self.repeats += 1;
             }
         }
     }
