@@ -66,6 +66,10 @@ impl World {
     pub(super) fn end_faults(&mut self) -> Result<(), Violation> {
         self.converging = true;
         self.plan.turn_us = 0;
+        if self.plan.bottleneck.is_some() {
+            // A large value takes many round trips of its client, so these delays end, too.
+            self.plan.network.delay_us = 50..FAST_US;
+        }
         self.links.heal(50..FAST_US, 0);
         (self.plan.sync_us, self.plan.save_us) = (50..FAST_US, 100..1_000);
         self.plan.level_2.iter_mut().for_each(|level_2| level_2.apply_us = 50..FAST_US);

@@ -23,6 +23,8 @@ use tracing::debug;
 struct Source {
     /// The place of the client.
     place: usize,
+    /// The number of known addresses before this packet.
+    client_count: usize,
     is_renumbered: bool,
     /// Whether writes that need space must be refused.
     is_full: bool,
@@ -43,6 +45,7 @@ impl Driver {
         received: (&[u8], SocketAddr),
     ) -> bool {
         let cluster_id = self.cluster_id();
+        let client_count = self.clients.count();
         let format = match packet.format {
             Format::Four { cluster_id: theirs, .. } if ClusterId::differ(cluster_id, theirs) => {
                 return false;
@@ -56,7 +59,13 @@ impl Driver {
         let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
         let is_full =
             service::is_full(self.process.embedder.as_deref(), self.groups.at(0).replica());
-        let mut source = Source { place, is_renumbered, is_full, unannounced: Some(packet.format) };
+        let mut source = Source {
+            place,
+            client_count,
+            is_renumbered,
+            is_full,
+            unannounced: Some(packet.format),
+        };
         let (_, mut responder) = self.clients.at(place);
         responder.set_format(format, is_renumbered);
         responder.set_keys(&self.gate.keyring.keys()[secret]);
@@ -141,7 +150,7 @@ impl Driver {
                 Some((group, self.copies.read(host, &self.groups, group, (Index(index), from))))
             }
             RequestBody::Members(change) => Some((group, self.members(host, group, change))),
-            RequestBody::Status => Some((group, self.status(host))),
+            RequestBody::Status => Some((group, self.status(host, source.client_count))),
         };
         if let Some((group, body)) = response {
             self.clients.at(source.place).1.give(Response { client, number, group, body });
@@ -259,8 +268,9 @@ impl Driver {
         )
     }
 
-    fn status(&mut self, host: &dyn Host) -> ResponseBody {
-        let report = self.report.take().unwrap_or_else(|| status::report(self, host).into());
+    fn status(&mut self, host: &dyn Host, client_count: usize) -> ResponseBody {
+        let report =
+            self.report.take().unwrap_or_else(|| status::report(self, host, client_count).into());
         ResponseBody::Status(self.report.insert(report).clone())
     }
 

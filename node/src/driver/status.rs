@@ -39,8 +39,8 @@ pub struct Process {
     pub embedder: Option<Arc<dyn Embedder>>,
 }
 
-/// Returns the status of the node.
-pub fn report(driver: &Driver, host: &dyn Host) -> String {
+/// Returns the status of the node. `client_count`: the number of known client addresses.
+pub fn report(driver: &Driver, host: &dyn Host, client_count: usize) -> String {
     let Driver { process, groups, drops, .. } = driver;
     let admission = &driver.peers.admission;
     let Process { node, boot, started, .. } = process;
@@ -69,7 +69,7 @@ pub fn report(driver: &Driver, host: &dyn Host) -> String {
         groups: shown,
         groups_left_out,
         log_lines_dropped: dropped_log_lines as u64,
-        clients: driver.clients.count(),
+        clients: client_count,
         bytes_in: traffic.received_bytes,
         bytes_out: traffic.sent_bytes,
         packets_in: traffic.received,
