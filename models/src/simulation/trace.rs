@@ -140,7 +140,7 @@ fn describe(node: NodeId, input: &Input<'_>) -> (Subject, String) {
         Input::Timeout(Timer::Retransmit) => {
             (Subject::Routine, format!("{node}'s retransmission timer fires"))
         }
-        Input::Synced(_) => (Subject::Routine, format!("{node}'s oldest write is on disk")),
+        Input::Synced(_) => (Subject::Routine, format!("{node} checks what is on its disk")),
         Input::SnapshotSaved { index, .. } => {
             (Subject::Routine, format!("{node}'s snapshot of {index} is on disk"))
         }

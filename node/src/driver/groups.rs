@@ -260,7 +260,10 @@ impl Groups {
                 Handling::WakeAndStep => self.step(host, at, Input::Synced(synced)),
                 Handling::Step => {}
             }
-            if let Some(decision) = postpone_decision(&mut envelope) {
+            // A replica with a full log learns from the accept whether the leader waits for it.
+            if !self.groups[at].replica.is_full()
+                && let Some(decision) = postpone_decision(&mut envelope)
+            {
                 self.groups[at].decision = Some(decision);
             }
             self.step(host, at, Input::Message(envelope));

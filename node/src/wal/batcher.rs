@@ -1,4 +1,4 @@
-//! Decides what each write to the log contains, and which files are no longer needed. The caller writes the
+//! Decides what each write to the log contains, and which files can be removed. The caller writes the
 //! batches, and reports the progress.
 
 mod shrink;

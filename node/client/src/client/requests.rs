@@ -90,8 +90,9 @@ pub(super) struct Requests {
 #[derive(Clone)]
 struct Group {
     members: Arc<[NodeId]>,
-    /// The node that sent the latest reply.
+    /// The node that sent the latest reply, and when that arrived.
     leader: Option<NodeId>,
+    replied: Option<Instant>,
     read_retries: Retries,
     write_retries: Retries,
     latency: Latency,
@@ -143,6 +144,7 @@ impl Requests {
         let group = |group| Group {
             members: table.preference(group).iter().copied().chain(joined()).collect(),
             leader: None,
+            replied: None,
             read_retries: Retries::default(),
             write_retries: Retries::default(),
             latency: Latency::default(),
@@ -385,15 +387,22 @@ impl Requests {
                     && !pending.is_refused
                     && pending.blocked_at.is_none();
                 if is_unanswered && pending.kind.has_leader() {
-                    self.groups[pending.group.0 as usize].leader = None;
+                    let group = &mut self.groups[pending.group.0 as usize];
+                    if group.replied <= Some(pending.sent) {
+                        group.leader = None;
+                    }
                 }
                 self.give_up(place, self.cause_of_silence(place), now);
                 continue;
             }
-            match pending.search.as_ref().filter(|_| !pending.is_parked).map(Search::until) {
-                Some(until) if until <= now => self.time_out(place, now),
-                Some(until) => self.next_check = self.next_check.min(until),
-                None => {}
+            if !pending.is_parked
+                && let Some(until) = pending.search.as_ref().map(Search::until)
+            {
+                if until <= now {
+                    self.time_out(place, now);
+                } else {
+                    self.next_check = self.next_check.min(until);
+                }
             }
             self.next_check = self.next_check.min(self.pending[place].deadline);
         }
@@ -425,9 +434,12 @@ impl Requests {
     /// token.
     fn send_again(&mut self, node: NodeId) {
         for place in 0..self.pending.len() {
-            let Pending { number, search, is_parked, .. } = &self.pending[place];
-            let is_there = search.as_ref().is_some_and(|search| search.target() == node);
-            if *number != 0 && is_there && !is_parked {
+            let Pending { search: Some(search), is_parked, .. } = &mut self.pending[place] else {
+                continue;
+            };
+            // The search may have gone on before the token arrived. By its next probe, that would be outdated again.
+            search.note_alive(node);
+            if search.target() == node && !*is_parked {
                 self.queue(place);
             }
         }
@@ -437,8 +449,9 @@ impl Requests {
         let Pending { kind, group, sent, sent_count, ticket, .. } = self.pending[place];
         let timeout = self.pending[place].search.as_ref().and_then(Search::first_timeout);
         if let ResponseBody::Reply(_) = response.body {
-            let Group { leader, latency, .. } = &mut self.groups[group.0 as usize];
+            let Group { leader, replied, latency, .. } = &mut self.groups[group.0 as usize];
             *leader = Some(from);
+            *replied = Some(now);
             match timeout {
                 Some(timeout) => latency.back_off(timeout),
                 None => latency.add(now.saturating_duration_since(sent)),

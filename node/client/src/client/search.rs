@@ -145,9 +145,14 @@ impl Search {
         self.until = (now + self.wait.max(least.min(half))).min(self.deadline);
     }
 
+    /// Notes that a node runs, so the next redirect to it is followed at once.
+    pub fn note_alive(&mut self, node: NodeId) {
+        self.unresponsive.take_if(|(unresponsive, _)| *unresponsive == node);
+    }
+
     /// Waits for a whole timeout for a node that has just acted as the leader.
     pub fn continue_at(&mut self, leader: NodeId, now: Instant) {
-        self.unresponsive.take_if(|(unresponsive, _)| *unresponsive == leader);
+        self.note_alive(leader);
         self.is_guess = false;
         self.origin = leader;
         self.hops = 0;
@@ -193,7 +198,7 @@ impl Search {
         now: Instant,
     ) -> Step {
         let is_current = from == self.target && self.awaited != Awaited::Pause;
-        self.unresponsive.take_if(|(unresponsive, _)| *unresponsive == from);
+        self.note_alive(from);
         match body {
             ResponseBody::Redirect(_) | ResponseBody::Joined { .. } if is_route => Step::Done,
             ResponseBody::Redirect(leader) if is_current => self.redirect(*leader, now),

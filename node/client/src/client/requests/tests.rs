@@ -188,3 +188,20 @@ fn member_in_a_late_redirect_is_tried_by_all_requests() {
     let search = requests.pending[1].search.as_ref().expect("it is pending");
     assert_eq!(search.nodes()[..], [NODE, NodeId(4)]);
 }
+
+#[test]
+fn distant_leader_is_awaited_again_after_its_late_challenge() {
+    let mut now = Instant::now();
+    let mut requests = requests_to_three(TIMEOUT, now);
+    requests.submit(1, Request::Get { key: b"k" }, now);
+    now += Duration::from_millis(100);
+    requests.check_time(now);
+    requests.handle_event(NODE, Event::Challenge, now);
+
+    let number = requests.pending[0].number;
+    let redirect =
+        Response { client: 7, number, group: GroupId(0), body: ResponseBody::Redirect(Some(NODE)) };
+    requests.handle_event(NodeId(2), Event::Response(redirect), now);
+    let search = requests.pending[0].search.as_ref().expect("it is pending");
+    assert_eq!((search.target(), search.until() - now), (NODE, Duration::from_millis(150)));
+}

@@ -109,3 +109,35 @@ fn all_requests_are_repeated_when_the_oldest_has_found_another_leader() {
     uploading.respond_to_oldest(NodeId(2), ResponseBody::Reply(Reply::Put));
     assert_eq!(uploading.count_sent(100), COUNT - 1);
 }
+
+#[test]
+fn refusal_is_definite_only_for_the_only_copy() {
+    for has_other_copy in [false, true] {
+        let mut uploading = Uploading::new(usize::MAX);
+        let mut leader = NodeId(1);
+        if has_other_copy {
+            // A deposed leader redirects the writes in its log, which its successor may decide.
+            leader = NodeId(2);
+            uploading.respond_to_oldest(NodeId(1), ResponseBody::Redirect(Some(leader)));
+            assert_eq!(uploading.count_sent(1), 1);
+        }
+        let Uploading { mut requests, link } = uploading;
+        let number = requests.pending[0].number;
+        for (number, body) in
+            [(flip_number(number), WriteState::Refused.encode()), (number, ResponseBody::Busy)]
+        {
+            requests.handle_event(
+                leader,
+                Event::Response(Response { client: 7, number, group: GroupId(0), body }),
+                link.now,
+            );
+        }
+        requests.check_time(link.now + TIMEOUT);
+        let expected = if has_other_copy {
+            Outcome::Indeterminate(Cause::NoReply)
+        } else {
+            Outcome::Fail(Failure::NotSent(Cause::OVERLOADED))
+        };
+        assert_eq!(requests.completion().map(|completion| completion.outcome), Some(expected));
+    }
+}
