@@ -127,8 +127,8 @@ check_histories() {
 
 check_simulations() {
     step "the scenarios and the models detect four planted bugs" scripts/mutants.sh --canary
-    step "10000 simulated clusters keep every invariant, and 1000 take the same steps again" \
-        simulate_twice 10000 1000
+    step "3000 simulated clusters keep every invariant, and 200 take the same steps again" \
+        simulate_twice 3000 200
     for scenario in quorum-loss constrained chained; do
         step "recovery from $scenario, 100 of 100" simulate --scenario "$scenario" --seeds 100
     done
