@@ -2,7 +2,8 @@
 //! throttle for its clients, and `quorate-etcd` one for its connections. The caller passes the time in.
 //!
 //! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A burst only
-//! waits. If the queue stands for seconds, it is kept short: a write is refused at once if it would wait for long.
+//! waits. If the queue stands for seconds, it is kept short: a write is refused at once if it would wait for long
+//! behind others of its client, and otherwise when it is overdue.
 //!
 //! Sources: Golestani, A self-clocked fair queueing scheme for broadband applications (1994); Nichols and Jacobson,
 //! Controlling queue delay (2012).
@@ -17,6 +18,9 @@ use window::Window;
 
 /// What a write counts besides its bytes: its headers, and the work for it.
 const OVERHEAD_BYTES: u64 = 100;
+/// The size of a write beyond this delays only the next write of its client. Otherwise a large one would always be
+/// overdue before its turn.
+const RANKED_BYTES_MAX: u64 = 1 << 10;
 /// A queue that has not been empty for this long means overload. So does a refusal, for this long.
 const BURST_MAX: Duration = Duration::from_secs(2);
 const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
@@ -25,7 +29,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub struct Throttle<T> {
     window: Window,
-    /// By rank and client. The rank of a write exceeds that of its client's previous one by its size.
+    /// By rank and client. A client's ranks grow with the bytes of its writes.
     queue: BTreeMap<(u64, u64), Queued<T>>,
     /// The clients with queued writes.
     shares: BTreeMap<u64, Share>,
@@ -65,15 +69,16 @@ pub struct Pressure {
 }
 
 impl<T> Throttle<T> {
-    /// Creates a throttle whose queue holds about `queued_bytes_max` at most.
-    pub fn new(queued_bytes_max: u64, now: Instant) -> Throttle<T> {
+    /// Creates a throttle whose queue holds about `queued_bytes_max` at most. `sharers`: the number of throttles
+    /// that share these bytes, the links and the disk.
+    pub fn new(queued_bytes_max: u64, sharers: u64, now: Instant) -> Throttle<T> {
         Throttle {
-            window: Window::new(now),
+            window: Window::new(sharers, now),
             queue: BTreeMap::new(),
             shares: BTreeMap::new(),
             rank: 0,
             queued_bytes: 0,
-            queued_bytes_max,
+            queued_bytes_max: queued_bytes_max / sharers,
             emptied: now,
             next_sweep: now,
             refused: 0,
@@ -111,10 +116,11 @@ impl<T> Throttle<T> {
         let size_bytes = size_bytes as u64 + OVERHEAD_BYTES;
         let share =
             self.shares.entry(client).or_insert(Share { last_rank: self.rank, queued_bytes: 0 });
+        let rank = share.last_rank + size_bytes.min(RANKED_BYTES_MAX);
         share.last_rank += size_bytes;
         share.queued_bytes += size_bytes;
         self.queued_bytes += size_bytes;
-        self.queue.insert((share.last_rank, client), Queued { write, size_bytes, arrived: now });
+        self.queue.insert((rank, client), Queued { write, size_bytes, arrived: now });
         Ok(())
     }
 
@@ -221,7 +227,7 @@ mod tests {
     /// 10 s.
     fn offer(per_ms: usize, batch: usize, period_ms: u32) -> ([Vec<Duration>; 2], Pressure) {
         let start = Instant::now();
-        let mut throttle = Throttle::new(16 << 20, start);
+        let mut throttle = Throttle::new(16 << 20, 1, start);
         let mut log = VecDeque::new();
         let mut latencies = [Vec::new(), Vec::new()];
         for ms in 0..30_000 {
@@ -272,9 +278,23 @@ mod tests {
     }
 
     #[test]
+    fn large_write_waits_for_one_round_of_the_clients_that_flood() {
+        let now = Instant::now();
+        let mut throttle = Throttle::new(16 << 20, 1, now);
+        for client in (0..20).cycle().take(2_000) {
+            throttle.enqueue(client, 800, false, now).unwrap();
+        }
+        throttle.enqueue(20, 64_000, true, now).unwrap();
+        assert_eq!(
+            std::iter::from_fn(|| throttle.start_next(now)).position(|(is_large, _)| is_large),
+            Some(20)
+        );
+    }
+
+    #[test]
     fn one_client_fills_only_half_of_the_queue() {
         let now = Instant::now();
-        let mut throttle = Throttle::new(100_000, now);
+        let mut throttle = Throttle::new(100_000, 1, now);
         assert_eq!((0..100).filter(|_| throttle.enqueue(1, 900, (), now).is_ok()).count(), 51);
         assert!(throttle.enqueue(2, 900, (), now).is_ok());
     }

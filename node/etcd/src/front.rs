@@ -290,8 +290,8 @@ impl Front {
         }
         let size_bytes = encoded.len();
         let (request, share) = match operation {
-            Operation::Renew(_) => (Request::Prompt(encoded), Share::Renewal),
-            Operation::Grant { .. } => (Request::Prompt(encoded), Share::Small),
+            Operation::Renew(_) => (Request::Renewal(encoded), Share::Renewal),
+            Operation::Grant { .. } => (Request::Prompt(encoded, connection), Share::Small),
             _ => (Request::Operation(encoded, connection), Share::of(size_bytes)),
         };
         let count = |error: &Error| {

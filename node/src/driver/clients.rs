@@ -247,6 +247,15 @@ impl Clients {
         }
     }
 
+    /// Whether the stream to a client holds the reply to this request.
+    pub fn has_queued_reply(&self, caller: Caller, number: u64) -> bool {
+        self.links[caller.link]
+            .outbox
+            .stream
+            .queued()
+            .any(|label| *label == (caller.client, number))
+    }
+
     /// Refuses a write that has not reached the log.
     pub fn refuse(&mut self, caller: Caller, number: u64, group: GroupId) {
         self.report_state(caller, number, group, WriteState::Refused);

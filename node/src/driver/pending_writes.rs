@@ -52,7 +52,7 @@ impl Write {
 
 impl PendingWrites {
     pub fn new(group_count: usize, now: Instant) -> PendingWrites {
-        let throttle = Throttle::new((QUEUED_WRITES_BYTES_MAX / group_count) as u64, now);
+        let throttle = Throttle::new(QUEUED_WRITES_BYTES_MAX as u64, group_count as u64, now);
         PendingWrites {
             writes: Vec::new(),
             free: Vec::new(),

@@ -250,7 +250,12 @@ impl Driver {
 
     fn state_of_write(&mut self, caller: Caller, number: u64) -> WriteState {
         let Some(earlier) = self.pending_writes.caller(caller.client, number) else {
-            return WriteState::Unknown;
+            // As a datagram, *unknown* would overtake a result that waits in the stream.
+            return if self.clients.has_queued_reply(caller, number) {
+                WriteState::Pending
+            } else {
+                WriteState::Unknown
+            };
         };
         earlier.follow(caller);
         WriteState::Pending

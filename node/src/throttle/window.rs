@@ -20,6 +20,8 @@ const SLOT: Duration = Duration::from_millis(25);
 
 #[derive(Clone)]
 pub struct Window {
+    /// The number of windows among which the constant parts of the limit are divided.
+    sharers: u64,
     in_flight_bytes: u64,
     pub limit_bytes: u64,
     horizon: Duration,
@@ -50,10 +52,11 @@ pub struct Permit {
 }
 
 impl Window {
-    pub fn new(now: Instant) -> Window {
+    pub fn new(sharers: u64, now: Instant) -> Window {
         Window {
+            sharers,
             in_flight_bytes: 0,
-            limit_bytes: LIMIT_BYTES_MIN,
+            limit_bytes: LIMIT_BYTES_MIN / sharers,
             horizon: HORIZON_MIN,
             longest_pause: Duration::ZERO,
             slots: VecDeque::new(),
@@ -124,7 +127,8 @@ impl Window {
         self.horizon =
             (PAUSES * second_pause).max(LATENCIES * self.latency).clamp(HORIZON_MIN, HORIZON_MAX);
         let recent = self.slots.iter().rev().take_while(|slot| now - slot.start <= self.horizon);
+        let recent_bytes: u64 = recent.map(|slot| slot.size_bytes).sum();
         self.limit_bytes =
-            LIMIT_BYTES_MIN.max(GROWTH_BYTES + recent.map(|slot| slot.size_bytes).sum::<u64>());
+            (LIMIT_BYTES_MIN / self.sharers).max(GROWTH_BYTES / self.sharers + recent_bytes);
     }
 }

@@ -374,6 +374,10 @@ impl Requests {
             return;
         }
         self.next_check = now + self.timeout;
+        for group in &mut self.groups {
+            group.read_retries.prune(&self.pending);
+            group.write_retries.prune(&self.pending);
+        }
         for place in 0..self.pending.len() {
             let pending = &mut self.pending[place];
             if pending.number == 0 {
@@ -586,7 +590,7 @@ impl Requests {
         self.next_check = self.next_check.min(search.until());
         pending.search = Some(search);
         pending.sent = now;
-        self.queue_new(place);
+        self.queue_new(place, now);
     }
 
     fn queue(&mut self, place: usize) {

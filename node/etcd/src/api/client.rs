@@ -14,7 +14,7 @@ use crate::users::tokens::Token;
 pub struct Client {
     pub front: Arc<Front>,
     /// The number of its connection.
-    connection: u64,
+    pub connection: u64,
     proof: Proof,
 }
 

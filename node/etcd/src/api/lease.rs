@@ -40,8 +40,13 @@ pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseRe
     let ttl = request.ttl.max(TTL_S_MIN);
     loop {
         let id = if request.id == 0 { fastrand::i64(1..) } else { request.id };
-        let (receipt, state) =
-            front.propose(&Operation::Grant { lease: LeaseId(id), ttl_s: ttl as u64 }).await?;
+        let (receipt, state) = front
+            .propose_checked(
+                &Operation::Grant { lease: LeaseId(id), ttl_s: ttl as u64 },
+                None,
+                client.connection,
+            )
+            .await?;
         if receipt.result != Err(Refusal::LeaseExists) || id == request.id {
             receipt.result?;
             return Ok(LeaseResponse { header: front.header(&state, receipt.after), id, ttl });

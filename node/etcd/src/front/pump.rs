@@ -45,7 +45,9 @@ pub enum Request {
     /// An encoded operation, and the connection of its client.
     Operation(Vec<u8>, u64),
     /// An encoded operation on a lease. Its client counts from the reply, so that does not wait for this node.
-    Prompt(Vec<u8>),
+    Prompt(Vec<u8>, u64),
+    /// As [`Request::Prompt`], but it bypasses the throttle.
+    Renewal(Vec<u8>),
     Upgrade(Upgrade),
     Barrier,
     /// Only wait for a state with this many entries.
@@ -95,7 +97,11 @@ pub fn start(
 ) -> io::Result<()> {
     let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
     let pump = Pump {
-        throttle: Throttle::new(front.budget.limit_bytes() as u64 / QUEUE_FRACTION, Instant::now()),
+        throttle: Throttle::new(
+            front.budget.limit_bytes() as u64 / QUEUE_FRACTION,
+            1,
+            Instant::now(),
+        ),
         now: Instant::now(),
         state: front.state(),
         applied: Index::ZERO,
@@ -177,7 +183,10 @@ impl Pump {
     fn request(&mut self, request: Request, caller: Caller) {
         let (operation, need, connection) = match request {
             Request::Operation(operation, connection) => (operation, Need::Applied, connection),
-            Request::Prompt(operation) => (operation, Need::Nothing, 0),
+            Request::Prompt(operation, connection) => (operation, Need::Nothing, connection),
+            Request::Renewal(operation) => {
+                return self.propose((operation, caller, Need::Nothing), None);
+            }
             Request::Upgrade(upgrade) => {
                 self.writes.insert(self.count, (caller, Need::Applied, None));
                 return self.proposer.upgrade(self.count, upgrade);
@@ -191,7 +200,7 @@ impl Pump {
         let size_bytes = operation.len();
         let write = (operation, caller, need);
         if let Some(permit) = self.throttle.start(size_bytes, self.now) {
-            self.propose(write, permit);
+            self.propose(write, Some(permit));
         } else if let Err((_, caller, _)) =
             self.throttle.enqueue(connection, size_bytes, write, self.now)
         {
@@ -199,7 +208,11 @@ impl Pump {
         }
     }
 
-    fn propose(&mut self, (operation, caller, need): (Vec<u8>, Caller, Need), permit: Permit) {
+    fn propose(
+        &mut self,
+        (operation, caller, need): (Vec<u8>, Caller, Need),
+        permit: Option<Permit>,
+    ) {
         self.count += 1;
         if self.writes.is_empty() {
             // Other clients may have evicted the sessions of an idle front.
@@ -207,7 +220,7 @@ impl Pump {
             self.proposer.retain_sessions(|id| id.0 > applied.0 || store.has_session(id));
         }
         self.proposer.propose(self.count, operation);
-        self.writes.insert(self.count, (caller, need, Some(permit)));
+        self.writes.insert(self.count, (caller, need, permit));
     }
 
     /// Sends and receives. Returns when to do that again.
@@ -221,7 +234,7 @@ impl Pump {
                 if caller.reply.is_closed() {
                     self.throttle.finish(permit, false, self.now);
                 } else {
-                    self.propose((operation, caller, need), permit);
+                    self.propose((operation, caller, need), Some(permit));
                 }
             }
             if self.may_send_barrier() {

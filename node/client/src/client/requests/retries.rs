@@ -17,6 +17,9 @@ use crate::wire::{GroupId, NodeId, Response, ResponseBody};
 /// For this time after a refusal, the number of requests at the leader does not grow.
 const REFUSAL_REMEMBERED: Duration = Duration::from_millis(100);
 
+/// After this time without any response, the cluster counts as unreachable, and no longer as overloaded.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
+
 /// From this many refused requests on, new ones wait behind them. A few may be refused for reasons of their own.
 const REFUSED_MIN: usize = 16;
 
@@ -29,6 +32,17 @@ pub(super) struct Retries {
     unanswered: VecDeque<(usize, u64)>,
     refused: VecDeque<(usize, u64)>,
     last_refusal: Option<Instant>,
+}
+
+impl Retries {
+    /// Forgets the requests that are no longer parked.
+    pub fn prune(&mut self, pending: &[Pending]) {
+        for parked in [&mut self.unanswered, &mut self.refused] {
+            parked.retain(|(place, number)| {
+                pending[*place].number == *number && pending[*place].is_parked
+            });
+        }
+    }
 }
 
 impl Requests {
@@ -50,10 +64,14 @@ impl Requests {
     }
 
     /// Sends a new request, unless many refused ones wait.
-    pub(super) fn queue_new(&mut self, place: usize) {
+    pub(super) fn queue_new(&mut self, place: usize, now: Instant) {
         let number = self.pending[place].number;
+        let is_recent = |responded: Instant| now < responded + SILENCE_MAX;
+        let responded = self.responded;
         match self.retries(place) {
-            Some(retries) if retries.refused.len() >= REFUSED_MIN => {
+            Some(retries)
+                if retries.refused.len() >= REFUSED_MIN && responded.is_some_and(is_recent) =>
+            {
                 retries.refused.push_back((place, number));
                 self.pending[place].is_parked = true;
                 self.pending[place].is_refused = true;
@@ -106,7 +124,16 @@ impl Requests {
                 retries.unanswered.pop_back().or_else(|| retries.refused.pop_back())
             })
         {
-            self.time_out(next, now);
+            let Pending { group, is_refused, search, .. } = &self.pending[next];
+            let is_untried =
+                *is_refused && search.as_ref().is_some_and(|search| search.awaits_reply());
+            if is_untried && let Some(leader) = self.groups[group.0 as usize].leader {
+                self.retries(next).expect("it was parked").searching = Some(next);
+                self.continue_at(next, leader, now);
+                self.queue(next);
+            } else {
+                self.time_out(next, now);
+            }
         }
     }
 
