@@ -33,6 +33,9 @@ const BEFORE_US: u64 = 1_000_000;
 /// The duration of the partition.
 const AFTER_US: u64 = 5_000_000;
 
+/// The longest pause of a client while no recovery is measured. A full load would take most of a run's time.
+const IDLE_US: u64 = 100_000;
+
 impl Scenario {
     pub fn run(self, seed: u64, is_traced: bool) -> Run<Measured> {
         let mut random = Rng::with_seed(seed);
@@ -51,7 +54,10 @@ impl Scenario {
     }
 
     fn measure(self, world: &mut World) -> Result<Measured, String> {
+        let busy_us = std::mem::replace(&mut world.plan.think_us, 0..IDLE_US);
         world.start()?;
+        world.run_until(BEFORE_US - IDLE_US)?;
+        world.plan.think_us = busy_us;
         world.run_until(BEFORE_US)?;
         let leader = world.leader().ok_or("no leader before the partition")?;
         let others: Vec<usize> = (0..world.plan.nodes).filter(|node| *node != leader).collect();
@@ -81,7 +87,10 @@ impl Scenario {
             let decided = world.decided_count();
             if recovered_us.is_none() && able(world.highest_leadership()) {
                 let base = *base.get_or_insert(decided);
-                recovered_us = (decided > base).then(|| world.now_us());
+                if decided > base {
+                    recovered_us = Some(world.now_us());
+                    world.plan.think_us = 0..IDLE_US;
+                }
             }
         }
         let timeout_us = world.plan.election_timeout_us() as f64;
