@@ -30,6 +30,8 @@ const TOLERATED_LOSS: f64 = 0.2;
 const LOSS_WEIGHT: f64 = 1.0 / 64.0;
 /// The longest burst, as a time at the pacing rate. Timers are no finer than 1 ms.
 const BURST_TIME: Duration = Duration::from_millis(2);
+/// The most by which late timers lengthen a burst.
+const WAKE_DELAY_MAX: Duration = Duration::from_millis(100);
 
 #[derive(Clone)]
 pub struct Congestion {
@@ -174,7 +176,16 @@ impl Congestion {
 
     /// Returns the earliest time for the next segment; none if it may be sent at any time.
     pub fn paced(&self) -> Option<Instant> {
-        self.paced_until?.checked_sub(BURST_TIME)
+        self.paced_until?.checked_sub(BURST_TIME + self.queueing.wake_delay)
+    }
+
+    /// Notes how late the sender has run for the pacer. On a busy host, it would otherwise send only one short burst in
+    /// each time slice.
+    pub fn note_wake(&mut self, delay: Duration) {
+        let delay = delay.saturating_sub(BURST_TIME).min(WAKE_DELAY_MAX);
+        // A single late wake may be a pause, after which a long burst would only overflow a queue.
+        let wake_delay = &mut self.queueing.wake_delay;
+        *wake_delay = delay.min(2 * *wake_delay + BURST_TIME);
     }
 
     /// Lets the next segment leave at once. Call it when none is in flight, so that the path is empty.

@@ -51,6 +51,8 @@ pub struct Queueing {
     round_batch_bytes: usize,
     /// All bytes that were acknowledged in this round trip.
     round_bytes: usize,
+    /// How late this host has recently run the sender. The path has not caused that part of a delay.
+    pub wake_delay: Duration,
 }
 
 /// The stream's part of the queue, throughout one round trip.
@@ -77,6 +79,7 @@ impl Default for Queueing {
             batch: None,
             round_batch_bytes: 0,
             round_bytes: 0,
+            wake_delay: Duration::ZERO,
         }
     }
 }
@@ -124,7 +127,9 @@ impl Queueing {
     /// Whether the window may grow. The end of the round trip would be too late to stop a slow start.
     pub fn allows_growth(&self) -> bool {
         let added_max = if self.is_shared { self.allowance() } else { HARMLESS_DELAY };
-        !self.is_draining() && self.latest_delay.saturating_sub(self.shared_delay) <= added_max
+        !self.is_draining()
+            && self.latest_delay.saturating_sub(self.shared_delay)
+                <= added_max + 2 * self.wake_delay
     }
 
     /// Ends a round trip with at least one sample.
@@ -140,7 +145,8 @@ impl Queueing {
         self.period_rounds = self.period_rounds.saturating_add(1);
         self.is_shared |= self.seems_shared();
 
-        let added = delay - self.shared_delay;
+        let added = (delay - self.shared_delay).saturating_sub(2 * self.wake_delay);
+        self.wake_delay = self.wake_delay * 7 / 8;
         let is_excess = added > self.allowance();
         let is_host_busy = is_batched && added <= HARMLESS_DELAY;
         let is_too_large = is_excess && !is_host_busy;

@@ -57,6 +57,8 @@ pub struct Sender<Label> {
     highest_arrived: Option<u64>,
     /// When the next segment before that packet counts as lost.
     loss_due: Option<Instant>,
+    /// The time for which the pacer has asked at the last transmission.
+    pacer_due: Option<Instant>,
     /// See [`Ack::known_end`].
     known_end: u64,
     /// When the latest segment or probe was sent.
@@ -134,6 +136,7 @@ impl<Label> Sender<Label> {
             next_packet: 0,
             highest_arrived: None,
             loss_due: None,
+            pacer_due: None,
             known_end: 0,
             last_sent: None,
             timeout_start: None,
@@ -174,6 +177,7 @@ impl<Label> Sender<Label> {
         self.stream = None;
         self.bytes = Vec::new();
         self.start = 0;
+        self.pacer_due = None;
         self.acknowledged = 0;
         self.sent = 0;
         self.messages = VecDeque::new();
@@ -240,11 +244,15 @@ impl<Label> Sender<Label> {
             self.mark_lost(now);
         }
 
+        if let Some(due) = self.pacer_due.filter(|due| *due <= now) {
+            self.congestion.note_wake(now - due);
+        }
         if self.in_flight_bytes == 0 {
             self.congestion.reset_pacer();
         }
         self.send_lost(packer, now);
         self.send_new(packer, now);
+        self.pacer_due = self.paced();
 
         if self.probe_due().is_some_and(|due| due <= now) {
             self.send(packer, self.sent..self.sent, now);
@@ -260,9 +268,10 @@ impl<Label> Sender<Label> {
         if self.messages.is_empty() {
             return None;
         }
-        let has_more = self.lost_count > 0 || self.has_new();
-        let paced = if has_more && self.has_window() { self.congestion.paced() } else { None };
-        [paced, self.loss_due, self.probe_due(), self.early_probe_due()].into_iter().flatten().min()
+        [self.paced(), self.loss_due, self.probe_due(), self.early_probe_due()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     pub fn allows_offload(&self) -> bool {
@@ -496,6 +505,12 @@ impl<Label> Sender<Label> {
     fn awaits_ack(&self) -> bool {
         let awaits_report = self.lost_count == 0 && !self.segments.is_empty();
         self.in_flight_bytes > 0 || awaits_report || self.is_stalled()
+    }
+
+    /// Returns when the pacer allows the next segment, if nothing else holds that back.
+    fn paced(&self) -> Option<Instant> {
+        let has_more = self.lost_count > 0 || self.has_new();
+        if has_more && self.has_window() { self.congestion.paced() } else { None }
     }
 
     fn may_send(&self, now: Instant) -> bool {

@@ -58,6 +58,8 @@ pub struct Path {
     pub added_delay_ms: u64,
     /// By how many parts per million the node's clock is slower.
     pub drift_ppm: u32,
+    /// The least time between two turns of the ends, as on a busy host.
+    pub slice_ms: u64,
 }
 
 fn content(number: u64) -> Vec<u8> {
@@ -130,7 +132,7 @@ impl Pair {
         let deadline = self.now + duration;
         while self.now < deadline {
             let Some(next) = self.next_event(path) else { return };
-            self.advance(path, next);
+            self.advance(path, next.max(self.now + Duration::from_millis(path.slice_ms)));
         }
     }
 

@@ -255,3 +255,15 @@ fn heartbeat_from_a_new_disk_ends_the_backoff_of_the_probes() {
     assert_eq!(pair.finish(Path::default()), [2]);
     assert!(pair.now - start < Duration::from_millis(150), "{:?}", pair.now - start);
 }
+
+#[test]
+fn sender_on_a_busy_host_sends_more_than_one_burst_in_each_time_slice() {
+    let idle = Path { kbit_per_s: Some([40_000; 2]), ..Path::default() };
+    let busy = Path { slice_ms: 50, ..idle };
+    let mut pair = Pair::new();
+    pair.saturate(idle, Duration::from_millis(100));
+    pair.saturate(busy, Duration::from_secs(3));
+    let share = pair.saturate(busy, Duration::from_secs(3));
+    // The window allows 0.066 in round trips of two slices. Bursts of the usual length would reach half of that.
+    assert!(share > 0.05, "{share}");
+}
