@@ -43,6 +43,12 @@ impl Nonces {
         Nonces(None)
     }
 
+    /// Returns a constant sequence, for a cluster without a secret. Everybody knows its keys, so a repeated nonce reveals
+    /// nothing, and a simulated cluster needs no random numbers.
+    pub fn without_secret() -> Nonces {
+        Nonces(Some(0))
+    }
+
     fn next(&mut self) -> [u8; NONCE_BYTES] {
         let number = self.0.get_or_insert_with(|| {
             let mut bytes = [0; 16];

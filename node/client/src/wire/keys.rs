@@ -63,6 +63,11 @@ impl Keys {
         links.insert(at, Link { peer, inbound, outbound });
     }
 
+    /// Whether there is no secret, so that everybody can derive the keys.
+    pub(super) fn are_public(&self) -> bool {
+        self.secret.is_empty()
+    }
+
     /// Returns the ids of all peers.
     pub(super) fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.links.iter().map(|link| link.peer)

@@ -297,6 +297,7 @@ impl Header {
 #[derive(Clone)]
 pub(super) struct Sealer {
     pub key: Key,
+    is_key_public: bool,
     boot: u64,
     /// The cipher of the latest encrypted packet.
     cipher: Option<Box<Cipher>>,
@@ -306,7 +307,7 @@ impl Sealer {
     /// Creates a sealer for packets to `to`. Panics if `keys` has no key for it.
     pub fn new(keys: &Keys, to: NodeId, boot: u64) -> Sealer {
         let key = keys.link(to).expect("there is a key for every peer").outbound;
-        Sealer { key, boot, cipher: None }
+        Sealer { key, is_key_public: keys.are_public(), boot, cipher: None }
     }
 
     /// Fills in the number and the tag of a packet, which must have a header and space for the tag. Encrypts
@@ -321,6 +322,10 @@ impl Sealer {
         let series = Series::of(self.boot, number);
         self.cipher.take_if(|cipher| cipher.series != series);
         let cipher = self.cipher.get_or_insert_with(|| Box::new(Cipher::new(&self.key, series)));
-        cipher.seal(packet, nonces);
+        if self.is_key_public {
+            cipher.seal(packet, &mut Nonces::without_secret());
+        } else {
+            cipher.seal(packet, nonces);
+        }
     }
 }
