@@ -12,6 +12,7 @@ mod listener;
 mod meter;
 mod metrics;
 mod pieces;
+mod quantum;
 mod routes;
 pub mod tls;
 mod upload;

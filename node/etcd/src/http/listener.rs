@@ -1,12 +1,14 @@
 //! Accepts connections, of HTTP/1 and HTTP/2, with or without TLS.
 
 use std::convert::Infallible;
+use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::pin::pin;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 use std::{fmt, io};
 
+use futures_util::FutureExt;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
@@ -18,6 +20,7 @@ use tracing::{debug, warn};
 
 use super::authority::Lenient;
 use super::connections::{Connection, Connections};
+use super::quantum::Quantum;
 use super::{Tls, routes};
 use crate::cli::Url;
 use crate::front::{Condition, Front};
@@ -247,14 +250,21 @@ impl Port {
             let response = routes::respond(&self, request, connection.clone());
             async { Ok::<_, Infallible>(response.await) }
         });
-        let mut served =
-            pin!(builder.serve_connection(TokioIo::new(Lenient::new(stream)), service));
-        tokio::select! {
-            biased;
-            ended = served.as_mut() => return ended.map_err(io::Error::other),
-            _ = condition.wait_for(|it| *it == Condition::Stopped) => {}
-        }
-        served.as_mut().graceful_shutdown();
-        served.await.map_err(io::Error::other)
+        let quantum = Quantum::default();
+        let stream = TokioIo::new(quantum.limit(Lenient::new(stream)));
+        let mut served = pin!(builder.serve_connection(stream, service));
+        let mut stopped =
+            pin!(condition.wait_for(|condition| *condition == Condition::Stopped).map(drop).fuse());
+        poll_fn(|context| {
+            quantum.renew();
+            let polled = served.as_mut().poll(context);
+            // After the connection has read the requests that have already arrived.
+            if polled.is_pending() && stopped.as_mut().poll(context).is_ready() {
+                served.as_mut().graceful_shutdown();
+                context.waker().wake_by_ref();
+            }
+            polled.map_err(io::Error::other)
+        })
+        .await
     }
 }
