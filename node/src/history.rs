@@ -17,6 +17,7 @@ use crate::storage::{self, BLOCK_BYTES, Disk, NewFile, Storage};
 use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 use tracing::warn;
 
@@ -69,11 +70,12 @@ impl Files {
     }
 
     /// Writes the revisions of `view` that no file has, except for the newest, which an image has.
-    pub fn save(&mut self, view: View<'_>) {
+    /// `is_urgent`: whether to write without pauses for the log.
+    pub fn save(&mut self, view: View<'_>, is_urgent: &AtomicBool) {
         let saved = self.spans.back().map_or(0, |(_, last, _)| *last);
         let (first, last) = (view.oldest().max(saved + 1), view.revision() - 1);
         if first <= last {
-            match self.write(view, first, last) {
+            match self.write(view, first, last, is_urgent) {
                 Ok(()) => self.spans.push_back((first, last, Instant::now())),
                 Err(error) => warn!("after a restart, the history may start later: {error}"),
             }
@@ -91,14 +93,20 @@ impl Files {
         }
     }
 
-    fn write(&self, view: View<'_>, first: Revision, last: Revision) -> io::Result<()> {
+    fn write(
+        &self,
+        view: View<'_>,
+        first: Revision,
+        last: Revision,
+        is_urgent: &AtomicBool,
+    ) -> io::Result<()> {
         let mut file = NewFile::create(&Disk, &self.dir, &name(first, last))?;
         let (mut bytes, mut checksum) = (HEADER.to_vec(), 0);
         let written = (first..=last).rev().try_for_each(|revision| {
             Earlier::encode(view.changes(revision).expect("it is in the history"), &mut bytes);
             if bytes.len() >= BLOCK_BYTES || revision == first {
                 checksum = crc32c::crc32c_append(checksum, &bytes);
-                file.write(&bytes)?;
+                file.write_beside_log(&bytes, is_urgent)?;
                 bytes.clear();
             }
             Ok(())

@@ -20,9 +20,7 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
-use std::time::Duration;
+use std::sync::atomic::AtomicBool;
 
 /// The version of the file format.
 pub const VERSION: u16 = 2;
@@ -102,18 +100,16 @@ impl<S: Storage> Images<S> {
     ) -> io::Result<Result<(Image, T), Malformed>> {
         let name = name(group, index);
         let mut file = NewFile::create(&self.storage, &self.dir, &name)?;
-        let mut written = file.write(&header(group, index));
+        let mut written = file.write(&header(group, index)).map(drop);
         let mut checksums = Checksums::default();
         encode(&mut |piece| {
             checksums.add(piece);
             if written.is_ok() {
-                written = file.write(piece);
-                let busy = *written.as_ref().unwrap_or(&Duration::ZERO);
-                if rests && !busy.is_zero() {
-                    // The next piece reuses these pages. Fresh ones cost more than the write itself.
-                    written = file.drop_cache().map(|()| busy);
-                }
-                thread::sleep(rest(busy, !rests || self.is_urgent.load(Ordering::Relaxed)));
+                written = if rests {
+                    file.write_beside_log(piece, &self.is_urgent)
+                } else {
+                    file.write(piece).map(drop)
+                };
             }
         });
         written?;
@@ -194,13 +190,6 @@ impl Checksums {
     }
 }
 
-/// Returns how long to pause after a piece that kept the disk `busy`, so that the log can use the
-/// disk: the same time, or zero if `is_urgent`. It is at most a second, because the process may
-/// only have been frozen.
-fn rest(busy: Duration, is_urgent: bool) -> Duration {
-    if is_urgent { Duration::ZERO } else { busy.min(Duration::from_secs(1)) }
-}
-
 /// Returns the file name of an image.
 pub fn name(group: GroupId, index: Index) -> String {
     format!("snapshot-{}-{:016}.img", group.0, index.0)
@@ -236,16 +225,3 @@ impl fmt::Display for Unusable {
 }
 
 impl std::error::Error for Unusable {}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pause_between_pieces_is_limited_and_omitted_if_writes_wait() {
-        let busy = Duration::from_millis(8);
-        assert_eq!(rest(busy, false), busy);
-        assert_eq!(rest(Duration::from_secs(900), false), Duration::from_secs(1));
-        assert_eq!(rest(busy, true), Duration::ZERO);
-    }
-}

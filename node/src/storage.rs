@@ -2,11 +2,13 @@
 //! fills up, and loses unsynced data in a crash, in any order.
 
 mod appender;
+mod pacing;
 mod sparse;
 
 use crate::protocol::ImageBytes;
 use crate::{identity, snapshot, wal};
 use appender::Appender;
+use pacing::Pacing;
 use std::borrow::Cow;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -140,6 +142,7 @@ pub struct NewFile<S: Storage> {
     piece: Vec<u8>,
     /// The position of `piece` in the file.
     offset: u64,
+    pacing: Pacing,
 }
 
 impl<S: Storage> NewFile<S> {
@@ -147,7 +150,15 @@ impl<S: Storage> NewFile<S> {
     pub fn create(storage: &S, dir: &Path, name: &str) -> io::Result<NewFile<S>> {
         let file = storage.create(&unfinished(dir, name))?;
         let (storage, dir, name) = (storage.clone(), dir.to_owned(), name.to_owned());
-        Ok(NewFile { storage, dir, name, file, piece: Vec::new(), offset: 0 })
+        Ok(NewFile {
+            storage,
+            dir,
+            name,
+            file,
+            piece: Vec::new(),
+            offset: 0,
+            pacing: Pacing::FIRST,
+        })
     }
 
     /// Appends `bytes`. Returns how long this kept the disk busy; zero if they were only buffered.
@@ -161,6 +172,26 @@ impl<S: Storage> NewFile<S> {
         Ok(started.elapsed())
     }
 
+    /// Appends `bytes` while the node serves, and pauses after each piece, unless `is_urgent`.
+    pub(crate) fn write_beside_log(
+        &mut self,
+        bytes: &[u8],
+        is_urgent: &AtomicBool,
+    ) -> io::Result<()> {
+        self.piece.extend_from_slice(bytes);
+        if self.piece.len() < self.pacing.piece_bytes {
+            return Ok(());
+        }
+        let started = Instant::now();
+        self.sync()?;
+        self.pacing = self.pacing.next(started.elapsed(), is_urgent.load(Ordering::Relaxed));
+
+        // The next piece reuses these pages. Fresh ones cost more than the write itself.
+        self.storage.drop_cache(&mut self.file)?;
+        std::thread::sleep(self.pacing.pause);
+        Ok(())
+    }
+
     /// Makes the written bytes durable. Returns the path of the unfinished file.
     pub fn sync(&mut self) -> io::Result<PathBuf> {
         self.storage.write_at(&mut self.file, &self.piece, self.offset)?;
@@ -168,11 +199,6 @@ impl<S: Storage> NewFile<S> {
         self.piece.clear();
         self.storage.sync(&mut self.file)?;
         Ok(unfinished(&self.dir, &self.name))
-    }
-
-    /// Frees the memory in which the operating system keeps the durable bytes.
-    pub(crate) fn drop_cache(&mut self) -> io::Result<()> {
-        self.storage.drop_cache(&mut self.file)
     }
 
     /// Removes the file if it is not finished.

@@ -33,7 +33,7 @@ pub fn start(
         match (&mut history, &order) {
             (Some(files), Order::Save(_, Save { content: Content::State(state), .. })) => {
                 if let Some(view) = state.machine.view() {
-                    files.save(view);
+                    files.save(view, &images.is_urgent);
                 }
             }
             (Some(files), Order::RetireHistory(oldest)) => files.retire(*oldest, Instant::now()),
