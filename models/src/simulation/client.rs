@@ -13,7 +13,7 @@ use node::internal::{Proposer, Sizes, Unfinished};
 use node::kv::Reply;
 use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::NodeId;
-use node::wire::ResponseBody;
+use node::wire::{Response, ResponseBody};
 use quorate_consistency::check::{self, Operation, Seen};
 use std::collections::BTreeSet;
 use std::mem;
@@ -52,6 +52,10 @@ pub struct Client {
     is_persistent: bool,
     /// Whether a node of another life of the cluster has refused it.
     pub was_refused: bool,
+    /// Whether it has had a result since its start.
+    pub has_result: bool,
+    /// Whether the cluster was formatted again after such a result. It must get no further one.
+    pub is_former: bool,
 }
 
 #[derive(Clone)]
@@ -127,6 +131,8 @@ impl Client {
             until_us: None,
             is_persistent: false,
             was_refused: false,
+            has_result: false,
+            is_former: false,
         };
         client.read_file(file, now_us);
         client
@@ -297,6 +303,10 @@ impl Client {
         let events = mem::take(&mut link.events);
         let requests = mem::take(&mut link.sent);
         let datagrams = mem::take(&mut link.socket().outbox);
+        let is_result = |event: &Event| {
+            matches!(event, Event::Response(Response { body: ResponseBody::Reply(_), .. }))
+        };
+        self.has_result |= events.iter().any(|(_, event)| is_result(event));
         let end = match (self.proposer.finished(), self.proposer.completed()) {
             (None, None) => None,
             (Some((_, result)), None) => self.pending.take().map(|_| End::Called(result)),
@@ -347,6 +357,9 @@ impl Client {
         ids: &mut Counter,
     ) -> Result<Option<Recorded>, String> {
         let pending = self.pending.take().expect("an outcome follows an operation");
+        if self.is_former && matches!(outcome, Outcome::Ok(_)) {
+            return Err(format!("c{} is served by two lives of the cluster", self.own));
+        }
         let Some((key, action)) = pending.action else {
             let Outcome::Ok(_) = outcome else {
                 return Err(format!("unexpected outcome for a mark: {outcome:?}"));

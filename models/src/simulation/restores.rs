@@ -284,9 +284,11 @@ impl World {
         })?;
         let now_us = self.queue.now_us();
         for client in &mut self.clients {
-            match self.random.bool() {
-                true => _ = client.restart(Some(&file), now_us, &mut self.ids),
-                false => client.read_file(&file, now_us),
+            if self.random.bool() {
+                client.restart(Some(&file), now_us, &mut self.ids);
+            } else {
+                client.read_file(&file, now_us);
+                client.is_former = client.has_result;
             }
         }
         self.tally.effective(Fault::FormatAgain);
