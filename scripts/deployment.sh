@@ -9,6 +9,7 @@
 # Variables:
 #   BIN      directory with quorate-etcd, kv and checker; by default a release build of this checkout
 #   EARLIER  quorate-etcd of an earlier release; the cluster starts with it, and is upgraded member by member
+#   GOES_BACK  if set, the cluster also returns to EARLIER, and is upgraded again
 #   SERVER   another program to test, such as the path of etcd, as a control; etcd also needs etcdutl
 #   STEPS    the steps of each seed (6)    JOBS   the seeds that run at once (2)    ROUNDS   of --bench (9)
 # Needs python3, openssl, ip, tc and unshare. Exit codes: 0 passed, 1 failed, 254 could not run.

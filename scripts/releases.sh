@@ -7,10 +7,11 @@
 #   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
 #             the upgrade, nor disturb the others
 #   minor     upgrades clusters of 7925483, 6e8fbaa, 07bcf0e and 2fa2947 at levels 1 and 2 node by node under load,
-#             with old and new clients. No write may fail, and the history must be valid
+#             with old and new clients; and takes the last back again. No write may fail, and the history
+#             must be valid
 #   etcd      grows a cluster of quorate-etcd of 6e8fbaa by host names, upgrades it member by member under load,
 #             and moves it to new addresses, with deployment.sh
-#   last      the same from the last release, 2fa2947; CI runs this case
+#   last      the same from the last release, 2fa2947, and back to it; CI runs this case
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
@@ -242,6 +243,15 @@ roll() { # roll DIR GROUPS LEVEL: upgrades from the release in this directory
         settle "$new"
     done
     progress
+    # The last release has the same formats on disk, so nodes can return to it.
+    [ "$1" != "$last" ] || for id in 1 2 3; do
+        stop TERM "$id"
+        progress
+        start "$last" "$id"
+        settle "$last"
+        kv "$new" leader move "$id" >/dev/null
+        progress
+    done
     judge "rolling upgrade from ${1##*/}, groups: $2, level: $3"
 }
 
@@ -555,7 +565,7 @@ case_etcd() {
 }
 
 case_last() {
-    deploy "$last"
+    GOES_BACK=1 deploy "$last"
 }
 
 case_convert() {

@@ -1,5 +1,6 @@
 """The steps in the life of a deployment. etcd serves after each of them."""
 
+import os
 import random
 import time
 from collections.abc import Callable
@@ -13,6 +14,8 @@ from members import CallFailed, Cluster, Failure, Member, eventually
 
 MEMBERS_MAX = 5
 NAME_DELAY_S = 3
+# The share of packets that are lost during an upgrade.
+UPGRADE_LOSS = 0.03
 # Longer than a first member takes to found a cluster and to elect itself.
 EMPTY_START_S = 7
 # Many times what the queue of a narrow link holds.
@@ -57,10 +60,19 @@ class Deployment:
         member.stop()
 
     def upgrade(self) -> None:
-        self.cluster.program = self.program
+        earlier = self.cluster.program
+        self.cluster.network.loss = UPGRADE_LOSS
+        self.roll_to(self.program)
+        if os.environ.get("GOES_BACK"):
+            self.roll_to(earlier)
+            self.roll_to(self.program)
+        self.cluster.network.loss = 0
+
+    def roll_to(self, program: Path) -> None:
+        self.cluster.program = program
         for member in self.cluster.members:
             member.stop()
-            member.program = self.program
+            member.program = program
             self.cluster.start(member)
             member.await_service()
 

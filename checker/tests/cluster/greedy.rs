@@ -3,15 +3,17 @@
 
 use std::fs;
 use std::panic;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use node::client::{Completion, Done, Failure, Outcome, Pipeline, Request};
 use node::wire::NodeId;
+use quorate_lab::internal::Bottleneck;
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::harness::{Cluster, eventually, is_full, size};
+use crate::harness::{Cluster, UntilDropped, eventually, is_full, size};
 
 /// The limit for the memory of a node, in kB.
 const MEMORY_KB_MAX: u64 = 1_000_000;
@@ -142,4 +144,34 @@ fn greedy_clients_do_not_exhaust_the_nodes() {
     // On a machine that is busy with other tests, a node may be suspended for longer than an
     // election takes.
     assert!(elections == 0 || !is_full(), "{elections} elections");
+}
+
+#[test]
+#[ignore = "slow"]
+fn health_shows_an_overload_until_it_has_ended() {
+    let cluster = Cluster::start(3, 1);
+    cluster
+        .proxy
+        .limit_links(&cluster.links().0, Bottleneck { rate_kbit: 2_000, queue_bytes: 16_000 });
+    let is_over = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let _until = UntilDropped(&is_over);
+        scope.spawn(|| {
+            let mut flood = cluster.pipeline(Duration::from_secs(5));
+            while !is_over.load(Ordering::Relaxed) {
+                while flood.in_flight() < 1_000 {
+                    flood.submit(0, Request::Put { key: b"key", value: &[7; 2_000] });
+                }
+                flood.poll(Duration::from_millis(100));
+            }
+        });
+        eventually("kv health shows the overload", || {
+            let (code, text, _) = cluster.kv(&["health"]);
+            (code == Some(0) && text.contains("overloaded: group 0 refuses some writes"))
+                .then_some(())
+        });
+    });
+    eventually("the overload has ended", || {
+        (cluster.kv(&["health"]).1 == "serving: 1 of 1 group\n").then_some(())
+    });
 }
