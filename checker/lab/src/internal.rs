@@ -7,6 +7,7 @@ pub use crate::proxy::bottleneck::Bottleneck;
 pub use crate::proxy::late::{Late, Lateness};
 pub use crate::proxy::observer::Secrets;
 pub use crate::proxy::packet::Packet;
+pub use crate::proxy::power::PowerSwitch;
 pub use crate::proxy::traffic::MessageEvent;
 pub use crate::proxy::transport::Transport;
 pub use crate::sandbox::clock::check_time;

@@ -58,7 +58,9 @@ requests!(
     MarkLog,
     MarkLogCopier,
     GetWriteAge,
-    Capture
+    Capture,
+    SetPower,
+    SetCut
 );
 
 impl Request {
@@ -149,6 +151,16 @@ pub fn divert(from: Ipv4Addr, to: Ipv4Addr) {
 /// Ends [`divert`]. Returns `false` without effect while the guest has unread packets.
 pub fn restore(from: Ipv4Addr, to: Ipv4Addr) -> bool {
     tell(Request::Restore, [from.to_bits().into(), to.to_bits().into(), 0])
+}
+
+/// Switches a host off or on: see [`Connections`](crate::connections::Connections).
+pub fn set_power(host: Ipv4Addr, has_power: bool) {
+    tell(Request::SetPower, [host.to_bits().into(), has_power.into(), 0]);
+}
+
+/// Reports whether a link is cut, for the timeouts of TCP.
+pub fn set_cut(from: Ipv4Addr, to: Ipv4Addr, is_cut: bool) {
+    tell(Request::SetCut, [from.to_bits().into(), to.to_bits().into(), is_cut.into()]);
 }
 
 /// Lets the next thread that this one starts run freely, beside the scheduled threads. That is for a server on

@@ -22,6 +22,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub mod capture;
+pub mod connections;
 pub mod guest;
 pub mod isolation;
 
@@ -29,6 +30,8 @@ pub mod isolation;
 mod calls;
 #[cfg(target_arch = "x86_64")]
 mod clock;
+#[cfg(target_arch = "x86_64")]
+mod dead_peers;
 #[cfg(target_arch = "x86_64")]
 mod filter;
 #[cfg(target_arch = "x86_64")]
@@ -68,6 +71,8 @@ pub struct Options {
     pub line_buffered_dir: Option<std::path::PathBuf>,
     /// Gets the packets and the writes.
     pub capture: Option<capture::Capture>,
+    /// Whether hosts can be [switched off](guest::set_power), and TCP notices a dead peer.
+    pub has_dead_peers: bool,
 }
 
 /// What happened in a run.
@@ -95,6 +100,8 @@ pub struct Summary {
     pub refusals: Vec<String>,
     /// Those caveats that may also have made a sound program fail or wait.
     pub limits: Vec<Limit>,
+    /// The [half-open connections](connections::Connections::half_open) at the end of the record.
+    pub half_open: Vec<connections::End>,
     /// After a [halt](guest::halt): the threads that took the most real time before it.
     pub busiest: Vec<String>,
     /// The paths of all programs that ran.

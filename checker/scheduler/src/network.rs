@@ -7,6 +7,8 @@ use std::os::fd::OwnedFd;
 use rustix::io::{ioctl_fionread, read, write};
 
 use crate::capture::Event;
+use crate::connections::{End, Reset};
+use crate::dead_peers::DeadPeers;
 
 type Address = u32;
 
@@ -23,6 +25,8 @@ pub struct Network {
     packets: VecDeque<Vec<u8>>,
     /// See [`take_datagram_count`](crate::guest::take_datagram_count).
     pub datagrams: i64,
+    /// See [`Options::has_dead_peers`](crate::Options::has_dead_peers).
+    pub dead_peers: Option<DeadPeers>,
     /// The sequence number of the last SYN, by addresses and ports.
     syns: HashMap<[u8; 12], [u8; 4]>,
     buffer: Vec<u8>,
@@ -51,28 +55,72 @@ impl Network {
 
     /// Forwards packets, and the replies of the kernels to them, until there are none. `ready`: whether each
     /// host may have packets. The order does not depend on hosts that have none.
-    pub fn forward(&mut self, mut ready: Vec<bool>, watcher: Watcher<'_>) {
+    pub fn forward(&mut self, mut ready: Vec<bool>, now: u64, watcher: Watcher<'_>) {
         let mut buffer = std::mem::take(&mut self.buffer);
         buffer.resize(1 << 16, 0);
         while let Some(from) = ready.iter().position(|is_ready| *is_ready) {
             while let Ok(size_bytes) = read(&self.hosts[from].1, &mut buffer) {
-                if let Some(to) = self.pass_on(self.hosts[from].0, &buffer[..size_bytes], watcher) {
+                if let Some(to) =
+                    self.pass_on(self.hosts[from].0, &buffer[..size_bytes], now, watcher)
+                {
                     ready[to] = true;
                 }
             }
             ready[from] = false;
+            if self.send_resets(watcher) {
+                ready.fill(true);
+            }
         }
         self.buffer = buffer;
         self.flush();
     }
 
     /// Returns the position of the host that has got the packet.
-    fn pass_on(&mut self, from: Address, packet: &[u8], watcher: Watcher<'_>) -> Option<usize> {
+    fn pass_on(
+        &mut self,
+        from: Address,
+        packet: &[u8],
+        now: u64,
+        watcher: Watcher<'_>,
+    ) -> Option<usize> {
         let (to, _) = self.destination(packet)?;
         if packet[0] >> 4 != 4 || self.is_repeated_syn(packet) == Some(true) {
             return None;
         }
+        if let Some(peers) = &mut self.dead_peers
+            && !peers.admit(from.into(), to.into(), packet, now)
+        {
+            if peers.connections.has_power(from.into()) && !peers.connections.has_power(to.into()) {
+                watcher(Event::Sent, packet);
+            }
+            return None;
+        }
         self.datagrams += i64::from(i32::from(packet[9]) == libc::IPPROTO_UDP);
+        self.send(from, to, packet, watcher)
+    }
+
+    /// Returns whether there were any.
+    fn send_resets(&mut self, watcher: Watcher<'_>) -> bool {
+        let Some(peers) = &mut self.dead_peers else { return false };
+        let resets = peers.connections.take_resets();
+        for Reset { packet, is_local } in &resets {
+            if *is_local {
+                self.deliver(packet);
+            } else if let Some((End { own, peer }, _)) = End::of_sender(packet) {
+                self.send(own.ip().to_bits(), peer.ip().to_bits(), packet, watcher);
+            }
+        }
+        !resets.is_empty()
+    }
+
+    /// Puts a packet on its link. Returns the position of the host that has got it.
+    fn send(
+        &mut self,
+        from: Address,
+        to: Address,
+        packet: &[u8],
+        watcher: Watcher<'_>,
+    ) -> Option<usize> {
         watcher(Event::Sent, packet);
         if !self.diverted.contains(&(from, to)) {
             return self.deliver(packet).inspect(|_| watcher(Event::Arrived, packet));

@@ -437,8 +437,10 @@ std::arch::global_asm!(
     "pop rax; pop rax; pop rdx; pop rsi; test eax, 0xffff0000; jz 2f; call 7f",
     "2: mov eax, 46; jz 3f; push rdx; or edx, 0x40; syscall; pop rdx; add qword ptr [rsp], 2",
     "3: ret",
-    // Reads the clock, so that a loop yields. Sets the zero flag unless the file in rdi is nonblocking.
-    "7: call 8b; push rsi; mov esi, 3; mov eax, 72; syscall; pop rsi",
+    // Reads the clock, so that a loop yields. Sets the zero flag unless the file in rdi is nonblocking,
+    // and word 7 of the page is zero.
+    "7: call 8b; cmp qword ptr [rcx + 56], 0; jz 2f; xor eax, eax; ret",
+    "2: push rsi; mov esi, 3; mov eax, 72; syscall; pop rsi",
     "test eax, eax; jns 2f; xor eax, eax",
     "2: test eax, 0x800; ret",
     ".balign 128",

@@ -14,7 +14,8 @@ const TURN_MAX: u32 = 40;
 
 /// See [`crate::run`].
 pub fn run(guest: Command, options: Options) -> io::Result<Summary> {
-    let mut world = World::start(guest, options, &calls::table::filters())?;
+    let filters = calls::table::filters(options.has_dead_peers);
+    let mut world = World::start(guest, options, &filters)?;
     sys::trap_instructions(true);
     let ran = take_turns(&mut world);
     sys::trap_instructions(false);

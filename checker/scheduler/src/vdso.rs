@@ -73,6 +73,11 @@ impl Page {
         }
     }
 
+    /// Sets whether calls on sockets stop although they have a shortcut.
+    pub fn suspend_shortcuts(&self, are_suspended: bool) {
+        self.words[7].store(are_suspended.into(), Relaxed);
+    }
+
     /// Returns the number of readings since the last call, or since [`Page::show`].
     pub fn take_readings(&self) -> u64 {
         READINGS_MAX.wrapping_sub(self.words[2].swap(READINGS_MAX, Relaxed)).min(2 * READINGS_MAX)

@@ -12,8 +12,9 @@ use crate::storage::{Disks, PowerLoss};
 /// The most lines of each list in the output. `results.json` has all.
 const LINES_MAX: usize = 8;
 
-/// Describes the power loss of each node that is the likeliest cause of the failure.
-pub(super) fn likely_causes(disks: &Disks, plan: &Plan) -> Vec<String> {
+/// Describes the power loss of each node that is the likeliest cause of the failure. If that of the `failed`
+/// node has undone something, the others are left out.
+pub(super) fn likely_causes(disks: &Disks, plan: &Plan, failed: Option<u16>) -> Vec<String> {
     let is_strict = plan.disk.unwrap_or_default() == Rules::Strict;
     let describe = |PowerLoss { time_ns, node, call, undone, disk }: &PowerLoss| {
         let call = call.as_ref().map_or(String::new(), |call| format!(", interrupted: {call}"));
@@ -50,14 +51,22 @@ pub(super) fn likely_causes(disks: &Disks, plan: &Plan) -> Vec<String> {
                 loss.undone.beyond_ext4[0]
             ),
             _ if undone.changes.is_empty() && earlier.is_empty() => {
-                String::from("it has undone nothing, so a kill could do the same")
+                String::from("it has undone nothing, so a kill could do the same to the disk")
             }
             _ => String::from("ext4 with its default options could do the same"),
         });
         lines.push(format!("its files just afterwards: {}", disk.as_ref()?));
         Some(lines.join("\n"))
     };
-    disks.power_losses.iter().filter_map(describe).collect()
+    let mut losses = Vec::from_iter(disks.power_losses.iter().filter(|loss| loss.disk.is_some()));
+    losses.sort_by_key(|loss| (loss.undone.changes.is_empty(), Some(loss.node) != failed));
+    if losses
+        .first()
+        .is_some_and(|loss| Some(loss.node) == failed && !loss.undone.changes.is_empty())
+    {
+        losses.truncate(1);
+    }
+    losses.into_iter().filter_map(describe).collect()
 }
 
 /// Lists the crash points, the rarest first. Empty if no fault was aimed at one.
@@ -97,7 +106,8 @@ mod tests {
                 {"time_ns": 1_000_000_000, "node": 1, "changes": ["a"], "beyond_ext4": beyond_ext4},
                 {"time_ns": 2_000_000_000, "node": 1, "changes": ["a"], "beyond_ext4": [], "disk": "x"},
             ]});
-            likely_causes(&serde_json::from_value(disks).expect("disks"), &Plan::default()).concat()
+            likely_causes(&serde_json::from_value(disks).expect("disks"), &Plan::default(), None)
+                .concat()
         };
         assert!(describe(&[]).contains("could do the same"));
         let text = describe(&["a is undone"]);

@@ -1,10 +1,13 @@
 //! The reasons of a verdict: its findings, the waivers, and the likely causes.
 
+use std::net::SocketAddrV4;
+
 use quorate_terminal::counted;
 
 use super::causes::cause_of_fact;
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
+use crate::sandbox;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding, Verdict, rules};
@@ -55,10 +58,45 @@ impl Output<'_> {
 
         if self.outcome.verdict.is_accusation() {
             reasons.extend(self.plan.unfairness().map(String::from));
-            reasons.extend(disks::likely_causes(&self.record.disks, self.plan));
+            reasons.extend(self.half_open_connections());
+            let node = self.outcome.causes().first().and_then(|finding| finding.node());
+            reasons.extend(disks::likely_causes(&self.record.disks, self.plan, node));
         }
         reasons.extend(self.known_causes());
         reasons
+    }
+
+    /// A sentence if a node may hang on a dead peer.
+    fn half_open_connections(&self) -> Option<String> {
+        const LISTED_MAX: usize = 3;
+        let hangs = [
+            rules::NODE_SILENT,
+            rules::WRITES_STALLED,
+            rules::FINAL_READ_FAILED,
+            rules::FINAL_WRITE_FAILED,
+            rules::REPLICA_BEHIND,
+        ];
+        let causes = self.outcome.causes();
+        let hang = causes.iter().find(|finding| hangs.contains(&finding.rule))?;
+
+        let node_at = |address: SocketAddrV4| {
+            (1..=self.plan.nodes).find(|node| sandbox::address(*node) == *address.ip())
+        };
+        let mut connections = Vec::from_iter(self.record.half_open.iter().filter_map(|end| {
+            // The lower port is that of the server.
+            Some((node_at(end.own)?, node_at(end.peer)?, end.own.port().min(end.peer.port())))
+        }));
+        connections.sort_by_key(|connection| (Some(connection.0) != hang.node(), *connection));
+        connections.dedup();
+        let listed = connections
+            .iter()
+            .take(LISTED_MAX)
+            .map(|(own, peer, port)| format!("n{own} waits for n{peer} (port {port})"));
+        let listed = Vec::from_iter(listed).join(", ");
+        (!listed.is_empty()).then(|| format!(
+"a possible cause: half-open connections, which the peer has forgotten: {listed}\n\
+ only a timeout or TCP keepalive ends that; if the system has one of over {} s, raise `start_timeout` to it",
+self.policy.recovery_timeout.as_secs()))
     }
 
     /// The waivers that were used, once for each rule and node. Those that allow something come first.

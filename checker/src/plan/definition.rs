@@ -124,6 +124,9 @@ pub struct Plan {
     /// Whether the seed selects one of the test commands that end a run. In release 0.4, all of them ran.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_one_ending: bool,
+    /// Whether a host without power is silent, and the timeouts of TCP work in virtual time. Both came with 0.6.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_dead_peers: bool,
     /// The identity of the test, if the run belongs to a campaign.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub campaign: Option<String>,

@@ -116,6 +116,7 @@ impl Test {
             command: self.command.with_seed(seed),
             seed,
             has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
+            has_dead_peers: system.has_network(),
             system: system.description,
             running: system.running,
             node_bin: system.node_bin,
@@ -198,6 +199,14 @@ impl System {
             Some(cluster) => cluster.ids(),
             None => self.profile().ids(self.nodes),
         }
+    }
+
+    /// Whether the nodes use a network of the checker.
+    fn has_network(&self) -> bool {
+        let uses_pipes = |source: &Source| {
+            (source.is_embedded() && self.nodes == 1) || source.maelstrom().is_some()
+        };
+        self.running.is_none() && !self.description.as_ref().is_some_and(uses_pipes)
     }
 
     pub fn profile(&self) -> Profile {

@@ -167,6 +167,9 @@ fn install(
     let clocks = if plan.sets_rates() { Library::find() } else { None };
     let mut nodes = <Nodes>::new(system, site.dir, clocks);
     nodes.collect_assertions(site.assertions);
+    if plan.has_dead_peers {
+        nodes.set_power_switch(proxy.power_switch());
+    }
     let system_version = nodes.system().version().map(String::from);
     dir.write_plan(&plan.with_system_version(system_version)).map_err(Error::io("the store"))?;
 
@@ -243,6 +246,9 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     record.totals = recorder.totals();
     record.ok = recorder.totals().ok;
     record.starts = nodes.start_count();
+    if context.plan.has_dead_peers {
+        record.half_open = context.proxy.half_open();
+    }
     record.last_error = recorder.last_error();
     record.client_mistakes = nodes.system().client_mistakes();
     record.lost_by_clients = nodes.system().operations_lost_by_clients();

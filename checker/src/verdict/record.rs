@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 
 use quorate_lab::internal::{Bottleneck, MessageEvent};
+use quorate_scheduler::connections::End;
 use serde::{Deserialize, Serialize};
 
 use crate::assertions::Assertion;
@@ -47,6 +48,9 @@ pub(crate) struct RunRecord {
     /// Of a written schedule: the lines that describe its course.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub narration: Vec<String>,
+    /// The connections that were still open at the end, although their peers had forgotten them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub half_open: Vec<End>,
 }
 
 /// How the runs of one of the user's commands have ended.

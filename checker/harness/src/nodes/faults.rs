@@ -6,6 +6,7 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::PowerSwitch;
 use quorate_scheduler::guest;
 use rustix::process::Signal;
 
@@ -190,6 +191,11 @@ impl<S: System + ?Sized> Nodes<S> {
     #[doc(hidden)]
     pub fn lose_power_now(&self, ids: &[NodeId]) -> io::Result<usize> {
         let is_aimed = std::mem::take(&mut lock(&self.crashes).is_aimed);
+        if !self.is_frozen() {
+            for id in ids {
+                self.set_power(*id, false);
+            }
+        }
         let taken: Vec<Child> = ids.iter().filter_map(|id| self.take(*id)).collect();
         if self.is_frozen() {
             return Ok(0);
@@ -205,6 +211,18 @@ impl<S: System + ?Sized> Nodes<S> {
             self.end(child);
         }
         Ok(are_lossy.into_iter().filter(|is_lossy| *is_lossy).count())
+    }
+
+    /// Lets all further power losses silence their hosts.
+    #[doc(hidden)]
+    pub fn set_power_switch(&mut self, switch: PowerSwitch) {
+        self.power_switch = Some(switch);
+    }
+
+    pub(super) fn set_power(&self, id: NodeId, has_power: bool) {
+        if let Some(switch) = &self.power_switch {
+            switch.set(sandbox::address(self.host_number(id)), has_power);
+        }
     }
 
     /// Fails if a fault did not affect the node `id`, unless the cluster is frozen.

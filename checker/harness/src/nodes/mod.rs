@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::PowerSwitch;
 use quorate_scheduler::guest;
 use rustix::process::{Pid, Signal, kill_process_group};
 
@@ -95,6 +96,8 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     /// The size of the log of each node at its latest start.
     log_starts: Mutex<BTreeMap<NodeId, u64>>,
     assertions: Assertions,
+    /// Present if a host without power is silent.
+    power_switch: Option<PowerSwitch>,
 }
 
 /// One node. Invariant: it has a child exactly in the phases `Running` and `OutOfMemory`.
@@ -162,6 +165,7 @@ impl<S: System + ?Sized> Nodes<S> {
             listener: Mutex::default(),
             log_starts: Mutex::default(),
             assertions: Assertions::default(),
+            power_switch: None,
         }
     }
 
@@ -222,6 +226,7 @@ impl<S: System + ?Sized> Nodes<S> {
                 return Ok(());
             }
 
+            self.set_power(id, true);
             let mut command = command()?;
             let files = self.assertions.create_files(&format!("n{}", id.0));
             node.assertion_files = files.map_err(Error::io(&self.dir))?;

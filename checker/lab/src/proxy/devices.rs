@@ -10,6 +10,7 @@ use std::time::Duration;
 use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
+use quorate_scheduler::connections::Reset;
 
 use super::link::{Endpoint, Link};
 use super::links::Links;
@@ -42,6 +43,8 @@ pub(super) struct Devices {
     /// when the link is healed. Otherwise, TCP would wait for its timer, which doubles each time:
     /// after a cut of 45 s, a healed system would look dead for 10 s more.
     dropped: BTreeMap<(Link, [u8; 4]), (Route, Vec<u8>)>,
+    /// Whether the return of a host may reset connections.
+    may_reset: bool,
     buffer: Box<[u8]>,
 }
 
@@ -59,7 +62,12 @@ impl Devices {
                 Interest::READABLE,
             )?;
         }
-        Ok(Devices { devices, dropped: BTreeMap::new(), buffer: vec![0; PACKET_BYTES_MAX].into() })
+        Ok(Devices {
+            devices,
+            dropped: BTreeMap::new(),
+            may_reset: false,
+            buffer: vec![0; PACKET_BYTES_MAX].into(),
+        })
     }
 
     /// Returns the link and the route of `packet`, which the host `from` sent. `None` if no other
@@ -89,6 +97,24 @@ impl Devices {
         switch.forward(links, self, (link, route), packet);
     }
 
+    fn send_resets(&mut self, links: &mut Links, switch: &mut Switch) {
+        let Some(connections) = &mut links.connections else { return };
+        self.may_reset = connections.may_reset();
+        for Reset { packet, is_local } in connections.take_resets() {
+            let source = packet::source(&packet);
+            let host = self.devices.iter().find(|(_, (host, _))| Some(host.address) == source);
+            let Some((link, route)) = host.and_then(|(token, _)| self.route(*token, &packet))
+            else {
+                continue;
+            };
+            if is_local {
+                self.send(route, &packet);
+            } else {
+                self.forward(links, switch, (link, route), &packet);
+            }
+        }
+    }
+
     /// Delivers the last dropped packets of links that are no longer cut.
     fn wake_connections(&mut self, links: &mut Links, switch: &mut Switch) {
         let is_healed = |(link, _): &(Link, _), _: &mut _| !links.link_faults(*link).cut;
@@ -108,7 +134,9 @@ impl Adapter for Devices {
 
     fn timeout(&self) -> Option<Duration> {
         let is_ready = self.devices.values().any(|(_, is_ready)| *is_ready);
-        is_ready.then_some(Duration::ZERO).or((!self.dropped.is_empty()).then_some(WAKE))
+        is_ready
+            .then_some(Duration::ZERO)
+            .or((!self.dropped.is_empty() || self.may_reset).then_some(WAKE))
     }
 
     fn receive(&mut self, links: &mut Links, switch: &mut Switch) {
@@ -126,6 +154,12 @@ impl Adapter for Devices {
                 segment_count += size_bytes.div_ceil(MTU_BYTES).max(1);
                 let packet = &mut buffer[..size_bytes];
                 let Some((link, route)) = self.route(token, packet) else { continue };
+                let [from, to] = [token, route.by].map(|host| self.devices[&host].0.address);
+                if let Some(connections) = &mut links.connections
+                    && !connections.admit(from, to, packet)
+                {
+                    continue;
+                }
                 if links.needs_each_packet(link)
                     && let Some(segments) = offload::split(packet)
                 {
@@ -139,6 +173,7 @@ impl Adapter for Devices {
             }
         }
         self.buffer = buffer;
+        self.send_resets(links, switch);
     }
 
     fn content(&self, packet: &[u8]) -> Content {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use fastrand::Rng;
+use quorate_scheduler::connections::Connections;
 use quorate_scheduler::guest;
 
 use super::bottleneck::Queues;
@@ -23,6 +24,8 @@ pub(super) struct Links {
     pub vote_trigger: Option<VoteTrigger>,
     pub observer: Observer,
     pub meter: Meter,
+    /// Present if hosts can be switched off.
+    pub connections: Option<Connections>,
     /// In a deterministic run: the address of each endpoint, and the links that pass through the switch.
     pub scheduled: BTreeMap<Endpoint, Ipv4Addr>,
     diverted: BTreeSet<Link>,
@@ -46,6 +49,7 @@ impl Links {
             vote_trigger: None,
             observer: Observer::default(),
             meter: Meter::default(),
+            connections: None,
             scheduled: BTreeMap::new(),
             diverted: BTreeSet::new(),
             is_stopped: false,
@@ -57,9 +61,13 @@ impl Links {
     }
 
     pub fn set(&mut self, link: Link, link_faults: LinkFaults) {
+        let changes_cut = link_faults.cut != self.link_faults(link).cut;
         self.state(link).set(link_faults);
         if link_faults != LinkFaults::NONE {
             self.divert(link);
+        }
+        if changes_cut && self.connections.is_some() && !self.scheduled.is_empty() {
+            guest::set_cut(self.scheduled[&link.from], self.scheduled[&link.to], link_faults.cut);
         }
     }
 

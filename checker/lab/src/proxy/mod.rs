@@ -32,6 +32,7 @@ pub(crate) mod observer;
 mod offload;
 pub(crate) mod packet;
 mod peers;
+pub(crate) mod power;
 mod sockets;
 mod switch;
 pub(crate) mod traffic;

@@ -10,9 +10,13 @@ use crate::network::PacketSocket;
 use crate::world::{Call, Descriptor, Fd, World};
 
 /// Whether the call only reports an event, which must leave no trace in the run.
-pub(super) fn is_capture(call: &Call) -> bool {
+pub(super) fn is_report(call: &Call) -> bool {
     let (option, request): (i32, u64) = call.arguments();
-    call.number == libc::SYS_prctl && option == MAGIC as i32 && request == Request::Capture as u64
+    let is_report = matches!(
+        Request::with_number(request),
+        Some(Request::Capture | Request::SetPower | Request::SetCut)
+    );
+    call.number == libc::SYS_prctl && option == MAGIC as i32 && is_report
 }
 
 pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
@@ -47,6 +51,12 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         }
         Request::Restore if world.network.has_unread_packets() => return Err(EAGAIN.into()),
         Request::Restore => drop(world.network.diverted.remove(&(first as u32, second as u32))),
+        Request::SetPower => world.change_peers(|peers, now| {
+            peers.set_power((first as u32).into(), second != 0, now);
+        }),
+        Request::SetCut => world.change_peers(|peers, now| {
+            peers.set_cut((first as u32).into(), (second as u32).into(), third != 0, now);
+        }),
         Request::FreeNext => world.thread_mut(call.tid).frees_next = true,
         Request::AwaitFree => world.await_free_threads(),
         Request::MarkOrigin => {
@@ -67,7 +77,12 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
             let written = inode.and_then(|inode| world.inodes.written.get(&inode)).ok_or(EBADF)?;
             return Ok(Action::Reply((world.now - written) as i64));
         }
-        Request::EndRecord => world.record.end(),
+        Request::EndRecord => {
+            world.record.end();
+            if let Some(peers) = &world.network.dead_peers {
+                world.half_open = peers.connections.half_open();
+            }
+        }
         Request::GetHalt => {
             return Ok(Action::Reply(world.real_time.halt.map_or(0, |halt| halt as i64)));
         }

@@ -27,6 +27,7 @@ mod socket_options;
 mod sockets;
 mod streams;
 pub mod table;
+mod tcp_timeouts;
 mod timers;
 
 use table::Kind;
@@ -89,7 +90,7 @@ const fn error(code: i32) -> i64 {
 const WOULD_BLOCK: i64 = error(libc::EAGAIN);
 
 pub fn effect(world: &World, call: &Call) -> Effect {
-    if world.threads[&call.tid].copies_log || control::is_capture(call) {
+    if world.threads[&call.tid].copies_log || control::is_report(call) {
         return Effect::Private;
     }
     let descriptor = || world.descriptors(call.tid).get(call.fd());

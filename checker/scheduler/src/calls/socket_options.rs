@@ -1,15 +1,17 @@
 //! The options with which TCP would wait for a timer of the kernel, in real time. A program can set them
-//! and read them back, but they have no effect. Without them, TCP is only faster and more patient.
+//! and read them back, but the kernel does not get them. [`tcp_timeouts`] does the work of two of them. Where a program
+//! could rely on another one, the run notes that.
 
 use std::os::fd::AsFd;
 
 use libc::*;
+use rustix::event::PollFlags;
 
-use super::{Action, Outcome};
+use super::{Action, Outcome, execute, tcp_timeouts};
 use crate::sys;
 use crate::world::{Address, Call, Fd, Stream, World};
 
-/// The options without an effect, each with its level.
+/// The options that the kernel does not get, each with its level.
 const IGNORED: [(i32, i32); 8] = [
     (SOL_SOCKET, SO_KEEPALIVE),
     (SOL_TCP, TCP_USER_TIMEOUT),
@@ -30,19 +32,54 @@ const IGNORED: [(i32, i32); 8] = [
 const TIMESTAMPS: [i32; 3] = [SO_TIMESTAMP, SO_TIMESTAMPNS, SO_TIMESTAMPING];
 
 /// The names of all these options, whatever their level.
-pub(super) const NAMES: &[i32] = &{
-    let mut names = [0; IGNORED.len() + TIMESTAMPS.len()];
+pub(super) const NAMES: &[i32] = NAMES_WITH_TIMERS.split_at(IGNORED.len() + TIMESTAMPS.len()).0;
+
+/// The same, and then the times of keepalive. One of these has the number of `SO_ERROR`.
+pub(super) const NAMES_WITH_TIMERS: &[i32] = &{
+    let mut names = [0; IGNORED.len() + TIMESTAMPS.len() + tcp_timeouts::TIMES.len()];
+    let (ignored, rest) = names.split_at_mut(IGNORED.len());
     let mut index = 0;
-    while index < names.len() {
-        names[index] = if index < IGNORED.len() {
-            IGNORED[index].1
-        } else {
-            TIMESTAMPS[index - IGNORED.len()]
-        };
+    while index < ignored.len() {
+        ignored[index] = IGNORED[index].1;
         index += 1;
     }
+    rest.copy_from_slice([TIMESTAMPS, tcp_timeouts::TIMES].as_flattened());
     names
 };
+
+/// Whether [`inherit`] must be called for the sockets that a listener accepts.
+pub(super) fn has_inherited_options(world: &World, listener: &Stream) -> bool {
+    tcp_timeouts::has_timeouts(world, listener) || defers_accept(world, listener)
+}
+
+pub(super) fn inherit(world: &mut World, listener: &Stream, socket: &Stream) {
+    let options = &mut world.sockets.ignored_options;
+    for (level, name) in tcp_timeouts::SWITCHES {
+        if let Some(&value) = options.get(&(listener.inode, level, name)) {
+            options.insert((socket.inode, level, name), value);
+        }
+    }
+    tcp_timeouts::watch(world, socket);
+    if defers_accept(world, listener) && !socket.is_ready(PollFlags::IN) {
+        world.add_ignored_option("TCP_DEFER_ACCEPT", world.now);
+    }
+}
+
+/// Notes a `recvmsg` that has room for the time of its packet, and has asked for it.
+pub(super) fn note_missing_stamp(world: &mut World, call: &Call) {
+    if call.number == SYS_recvmsg
+        && let Some(socket) = world.descriptors(call.tid).stream(call.fd())
+        && world.sockets.stamped.contains(&socket.inode)
+        && call.read_words::<6>(call.raw[1]).is_some_and(|[.., control_bytes]| control_bytes > 0)
+    {
+        world.add_ignored_option("SO_TIMESTAMP", world.now);
+    }
+}
+
+fn defers_accept(world: &World, listener: &Stream) -> bool {
+    let seconds = world.sockets.ignored_options.get(&(listener.inode, SOL_TCP, TCP_DEFER_ACCEPT));
+    world.network.dead_peers.is_some() && seconds > Some(&0)
+}
 
 pub(super) fn is_tcp(socket: &Stream) -> bool {
     let option = |name| sys::socket_option(socket.as_fd(), SOL_SOCKET, name);
@@ -52,7 +89,21 @@ pub(super) fn is_tcp(socket: &Stream) -> bool {
 pub(super) fn setsockopt(world: &mut World, call: &mut Call) -> Outcome {
     let (fd, level, name, address, size_bytes): (Fd, i32, i32, Address, i32) = call.arguments();
     if level == SOL_SOCKET && TIMESTAMPS.contains(&name) {
+        if world.network.dead_peers.is_some()
+            && call.read_int(address) != Some(0)
+            && let Some(socket) = world.descriptors(call.tid).stream(fd)
+        {
+            world.sockets.stamped.insert(socket.inode);
+        }
         return Ok(Action::Reply(0));
+    }
+    if level == SOL_TCP
+        && tcp_timeouts::TIMES.contains(&name)
+        && let Some(socket) = world.descriptors(call.tid).stream(fd)
+    {
+        execute(world, call)?;
+        tcp_timeouts::watch(world, &socket);
+        return Ok(Action::Done);
     }
     if !IGNORED.contains(&(level, name)) || size_bytes < 4 {
         return Ok(Action::Pass);
@@ -80,12 +131,18 @@ pub(super) fn setsockopt(world: &mut World, call: &mut Call) -> Outcome {
         _ => value,
     };
     world.sockets.ignored_options.insert(key, shown);
+    tcp_timeouts::watch(world, &socket);
     Ok(Action::Reply(0))
 }
 
 pub(super) fn getsockopt(world: &mut World, call: &mut Call) -> Outcome {
     let (fd, level, name, address, size_address): (Fd, i32, i32, Address, Address) =
         call.arguments();
+    if (level, name) == (SOL_SOCKET, SO_ERROR)
+        && let Some(socket) = tcp_timeouts::timed_out(world, call)
+    {
+        return tcp_timeouts::read_error(world, call, &socket, address);
+    }
     let socket = world.descriptors(call.tid).stream(fd);
     let ignored =
         socket.and_then(|socket| world.sockets.ignored_options.get(&(socket.inode, level, name)));

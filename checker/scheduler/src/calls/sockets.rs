@@ -8,7 +8,9 @@ use rustix::event::PollFlags;
 
 use super::socket_options::is_tcp;
 use super::streams::{blocks, has_timed_out, wait_for, without_blocking};
-use super::{Abort, Action, Outcome, WOULD_BLOCK, attempt, error, execute, finish, rewind};
+use super::{
+    Abort, Action, Outcome, WOULD_BLOCK, attempt, error, execute, finish, rewind, tcp_timeouts,
+};
 use crate::sys;
 use crate::world::{Address, Call, Fd, State, World};
 
@@ -62,18 +64,26 @@ pub(super) fn listen(world: &mut World, call: &mut Call) -> Outcome {
 }
 
 pub(super) fn connect(world: &mut World, call: &mut Call) -> Outcome {
+    if let Some(socket) = tcp_timeouts::timed_out(world, call) {
+        return tcp_timeouts::fail(world, call, &socket);
+    }
     let Some(socket) = world.descriptors(call.tid).stream(call.fd()) else {
         return Ok(Action::Pass);
     };
-    if internet_address(call).is_some() {
+    if let Some(peer) = internet_address(call) {
+        world.sockets.peers.insert(socket.inode, peer);
         world.sockets.choose_port(&socket);
     }
-    if !blocks(&socket) {
+    if !blocks(&socket) && !tcp_timeouts::has_timeouts(world, &socket) {
         return Ok(Action::Pass);
     }
 
     // On a socket that is connecting, a further call returns the result of the first one.
     let result = without_blocking(&socket, || execute(world, call))?;
+    tcp_timeouts::watch(world, &socket);
+    if !blocks(&socket) {
+        return Ok(Action::Done);
+    }
     if result == WOULD_BLOCK && !is_tcp(&socket) {
         // The backlog of a Unix socket is full.
         rewind(world, call)?;

@@ -14,9 +14,10 @@ use rustix::io::ioctl_fionread;
 use rustix::net::sockopt::{Timeout, socket_timeout};
 
 use super::buffers::{self, Buffer};
-use super::socket_options::is_tcp;
+use super::socket_options::{self, is_tcp};
 use super::{
-    Abort, Action, Outcome, WOULD_BLOCK, attempt, files, finish, rewind, time_left, unmodelled,
+    Abort, Action, Outcome, WOULD_BLOCK, attempt, execute, files, finish, rewind, tcp_timeouts,
+    time_left, unmodelled,
 };
 use crate::clock::NEVER;
 use crate::sys;
@@ -77,6 +78,16 @@ fn is_readable(world: &World, call: &Call, stream: &Stream) -> bool {
 }
 
 pub(super) fn accept(world: &mut World, call: &mut Call) -> Outcome {
+    if let Some(listener) = world.descriptors(call.tid).stream(call.fd())
+        && socket_options::has_inherited_options(world, &listener)
+        && listener.is_ready(PollFlags::IN)
+    {
+        let fd = execute(world, call)?;
+        if let Some(socket) = world.descriptors(call.tid).stream(fd as Fd) {
+            socket_options::inherit(world, &listener, &socket);
+        }
+        return Ok(Action::Done);
+    }
     let Some(stream) = blocking_stream(world, call) else { return Ok(Action::Pass) };
     if is_readable(world, call, &stream) {
         return Ok(Action::Pass);
@@ -88,6 +99,10 @@ pub(super) fn accept(world: &mut World, call: &mut Call) -> Outcome {
 }
 
 pub(super) fn receive(world: &mut World, call: &mut Call) -> Outcome {
+    if let Some(socket) = tcp_timeouts::timed_out(world, call) {
+        return tcp_timeouts::fail(world, call, &socket);
+    }
+    socket_options::note_missing_stamp(world, call);
     let Some(stream) = blocking_stream(world, call) else { return Ok(Action::Pass) };
     let flags = message_flags(call);
     if flags & (MSG_OOB | MSG_ERRQUEUE) != 0 {
@@ -163,6 +178,9 @@ pub(super) fn recvmmsg(world: &mut World, call: &mut Call) -> Outcome {
 }
 
 pub(super) fn send(world: &mut World, call: &mut Call) -> Outcome {
+    if let Some(socket) = tcp_timeouts::timed_out(world, call) {
+        return tcp_timeouts::fail(world, call, &socket);
+    }
     let Some(stream) = world.descriptors(call.tid).stream(call.fd()) else {
         return Ok(Action::Pass);
     };

@@ -248,10 +248,18 @@ pub(super) fn find(number: i64) -> Option<&'static Entry> {
     Some(&HANDLED[usize::from(position)])
 }
 
-pub fn filters() -> Filters {
+/// `has_dead_peers`: see [`Options`](crate::Options).
+pub fn filters(has_dead_peers: bool) -> Filters {
+    let when = |entry: &Entry| {
+        if has_dead_peers && [SYS_setsockopt, SYS_getsockopt].contains(&entry.number) {
+            OneOf(2, socket_options::NAMES_WITH_TIMERS)
+        } else {
+            entry.when
+        }
+    };
     let rules = |spares_guest: bool| {
         let entries = HANDLED.iter().filter(|entry| entry.spares_guest == spares_guest);
-        Vec::from_iter(entries.map(|entry| (entry.number, entry.when)))
+        Vec::from_iter(entries.map(|entry| (entry.number, when(entry))))
     };
     let of_all = rules(OF_ALL);
     let mut allowed = BTreeSet::from_iter(safe::SAFE.iter().copied());

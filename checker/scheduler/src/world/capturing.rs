@@ -16,7 +16,7 @@ impl World {
     /// See [`Network::forward`](crate::network::Network::forward).
     pub fn forward_packets(&mut self, ready: Vec<bool>) {
         let time_ns = self.date_s * SECOND + self.now;
-        self.network.forward(ready, &mut |event, packet| {
+        self.network.forward(ready, self.now, &mut |event, packet| {
             if let Some(capture) = &mut self.capture {
                 (capture.sink)(time_ns, event, packet.to_vec());
             }

@@ -11,6 +11,8 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::capture::Capture;
 use crate::clock::{Clock, MILLISECOND, NEVER, SECOND};
+use crate::connections::End;
+use crate::dead_peers::DeadPeers;
 use crate::filter::Filters;
 use crate::network::Network;
 use crate::record::Record;
@@ -89,6 +91,8 @@ pub struct World {
     /// See [`Summary::counts`].
     pub counts: BTreeMap<&'static str, u64>,
     pub is_frozen: bool,
+    /// See [`Summary::half_open`].
+    pub half_open: Vec<End>,
     work: Work,
     remarks: Remarks,
     /// See [`Summary::busiest`].
@@ -116,6 +120,7 @@ impl World {
             heartbeat,
             line_buffered_dir,
             capture,
+            has_dead_peers,
         } = options;
         isolation::check_own_namespace()?;
         let mut choices = Rng::with_seed(seed);
@@ -160,6 +165,7 @@ impl World {
             steps: 0,
             counts: BTreeMap::new(),
             is_frozen: false,
+            half_open: Vec::new(),
             work: Work::default(),
             remarks: Remarks::default(),
             busiest: Vec::new(),
@@ -172,6 +178,7 @@ impl World {
             programs: BTreeSet::new(),
             exit: None,
         };
+        world.network.dead_peers = has_dead_peers.then(DeadPeers::default);
         sys::start_ticks(watchdog::TICK);
         world.wait_until(|world| world.threads.get(&guest).is_none_or(Thread::is_ready));
         match world.exit {
@@ -195,6 +202,11 @@ impl World {
             sys::kill_all_others()?;
         }
 
+        if let Some(time) =
+            self.network.dead_peers.as_ref().and_then(|peers| peers.first_full_window)
+        {
+            self.add_ignored_option("TCP_USER_TIMEOUT at a peer that does not read", time);
+        }
         let read_files = self.inodes.read_files.iter();
         let unchanged = read_files.filter(|(inode, _)| !self.inodes.has_changed(**inode));
         let files =
@@ -211,6 +223,7 @@ impl World {
             refusals: self.remarks.refusals.into_values().collect(),
             limits: self.remarks.limits.into_values().collect(),
             busiest: self.busiest,
+            half_open: self.half_open,
             files: files.difference(&self.programs).cloned().collect(),
             programs: self.programs.into_iter().collect(),
             counts: self.counts.iter().map(|(name, count)| (name.to_string(), *count)).collect(),
@@ -284,6 +297,18 @@ impl World {
         }
         let next = self.next.take().filter(|next| ready.contains(next));
         next.or_else(|| self.choices.choice(ready).copied())
+    }
+
+    /// Changes the state of hosts or connections. Packets that were sent before are not affected.
+    pub fn change_peers(&mut self, change: impl FnOnce(&mut DeadPeers, u64)) {
+        let all = vec![true; self.network.hosts.len()];
+        self.forward_packets(all.clone());
+        if let Some(peers) = &mut self.network.dead_peers {
+            change(peers, self.now);
+            // The scheduler must see the next call on such a socket, to give it the right error.
+            self.page.suspend_shortcuts(!peers.timed_out.is_empty());
+        }
+        self.forward_packets(all);
     }
 
     /// Forwards packets, and wakes the threads whose files are ready.

@@ -19,6 +19,7 @@ pub enum Topic {
     MountTable,
     Halt,
     Interrupt,
+    SocketOption(&'static str),
 }
 
 /// See [`Summary`](crate::Summary).
@@ -43,6 +44,15 @@ impl World {
         let time_ns = self.now - self.origin.unwrap_or(self.now);
         let what = &self.remarks.caveats[&topic];
         self.remarks.limits.entry(topic).or_insert_with(|| Limit { time_ns, what: what.clone() });
+    }
+
+    /// Notes that a socket option would have had an effect at this true time, on which a sound program may rely.
+    pub fn add_ignored_option(&mut self, name: &'static str, time: u64) {
+        let time_ns = time.saturating_sub(self.origin.unwrap_or(time));
+        self.remarks.limits.entry(Topic::SocketOption(name)).or_insert_with(|| Limit {
+time_ns,
+what: format!("a program uses {name}, which has no effect in a deterministic run; try the same test in real time"),
+});
     }
 
     /// Notes that a program did not get a feature or a speed that an old machine would lack, too.

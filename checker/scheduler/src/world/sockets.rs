@@ -1,6 +1,6 @@
 //! What the scheduler decides about sockets, because the kernel would decide it at random or by a timer.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::os::fd::AsFd;
@@ -26,6 +26,10 @@ pub struct Sockets {
     tried_ports: u64,
     /// The values of the options that have no effect, by socket, level and name.
     pub ignored_options: HashMap<(Inode, i32, i32), i32>,
+    /// The address to which each socket was told to connect. The kernel shows it only after the handshake.
+    pub peers: HashMap<Inode, SocketAddr>,
+    /// The sockets that have asked for the times of their packets.
+    pub stamped: HashSet<Inode>,
     /// The sockets with `SO_REUSEPORT`, by group, protocol and address.
     shared_ports: BTreeMap<(u16, i32, SocketAddr), Vec<Weak<OpenStream>>>,
 }

@@ -2,6 +2,7 @@
 
 use super::{Fd, Stream, World};
 use crate::clock::{Clock, Deadline, NEVER};
+use crate::dead_peers::DeadPeers;
 use crate::sys::{self, SignalInfo, Tid};
 
 /// How a process names a timer.
@@ -98,10 +99,17 @@ impl World {
     /// The true time at which the next timer expires.
     pub(super) fn first_timer(&self) -> u64 {
         let due = |timer: &Timer| self.clock_of_timer(timer).due(self.now, timer.deadline);
-        self.timers.iter().map(due).min().unwrap_or(NEVER)
+        self.timers.iter().map(due).fold(self.first_timer_of_tcp(), u64::min)
+    }
+
+    fn first_timer_of_tcp(&self) -> u64 {
+        self.network.dead_peers.as_ref().map_or(NEVER, DeadPeers::due)
     }
 
     pub(super) fn fire_timers(&mut self) {
+        if self.first_timer_of_tcp() <= self.now {
+            self.change_peers(DeadPeers::fire);
+        }
         let mut position = 0;
         while position < self.timers.len() {
             if self.fire_if_due(position) {

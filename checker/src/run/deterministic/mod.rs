@@ -145,6 +145,7 @@ pub(super) fn perform(
 /// Adds what only the scheduler knows to the result of the guest.
 fn add_limits(seen: &mut Seen, summary: &Summary) {
     let Some(record) = &mut seen.record else { return };
+    record.half_open.clone_from(&summary.half_open);
     for limit in &summary.limits {
         let fact = Fact::SchedulerLimit { what: limit.what.clone() };
         record.events.push(Event { time_ns: limit.time_ns, fact });
