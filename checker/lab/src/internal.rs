@@ -11,7 +11,7 @@ pub use crate::proxy::power::PowerSwitch;
 pub use crate::proxy::traffic::MessageEvent;
 pub use crate::proxy::transport::Transport;
 pub use crate::sandbox::clock::check_time;
-pub use crate::sandbox::init::{ENDED_PROCESS, SDK_FILE_VARIABLE};
+pub use crate::sandbox::init::{ENDED_PROCESS, SDK_FILE_VARIABLE, is_crash};
 pub use crate::sandbox::jobs::Job;
 pub use crate::sandbox::obstacles::{obstacle_to_disks, obstacles_to_hosts};
 pub use crate::sandbox::root::Root;

@@ -52,7 +52,7 @@ pub(crate) fn kill_descendants(init: Pid) {
     }
 }
 
-fn descendants(init: Pid) -> Vec<Pid> {
+pub(crate) fn descendants(init: Pid) -> Vec<Pid> {
     let parents = Vec::from_iter(all().filter_map(|pid| Some((pid, Stat::of(pid)?.parent?))));
     let mut found = vec![init];
     let mut next = 0;

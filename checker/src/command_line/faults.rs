@@ -2,7 +2,7 @@
 
 use quorate_client::wire::NodeId;
 
-use crate::faults::{Aim, FaultRequest, Kind, Shape, Target, kinds};
+use crate::faults::{Aim, FaultRequest, Kind, Roles, Shape, Target, kinds};
 
 /// The faults that a user has selected.
 #[derive(Clone)]
@@ -17,8 +17,8 @@ pub(super) struct Selected {
 impl Selected {
     /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
     /// `own`: the kinds of the description.
-    pub fn parse(text: &str, own: &[Kind]) -> Result<Selected, String> {
-        let selected = Selected::parse_among(text, kinds::with_own(own))?;
+    pub fn parse(text: &str, own: &[Kind], roles: &Roles) -> Result<Selected, String> {
+        let selected = Selected::parse_among(text, kinds::with_own(own), roles)?;
         for request in &selected.requests {
             check_aim_of_own_kind(*request, own)?;
         }
@@ -26,8 +26,12 @@ impl Selected {
     }
 
     /// As [`Selected::parse`], if only these kinds exist.
-    pub fn parse_among(text: &str, mut kinds: Vec<Kind>) -> Result<Selected, String> {
-        let parse = |word: &str| FaultRequest::parse(word, |name| Kind::find(name, &kinds));
+    pub fn parse_among(
+        text: &str,
+        mut kinds: Vec<Kind>,
+        roles: &Roles,
+    ) -> Result<Selected, String> {
+        let parse = |word: &str| FaultRequest::parse(word, roles, |name| Kind::find(name, &kinds));
         let (mut requests, mut left_out, mut is_all) =
             (Vec::<FaultRequest>::new(), Vec::new(), false);
         for word in text.split(',').map(str::trim).filter(|_| text != "none") {
@@ -40,7 +44,7 @@ impl Selected {
                 None if word == "none" => return Err(String::from("none must stand alone")),
                 None => {
                     let request = parse(word)?;
-                    if request.names_several() {
+                    if request.names_several() && !request.aim.is_some_and(Aim::is_role) {
                         return Err(String::from(
                             "an aim names one node here; for several at once, use --schedule",
                         ));
@@ -55,6 +59,10 @@ impl Selected {
         }
         if let Some(kind) = left_out.first().filter(|_| !is_all) {
             return Err(format!("only all can leave a kind out; write all,-{kind}"));
+        }
+        // A system that must not be killed may keep its state in memory.
+        if left_out.contains(&kinds::kill::KILL) || left_out.contains(&kinds::kill::RESTART_ALL) {
+            left_out.extend(kinds.iter().filter(|kind| kind.is_orderly_stop()));
         }
         kinds.retain(|kind| is_named(kind) || (is_all && !left_out.contains(kind)));
         Ok(Selected { kinds, requests, is_all })
@@ -109,11 +117,13 @@ mod tests {
 
     #[test]
     fn kinds_are_aimed_and_left_out() {
-        let selected = Selected::parse("all,-clock,power-loss:all,-cpu", &[]).expect("a list");
+        let selected = Selected::parse("all,-clock,power-loss:all,-cpu", &[], &Roles::default())
+            .expect("a list");
         assert_eq!(selected.kinds.len(), ALL.len() - 2);
         assert!(selected.is_all && !selected.kinds.contains(&clock::CLOCK));
         assert_eq!(selected.requests, ["power-loss:all".parse().expect("a request")]);
-        let twice = Selected::parse("pause,kill:one, kill:leader,kill:one", &[]).expect("a list");
+        let twice = Selected::parse("pause,kill:one, kill:leader,kill:one", &[], &Roles::default())
+            .expect("a list");
         assert_eq!((twice.kinds, twice.requests.len()), (vec![kill::KILL, pause::PAUSE], 3));
     }
 
@@ -121,11 +131,14 @@ mod tests {
     fn description_keeps_a_name_that_a_later_release_has_given_to_a_kind() {
         let own = own::kind("bandwidth").expect("release 0.4 allows it");
         for text in ["bandwidth", "all"] {
-            let mut kinds = Selected::parse(text, &[own]).expect("a list").kinds;
+            let mut kinds = Selected::parse(text, &[own], &Roles::default()).expect("a list").kinds;
             kinds.retain(|kind| kind.name == "bandwidth");
             assert!(matches!(kinds[..], [kind] if !kind.limits_rate), "{text}");
         }
-        assert!(Selected::parse("bandwidth", &[]).expect("a list").kinds[0].limits_rate);
+        assert!(
+            Selected::parse("bandwidth", &[], &Roles::default()).expect("a list").kinds[0]
+                .limits_rate
+        );
     }
 
     #[test]
@@ -137,11 +150,12 @@ mod tests {
             ("all,-klil", "found \"klil\""),
             ("kill,none", "alone"),
         ] {
-            let error = Selected::parse(text, &[]).err().expect(text);
+            let error = Selected::parse(text, &[], &Roles::default()).err().expect(text);
             assert!(error.contains(words), "{error}");
         }
         let check = |text, nodes, finds| {
-            Selected::parse(text, &[])?.check_aims(&Vec::from_iter((1..=nodes).map(NodeId)), finds)
+            Selected::parse(text, &[], &Roles::default())?
+                .check_aims(&Vec::from_iter((1..=nodes).map(NodeId)), finds)
         };
         assert!(check("kill:leader", 3, false).is_err_and(|why| why.contains("kill:one")));
         assert!(check("partition:bridge", 2, true).is_err());

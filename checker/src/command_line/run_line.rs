@@ -90,7 +90,7 @@ pub struct RunLine {
 
     #[arg(help = format!(
         "Kinds of faults: a list of {}, and the faults of the description; or none; or all, which leaves out those that this machine or \
-         system does not support, and those that you must name, and prints the reasons. Aim a kind as in kill:leader, pause:n3 or \
+         system does not support, and those that you must name, and prints the reasons. Aim a kind as in kill:leader, pause:n3, kill:ROLE or \
          power-loss:all; leave one out as in all,-clock [default: {NEMESIS}; for an embedded store, {NEMESIS_EMBEDDED}]",
         Kind::join(kinds::ALL, ", ")
     ))]

@@ -105,7 +105,8 @@ pub(super) fn select(faults: &FaultFile, nemesis: Option<&str>) -> Result<Select
 
     let not_in_file =
         |why| refused(format!("{why}; a running cluster has only the faults of --faults"));
-    let mut selected = Selected::parse_among(text, own).map_err(not_in_file)?;
+    let mut selected =
+        Selected::parse_among(text, own, &Default::default()).map_err(not_in_file)?;
     selected.is_all = false;
     Ok(selected)
 }

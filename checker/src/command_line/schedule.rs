@@ -84,7 +84,8 @@ pub(super) fn parse(text: &str, system: &System) -> Result<WrittenSchedule, Stri
         return Err(LineError { line, message }.to_string());
     }
 
-    let schedule = WrittenSchedule::parse(text, &words).map_err(|error| error.to_string())?;
+    let schedule =
+        WrittenSchedule::parse(text, &words, &system.roles()).map_err(|error| error.to_string())?;
     check(&schedule, system).map_err(|error| error.to_string())?;
     Ok(schedule)
 }

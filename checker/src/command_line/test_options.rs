@@ -91,6 +91,7 @@ impl TestOptions {
             // The load is never extended, so each kind must have its turn within the time limit.
             let is_named = |kind| faults.requests.iter().any(|request| request.kind == kind);
             let kinds = faults.kinds.iter().filter(|kind| !kind.limits_rate || is_named(**kind));
+            let kinds = kinds.filter(|kind| !kind.is_orderly_stop());
             let most_ms = load.time_limit_ms * 100 / (115 * kinds.count().max(1) as u64 + 5);
             faults.interval_ms = faults.interval_ms.min(most_ms).max(1);
         }
@@ -236,7 +237,7 @@ impl TestOptions {
         let are_default = self.nemesis.is_empty();
         let mut omitted = Vec::new();
         if let Some(description) = &system.description
-            && (are_default || Selected::parse(NEMESIS, &[])?.kinds == kinds)
+            && (are_default || Selected::parse(NEMESIS, &[], &system.roles())?.kinds == kinds)
         {
             kinds.retain(|&kind| {
                 let why = if system.nodes < kind.nodes_min {
@@ -277,8 +278,11 @@ impl TestOptions {
         let is_embedded =
             description.is_some_and(|system| system.nodes() == 1 && system.is_embedded());
         let text = named.as_deref().unwrap_or(if is_embedded { NEMESIS_EMBEDDED } else { NEMESIS });
-        let selected =
-            Selected::parse(text, &description.map(Source::own_kinds).unwrap_or_default());
+        let selected = Selected::parse(
+            text,
+            &description.map(Source::own_kinds).unwrap_or_default(),
+            &system.roles(),
+        );
         selected.map_err(|why| format!("--nemesis {}: {why}", typed(text)))
     }
 

@@ -1,5 +1,6 @@
 //! Writes `record.json` and `results.json`.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::time::SystemTime;
 
@@ -34,6 +35,12 @@ impl Output<'_> {
                 .map(|finding| self.stored(finding))
                 .collect(),
             waivers: self.waivers(),
+            supervised_exits: BTreeMap::from_iter(
+                self.record
+                    .supervised_exits()
+                    .iter()
+                    .map(|(node, count)| (format!("n{node}"), *count)),
+            ),
             ended_early: checked.is_none() || record.has(&Fact::LoadInterrupted),
             stopped_at_first: record.has(&Fact::NodesFrozen),
             replay,

@@ -35,7 +35,8 @@ pub(crate) fn search_introduction(base: &Plan, first: u64, budget: Option<Durati
 fn nodes(plan: &Plan) -> String {
     let count = plan.nodes.into();
     let Some(cluster) = &plan.running else {
-        return format!("{} on this machine", counted(count, "new node"));
+        let roles = if plan.has_roles { format!(": {}", plan.roles()) } else { String::new() };
+        return format!("{} on this machine{roles}", counted(count, "new node"));
     };
     let nodes =
         cluster.nodes.iter().map(|node| format!("n{} {}", node.id, printable(&node.endpoint)));

@@ -24,10 +24,17 @@ impl Output<'_> {
             }
             Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
             Evidence::Fact(fact) => self.of_fact(fact, finding),
-            Evidence::Fault(index) => of_missing_failover(&self.record.load.faults[*index]),
+            Evidence::Fault(index) => {
+                of_missing_failover(&self.record.load.faults[*index], self.plan.has_roles)
+            }
             Evidence::Totals => self.of_unavailability(),
             Evidence::Missing(gap) => self.of_gap(gap),
         }
+    }
+
+    /// A node with its role, as in `n1 (db)`.
+    pub(super) fn name_of(&self, node: u16) -> String {
+        format!("n{node}{}", self.policy.roles.suffix(&[node]))
     }
 
     fn of_history(&self) -> Option<String> {
@@ -50,7 +57,13 @@ impl Output<'_> {
                     Some(message) => format!("its log says: {message:.QUOTED_CHARS_MAX$}"),
                     None => String::from("see its log"),
                 };
-                format!("node {node} ended unexpectedly {when} the load: {status}; {why}")
+                let role = self.policy.roles.suffix(&[*node]);
+                if self.record.has(&Fact::SupervisedExit { node: *node, status: status.clone() }) {
+                    return format!(
+                        "node {node}{role} is in a crash loop: it still exits after {timeout_s} s without a fault: {status}; {why}"
+                    );
+                }
+                format!("node {node}{role} ended unexpectedly {when} the load: {status}; {why}")
             }
             Fact::NodeUnresponsive { node } => format!("node {node} did not serve"),
             Fact::NodeSilent { node, since_ns, error, .. } if self.policy.has_outside_faults => {
@@ -60,13 +73,20 @@ impl Output<'_> {
                 )
             }
             Fact::NodeSilent { node, since_ns, error, .. } => format!(
-                "n{node} stopped answering {}, and served nothing for over {timeout_s} s without a \
+                "{} stopped answering {}, and served nothing for over {timeout_s} s without a \
                  fault: {error}",
+                self.name_of(*node),
                 self.start_of_outage(*since_ns)
             ),
             Fact::WritesStalled { since_ns, error } => format!(
                 "writes stopped {}, and none succeeded for over {timeout_s} s without a fault: {error}",
                 self.start_of_outage(*since_ns)
+            ),
+            Fact::ElementLate { node, key, element, since_ns } => format!(
+                "{element} was added to {key} {}, and {} did not show it within {} s without a fault; if the system may lag for longer, raise `start_timeout`",
+                self.start_of_outage(*since_ns),
+                self.name_of(*node),
+                self.policy.lag_max.unwrap_or_default().as_secs()
             ),
             Fact::LinksCongested { since_ns, waited_ns, bottleneck, moved_bytes, error } => {
                 format!(
@@ -243,13 +263,14 @@ impl Output<'_> {
     fn start_of_outage(&self, time_ns: u64) -> String {
         // An operation may be invoked this long before the fault that makes it fail.
         const IN_FLIGHT_NS: u64 = 500_000_000;
-        let mut faults = self.record.load.faults.iter().map(|injected| &injected.record);
-        match faults.rfind(|fault| fault.started <= time_ns + IN_FLIGHT_NS) {
-            Some(fault) => format!(
-                "at {}, after the {} at {}",
-                seconds(time_ns.max(fault.started)),
-                fault.kind,
-                seconds(fault.started)
+        let mut faults = self.record.load.faults.iter();
+        match faults.rfind(|fault| fault.record.started <= time_ns + IN_FLIGHT_NS) {
+            Some(InjectedFault { record, minority, .. }) => format!(
+                "at {}, after the {}{} at {}",
+                seconds(time_ns.max(record.started)),
+                record.kind,
+                self.policy.roles.suffix(minority),
+                seconds(record.started)
             ),
             None => format!("at {}", seconds(time_ns)),
         }
@@ -313,10 +334,15 @@ pub(super) fn lacks_successes(gap: &Gap) -> bool {
     }
 }
 
-fn of_missing_failover(fault: &InjectedFault) -> String {
+fn of_missing_failover(fault: &InjectedFault, has_roles: bool) -> String {
+    let remedy = if has_roles {
+        "a node of this role, list only the other roles in `survives`"
+    } else {
+        "a minority of its nodes, add `survives = \"nothing\"` to its description"
+    };
     format!(
         "no failover: no write succeeded for {} during the fault at {} ({}); if the system need not \
-         accept writes without a minority of its nodes, add `survives = \"nothing\"` to its description",
+         accept writes without {remedy}",
         seconds(fault.record.quorum_ns),
         seconds(fault.record.started),
         fault.record.what

@@ -193,6 +193,14 @@ impl Output<'_> {
                 self.by_function(&ok)
             )?;
         }
+        for (node, count) in self.record.supervised_exits() {
+            writeln!(
+                out,
+                "  {} exited {}, and its supervisor restarted it",
+                self.name_of(node),
+                counted(count, "time")
+            )?;
+        }
         write!(out, "{}", disks::crash_points(&self.record.disks))
     }
 

@@ -127,6 +127,9 @@ pub struct Plan {
     /// Whether a host without power is silent, and the timeouts of TCP work in virtual time. Both came with 0.6.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_dead_peers: bool,
+    /// Whether faults and verdicts distinguish the roles of the description. Before 0.6, only its templates did.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_roles: bool,
     /// The identity of the test, if the run belongs to a campaign.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub campaign: Option<String>,

@@ -22,6 +22,7 @@ mod policy;
 mod properties;
 mod purpose;
 mod replay;
+mod roles;
 mod schedule;
 mod search;
 mod selection;
@@ -69,6 +70,7 @@ pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Plann
     let mut omitted = test.faults.omitted.clone();
     omitted.extend(selection::omit_impossible_faults(&mut plan, &test.mode, machine)?);
     remarks.extend(selection::describe(omitted, &test.mode));
+    remarks.extend(plan.remarks_on_roles());
     remarks.extend(plan.unfairness().map(String::from));
     Ok(Planned { plan, remarks })
 }

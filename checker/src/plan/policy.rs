@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use quorate_consistency::internal::Weak;
 use serde::Serialize;
 
 use super::pace::Pace;
@@ -10,14 +11,11 @@ use crate::described::Source;
 use crate::faults::Aim;
 use crate::faults::kinds::disk::FULL;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::{FaultRequest, Kind};
+use crate::faults::{FaultRequest, Kind, Roles};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
 use crate::plan::Plan;
 use crate::verdict::rules::VIOLATION;
-
-/// How long a healed system may take to serve clients again, in addition to its failover.
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// All that a run and its verdict need to know about the test.
 #[derive(Clone, Debug, Serialize)]
@@ -25,12 +23,17 @@ pub(crate) struct Policy {
     /// The nodes that clients may use, ascending.
     pub client_nodes: Vec<u16>,
     pub serving: Serving,
+    #[serde(skip)]
+    pub roles: Roles,
     /// Whether the user runs the nodes, and so may cause faults of which the run does not know.
     pub has_outside_faults: bool,
     /// How long the system may take to replace a leader.
     pub failover: Duration,
     /// How long the system, or one node, may serve nothing while no fault is active.
     pub recovery_timeout: Duration,
+    /// If writes may show late: how long they may take while no fault is active.
+    #[serde(skip)]
+    pub lag_max: Option<Duration>,
     /// The least share of operations that must succeed.
     pub availability_min: Option<f64>,
     /// Whether the load ends at its time limit, whatever it has covered.
@@ -101,7 +104,8 @@ pub(crate) struct LoadRequirements {
     pub unnamed: Vec<Kind>,
     /// Whether sound nodes may never send a message to each other.
     pub may_need_no_peers: bool,
-    /// Whether power losses come only between commands, when a sound store has synced all its writes.
+    /// Whether power losses come only between commands, when a sound store has synced all its writes; or
+    /// may hit only roles without data.
     pub may_lose_nothing: bool,
     /// Whether faults can be aimed at the leader.
     pub finds_leader: bool,
@@ -125,14 +129,19 @@ impl Policy {
         }
         let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
         let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
-        let start_timeout = profile.start_timeout.unwrap_or_default();
-
+        let recovery_timeout = profile.recovery_timeout();
         Policy {
             client_nodes,
             serving,
+            roles: plan.roles(),
             has_outside_faults: plan.running.is_some(),
             failover: profile.failover,
-            recovery_timeout: RECOVERY_TIMEOUT.max(start_timeout) + profile.failover,
+            recovery_timeout,
+            // A system may first have to recover, and then to wait for the lease of a job.
+            lag_max: plan
+                .promised_model()
+                .is_some_and(Weak::allows_lag)
+                .then_some(2 * recovery_timeout),
             availability_min: plan.maelstrom().and_then(|options| options.availability),
             has_fixed_length: is_maelstrom_test,
             is_search_seed: plan.search.is_some(),
@@ -226,6 +235,16 @@ impl LoadRequirements {
             .filter(|request| steps.iter().any(|step| request.is_met_by(&step.fault)))
             .map(|request| (request, allows_operations(request)));
 
+        let mut requests = Vec::from_iter(requests);
+        // A power loss counts only if it undoes a write, and a role may have no data.
+        for step in
+            steps.iter().filter(|step| step.fault.names_role() && step.fault.kind() != POWER_LOSS)
+        {
+            let outage = FaultRequest { kind: step.fault.kind(), aim: step.fault.aim() };
+            if requests.iter().all(|(request, _)| *request != outage) {
+                requests.push((outage, false));
+            }
+        }
         let is_survivable = |request: &FaultRequest| {
             if request.kind == POWER_LOSS && !kinds.contains(&KILL) {
                 // Power losses are short, because kills usually test the failover.
@@ -255,14 +274,15 @@ impl LoadRequirements {
         LoadRequirements {
             functions: if workload.has_clients() { plan.functions() } else { Vec::new() },
             conditional_functions,
-            requests: requests.collect(),
+            requests,
             survivable: aimed.chain(named).filter(is_survivable).collect(),
             written_lines: plan.has_written_schedule.then(|| lines.collect()),
             wants_faults: !plan.nemesis.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),
-            may_lose_nothing: !workload.has_clients()
-                && plan.system.as_ref().is_some_and(Source::delays_faults),
+            may_lose_nothing: plan.has_roles
+                || !workload.has_clients()
+                    && plan.system.as_ref().is_some_and(Source::delays_faults),
             finds_leader: profile.finds_leader,
             // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
             needs_overlap: plan.concurrency > 1

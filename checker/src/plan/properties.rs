@@ -68,6 +68,11 @@ impl Plan {
         Level::all().find(|level| Some(level.name()) == promise)
     }
 
+    /// The model that the system promises in this workload, if that is weaker than linearizability.
+    pub(crate) fn promised_model(&self) -> Option<Weak> {
+        self.system.as_ref()?.promised_model(self.workload)
+    }
+
     /// Whether the only node could run directly on this machine.
     pub(crate) fn may_run_without_sandbox(&self) -> bool {
         let is_single = self.nodes == 1 && self.running.is_none() && self.deterministic.is_none();
@@ -210,11 +215,12 @@ impl Plan {
 
     /// Returns the options for checking the history.
     pub fn checking(&self) -> checking::Settings {
-        let redelivers =
-            self.workload.name == "queue" && self.system.as_ref().is_some_and(Source::redelivers);
-        let model = redelivers.then_some(checking::Model::Weak(Weak::AtLeastOnce));
+        let model = self.promised_model().map(checking::Model::Weak);
         let mut settings =
             checking::Settings { model, ..checking::Settings::of_own(self.consistency) };
+        if self.promised_model().is_some_and(Weak::allows_lag) {
+            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
+        }
         if let Some(model @ checking::Model::Weak(_)) =
             checking::Model::of_maelstrom(self.workload.name)
         {

@@ -58,9 +58,27 @@ pub(super) fn draw(plan: &mut Plan) {
     plan.schedule.steps.extend(targeted.steps);
     plan.schedule.steps.sort_by_key(|step| step.at_ms);
 
+    prepend_outages(plan);
     if plan.has_opening && plan.has_disks() {
         add_sweep(plan, &script, &requests);
     }
+}
+
+/// Starts the schedule with an outage of each role, in each way that ends its nodes.
+fn prepend_outages(plan: &mut Plan) {
+    let mut schedule = Schedule::default();
+    for (position, kind) in plan.outage_kinds().into_iter().enumerate() {
+        if position == 0 || kind.restart.is_some() {
+            for step in plan.outages(kind) {
+                schedule.append(Schedule { steps: vec![step] }, schedule.end_ms() + GAP_MS);
+            }
+        }
+    }
+    let delay_ms = schedule.end_ms();
+    schedule.append(std::mem::take(&mut plan.schedule), delay_ms);
+    plan.schedule = schedule;
+    plan.targeted_ms = plan.targeted_ms.start + delay_ms..plan.targeted_ms.end + delay_ms;
+    plan.time_limit_ms += delay_ms;
 }
 
 /// Appends short faults that hit single calls to a disk.
@@ -90,6 +108,7 @@ impl Plan {
     /// Whether a step waits until the system has recovered.
     pub(crate) fn is_targeted(&self, step: &Step) -> bool {
         self.targeted_ms.contains(&step.at_ms)
+            || step.fault.names_role()
             || self.sweep_from_ms.is_some_and(|from| step.at_ms >= from)
     }
 

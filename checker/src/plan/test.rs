@@ -14,7 +14,7 @@ use super::properties::subject_of;
 use super::{AsMaelstrom, BudgetOption, Determinism, Plan, SearchOptions};
 use crate::described::Source;
 use crate::faults::written::WrittenSchedule;
-use crate::faults::{FaultRequest, Kind};
+use crate::faults::{FaultRequest, Kind, Roles};
 use crate::nodes::subject::Profile;
 use crate::workloads::{Phases, Workload};
 
@@ -117,6 +117,7 @@ impl Test {
             seed,
             has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
             has_dead_peers: system.has_network(),
+            has_roles: !system.roles().is_empty(),
             system: system.description,
             running: system.running,
             node_bin: system.node_bin,
@@ -198,6 +199,13 @@ impl System {
         match &self.running {
             Some(cluster) => cluster.ids(),
             None => self.profile().ids(self.nodes),
+        }
+    }
+
+    pub fn roles(&self) -> Roles {
+        match &self.description {
+            Some(source) if self.running.is_none() => source.roles(self.nodes),
+            _ => Roles::default(),
         }
     }
 

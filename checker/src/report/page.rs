@@ -63,6 +63,8 @@ impl Contents<'_> {
             verdict => verdict.name(), sentence, reasons,
             replay => results.replay.as_str(),
             test => Serde(test),
+            roles => test.roles().to_string(),
+            supervised_exits => Serde(Vec::from_iter(&results.supervised_exits)),
             label => Serde(&self.label),
             started_at => minute(self.started_at),
             ended_early => results.ended_early,

@@ -2,6 +2,7 @@
 
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::kinds::pause::PAUSE;
+use crate::faults::kinds::terminate::TERMINATE;
 use crate::load::FaultRecord;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,7 +25,7 @@ pub(super) fn of(faults: &[FaultRecord], end_ns: u64) -> Vec<Stop> {
     let mut stops = Vec::new();
     for fault in faults {
         // A kill of voters names the leader, which it only cuts off.
-        if ![KILL, POWER_LOSS, RESTART_ALL, PAUSE].contains(&fault.kind)
+        if ![KILL, POWER_LOSS, RESTART_ALL, TERMINATE, PAUSE].contains(&fault.kind)
             || fault.what.contains("voters")
         {
             continue;

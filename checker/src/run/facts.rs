@@ -68,6 +68,11 @@ impl Facts {
                     log_tail: String::new(),
                 });
             }
+            NodeEvent::SupervisedExit(id, status) => {
+                self.recorder
+                    .note(&format!("{id} has ended with {status}; its supervisor starts it again"));
+                self.add(Fact::SupervisedExit { node: id.0, status: status.to_string() });
+            }
             NodeEvent::Unresponsive(id) => self.add(Fact::NodeUnresponsive { node: id.0 }),
             NodeEvent::GivenUp(id, cause) => self.add(Fact::NodeGivenUp { node: id.0, cause }),
             NodeEvent::CommandFailed { started, error } => {

@@ -7,7 +7,7 @@ use quorate_client::wire::NodeId;
 
 use super::narrator::Narrator;
 
-use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Schedule, Script, Step};
+use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Roles, Schedule, Script, Step};
 use crate::load::{Recorder, Tally};
 use crate::proxy::{Link, Triggered};
 use crate::verdict::record::InjectedFault;
@@ -23,6 +23,7 @@ pub(super) struct Faults {
     groups: Vec<Vec<NodeId>>,
     /// Whether a quorum is a majority, and not all members.
     survives_minority: bool,
+    pub roles: Roles,
     /// Whether the faults are commands for a running cluster. Such a command may take seconds to reach
     /// its node, and successes in that time say nothing about the fault.
     pub has_remote_commands: bool,
@@ -60,6 +61,7 @@ impl Faults {
         Faults {
             groups,
             survives_minority,
+            roles: Roles::default(),
             has_remote_commands: false,
             numbers: BTreeMap::new(),
             active: BTreeMap::new(),
@@ -112,7 +114,12 @@ impl Faults {
                 } else {
                     String::from("no node is left to hit")
                 };
+                let minority =
+                    Vec::from_iter(fault.blocked_minority(&nodes).iter().map(|node| node.0));
                 let mut text = format!("{fault}: {targets}");
+                if !fault.names_role() && !fault.isolates() {
+                    text += &self.roles.suffix(&minority);
+                }
                 let aim = fault.aim().map(|aim| aim.to_string().replace('|', "cut off from"));
                 let words = if aim == Some(targets) { fault.to_string() } else { text.clone() };
                 if let Some(leader) = leader {
@@ -123,7 +130,6 @@ impl Faults {
                 struck.order.splice(..0, nodes.iter().copied());
                 self.steps.push(struck);
 
-                let minority = fault.blocked_minority(&nodes).iter().map(|node| node.0).collect();
                 let is_down = |node| {
                     self.active.iter().any(|(other, blocked)| {
                         schedule.steps[*other].fault.kind().restart.is_some()
@@ -232,7 +238,7 @@ impl Faults {
         let has_majority = |members: &Vec<NodeId>| {
             members.len() == 1 || has_quorum(members, members.len() / 2 + 1, &certain)
         };
-        !self.survives_minority || self.groups.iter().all(has_majority)
+        !self.survives_minority || !self.roles.is_empty() || self.groups.iter().all(has_majority)
     }
 
     /// Whether each replication group has a member that reaches a quorum of the group.
@@ -240,6 +246,28 @@ impl Faults {
         self.groups.iter().all(|members| {
             let quorum = if self.survives_minority { members.len() / 2 + 1 } else { members.len() };
             has_quorum(members, quorum, &self.active)
+        }) && self.has_each_role()
+    }
+
+    /// Whether enough nodes of each role work, and all of these reach each other.
+    fn has_each_role(&self) -> bool {
+        if self.roles.is_empty() {
+            return true;
+        }
+        let is_cut = |one, other| {
+            self.active.values().any(|blocked| {
+                let link = Link::between(one, other);
+                blocked.links.contains(&link) || blocked.links.contains(&link.back())
+            })
+        };
+        let is_down = |node| self.active.values().any(|blocked| blocked.nodes.contains(&node));
+        let nodes = self.groups.concat();
+        nodes.iter().any(|&centre| {
+            let (lost, left): (Vec<NodeId>, Vec<NodeId>) =
+                nodes.iter().partition(|node| is_down(**node) || is_cut(centre, **node));
+            let is_connected =
+                left.iter().all(|one| left.iter().all(|other| !is_cut(*one, *other)));
+            is_connected && self.roles.can_spare(&Vec::from_iter(lost.iter().map(|node| node.0)))
         })
     }
 }

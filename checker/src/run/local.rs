@@ -70,6 +70,9 @@ pub(super) fn perform(
     let history = dir.history();
     let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
     quorate_scheduler::guest::mark_origin();
+    if policy.lag_max.is_some() {
+        recorder.allow_lag();
+    }
     let facts = Facts::new(recorder.clone());
     if policy.has_outside_faults {
         facts.add_at(0, Fact::ClusterOfUser);

@@ -40,6 +40,7 @@ mod pacing;
 mod performed;
 mod recovery;
 mod seccomp;
+mod settling;
 mod starvation;
 mod test_commands;
 

@@ -66,6 +66,7 @@ impl<'a> Pacing<'a> {
         let recovery = Recovery::new(context, is_over);
         let mut faults = Faults::new(nodes.system().groups(), profile.survives_minority);
         faults.has_remote_commands = context.policy.has_outside_faults;
+        faults.roles = context.policy.roles.clone();
         faults.narrator = context.narrator.cloned();
         Pacing {
             context,
@@ -268,6 +269,9 @@ impl<'a> Pacing<'a> {
             match remedy {
                 Remedy::TestAim(_, Some(target)) => step.order.sort_by_key(|node| node.0 != target),
                 _ => self.spare_leader(&mut step),
+            }
+            if matches!(remedy, Remedy::InjectLong(_) | Remedy::TestAim(..)) {
+                step.order.sort_by_key(|node| !self.context.policy.roles.can_spare(&[node.0]));
             }
             tried.push((remedy, Instant::now()));
             self.clock.set_to(0);

@@ -11,6 +11,7 @@ use quorate_lab::internal::Bottleneck;
 
 use super::context::RunContext;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
+use super::settling;
 use crate::load::{self, Outage};
 use crate::nodes::{self, Health};
 use crate::verdict::coverage::absent_function;
@@ -78,7 +79,10 @@ impl<'a> Recovery<'a> {
 
     /// Waits until `time`. Returns `false` if the load ends first.
     pub fn sleep_until(&self, time: Instant) -> bool {
-        let interval = if self.context.plan.has_disks() || self.context.policy.accepts_causes {
+        let interval = if self.context.plan.has_disks()
+            || self.context.policy.accepts_causes
+            || self.context.nodes.has_supervisor()
+        {
             SUPERVISION_WITH_DISKS
         } else {
             SUPERVISION
@@ -157,6 +161,13 @@ impl<'a> Recovery<'a> {
 
     /// Waits until each present outage has ended, or is recorded as a failure.
     pub fn await_end_of_outages(&self) {
+        let pause = |time| self.sleep_until(Instant::now() + time);
+        settling::await_stable_nodes(self.context, &pause);
+        self.await_service();
+        settling::await_late_elements(self.context, &pause);
+    }
+
+    fn await_service(&self) {
         let started_ns = self.context.recorder.now_ns();
         let mut probed = Instant::now();
         loop {
@@ -273,7 +284,7 @@ impl<'a> Recovery<'a> {
             self.floods.borrow_mut().sample(Instant::now(), || proxy.delivered_bytes());
         }
         self.end_load_on_error(self.context.restart_after_accepted_exits());
-        if plan.has_disks() {
+        if plan.has_disks() || nodes.has_supervisor() {
             self.end_load_on_error(nodes.supervise(Some(&self.health())));
         }
 

@@ -1,5 +1,6 @@
 //! The contents of `results.json`.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -55,6 +56,9 @@ pub struct Results {
     /// In a running cluster: the outages that clients saw.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<Outage>>,
+    /// How often each node has exited, and was restarted by its supervisor.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) supervised_exits: BTreeMap<String, u64>,
     /// The assertions that programs have reported.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) assertions: Vec<AssertionRecord>,

@@ -121,6 +121,11 @@ pub(crate) enum Fact {
         status: String,
         log_tail: String,
     },
+    /// A node has exited in a way that the field `restart` of its description allows.
+    SupervisedExit {
+        node: u16,
+        status: String,
+    },
     /// A node did not serve after a failure of its disk, and was restarted.
     NodeUnresponsive {
         node: u16,
@@ -136,6 +141,13 @@ pub(crate) enum Fact {
     WritesStalled {
         since_ns: u64,
         error: String,
+    },
+    /// An acknowledged element did not show at a node in the allowed time, while no fault was active.
+    ElementLate {
+        node: u16,
+        key: String,
+        element: String,
+        since_ns: u64,
     },
     /// No write succeeded in `waited_ns`, while links were limited. `moved_bytes`: the size of all values that
     /// clients have tried to write or read in the run.
@@ -422,6 +434,17 @@ impl RunRecord {
             matches!(event.fact, Fact::AssertionFailed { .. } | Fact::TestCommandFailed { .. })
         });
         failures.map(|event| event.time_ns).min()
+    }
+
+    /// The number of [`Fact::SupervisedExit`]s of each node that has any.
+    pub fn supervised_exits(&self) -> BTreeMap<u16, u64> {
+        let mut counts = BTreeMap::new();
+        for fact in self.facts() {
+            if let Fact::SupervisedExit { node, .. } = fact {
+                *counts.entry(*node).or_default() += 1;
+            }
+        }
+        counts
     }
 
     pub fn totals(&self) -> Totals {

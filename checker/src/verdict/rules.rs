@@ -46,7 +46,7 @@ rules! {
     NODE_SILENT, "node-silent", Crashed,
         "a node did not serve, or was not ready, for the recovery time without a fault";
     WRITES_STALLED, "writes-stalled", Crashed,
-        "writes had worked, but none succeeded for the recovery time without a fault";
+        "writes had worked, but none succeeded for the recovery time without a fault, or a late element did not show in twice that time";
     NO_FAILOVER, "no-failover", Crashed,
         "no write succeeded for the recovery time while a minority was down, which the system \
          claims to survive";
@@ -152,7 +152,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeSilent { .. } | Fact::NodeUnresponsive { .. } | Fact::NodeNotReady { .. } => {
             NODE_SILENT
         }
-        Fact::WritesStalled { .. } => WRITES_STALLED,
+        Fact::WritesStalled { .. } | Fact::ElementLate { .. } => WRITES_STALLED,
         Fact::LinksCongested { .. } => CONGESTION_COLLAPSE,
         Fact::FinalReadFailed { .. } => FINAL_READ_FAILED,
         Fact::FinalWriteFailed { .. } => FINAL_WRITE_FAILED,
@@ -173,6 +173,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::CheckerFailed { .. } => INCOMPLETE,
 
         Fact::ClusterOfUser
+        | Fact::SupervisedExit { .. }
         | Fact::DiskFailed { .. }
         | Fact::DiskRecovered { .. }
         | Fact::InexactFault { .. }

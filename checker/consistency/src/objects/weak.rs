@@ -87,6 +87,33 @@ impl Weak {
         }
     }
 
+    /// Its other names, most of them from elle-cli and Maelstrom.
+    pub const fn aliases(self) -> &'static [&'static str] {
+        match self {
+            Weak::SetFull => &["jepsen-set-full", "g-set", "eventual"],
+            Weak::SetFinal => &["jepsen-set"],
+            Weak::TotalQueue => &["jepsen-total-queue"],
+            Weak::CounterBounds => &["jepsen-counter"],
+            Weak::PnCounter => &["g-counter"],
+            _ => &[],
+        }
+    }
+
+    /// The models for the operations of a `set`, a `queue` or a `counter`.
+    pub fn of_object(object: &str) -> &'static [Weak] {
+        match object {
+            "set" => &[Weak::SetFull, Weak::SetFinal],
+            "queue" => &[Weak::AtLeastOnce, Weak::TotalQueue],
+            "counter" => &[Weak::CounterBounds, Weak::PnCounter],
+            _ => &[],
+        }
+    }
+
+    /// Whether only the final reads must show all writes.
+    pub fn allows_lag(self) -> bool {
+        matches!(self, Weak::SetFull | Weak::SetFinal | Weak::Broadcast | Weak::PnCounter)
+    }
+
     /// `initial`: the first value of a counter. Fails with the rank of an event that does not fit the object,
     /// and the reason.
     pub fn check(

@@ -64,6 +64,19 @@ pub enum Shape {
     Chained,
 }
 
+impl Aim {
+    /// Whether it names a role.
+    #[doc(hidden)]
+    pub fn is_role(self) -> bool {
+        matches!(self, Aim::Named(named) if named.is_of_role())
+    }
+
+    /// Its form in a stored plan.
+    pub(super) fn stored(self) -> String {
+        if let Aim::Named(named) = self { named.stored() } else { self.to_string() }
+    }
+}
+
 impl Shape {
     /// All shapes.
     pub const ALL: [Shape; 11] = [

@@ -39,6 +39,18 @@ pub trait Controls {
     fn stall_syncs(&self, nodes: &[NodeId], timeout: Duration, grace: Duration);
     /// May start these nodes, and stop one at a crash point of its recovery. Returns whether it has stopped one.
     fn stop_in_recovery(&self, nodes: &[NodeId], request: CrashRequest) -> io::Result<bool>;
+    /// Sends SIGTERM to a node. Returns whether it ran.
+    fn terminate(&self, node: NodeId) -> bool;
+
+    /// Whether all these nodes have ended after that. Kills those whose grace period is over.
+    fn have_terminated(&self, nodes: &[NodeId]) -> bool;
+
+    /// Waits until they have.
+    fn await_termination(&self, nodes: &[NodeId]);
+
+    /// Sets the time of each sync of a disk that has just become slow.
+    fn set_sync_time(&self, node: NodeId, time: Duration);
+
     /// Lets one write or sync of these nodes fail. Returns the number of failed calls.
     fn fail_call(&self, nodes: &[NodeId], request: CrashRequest) -> u64;
     /// Whether a file of this node may be damaged without exceeding a minority of the nodes.

@@ -84,7 +84,7 @@ impl Fault {
     pub(super) fn target(&self) -> Target {
         match self.aim {
             Some(Aim::Nodes(target)) => target,
-            // Outside a written schedule, a user names only one node.
+            // Their names select the nodes.
             Some(Aim::Named(_)) => Target::One,
             _ => self.traits().fixed_target.unwrap_or(Target::All),
         }
@@ -98,6 +98,11 @@ impl Fault {
     /// The nodes or links at which the fault is aimed; `None` if it cannot be aimed.
     pub fn aim(&self) -> Option<Aim> {
         self.aim
+    }
+
+    /// Whether the fault is aimed at a role.
+    pub fn names_role(&self) -> bool {
+        self.aim.is_some_and(Aim::is_role)
     }
 
     /// Whether the fault depends on the current leader.
@@ -200,7 +205,7 @@ impl From<Fault> for Json {
         if variant == own::VARIANT {
             parameters.insert(String::from("name"), kind.name.into());
         }
-        let Some(aim) = aim.map(|aim| aim.to_string()) else { return variant.into() };
+        let Some(aim) = aim.map(Aim::stored) else { return variant.into() };
         if parameters.is_empty() {
             return json!({ variant: aim });
         }

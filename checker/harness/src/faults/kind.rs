@@ -74,6 +74,7 @@ pub(super) type Build = fn(&Fault) -> Result<Box<dyn Injection>, String>;
 /// How nodes are restarted, from the mildest way to the harshest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Restart {
+    InOrder,
     OneByOne,
     Together,
     WithoutUnsyncedWrites,

@@ -1,9 +1,14 @@
 //! Nodes that a user names as the aim of a fault: `n3`, `leader follower`, or the sides `n1 n2 | n3 n4`.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
 use std::str::FromStr;
+use std::sync::Mutex;
 
 use quorate_client::wire::NodeId;
+
+use super::roles::is_letter_of_role;
+use crate::lock::lock;
 
 /// The most names in one aim. No cluster of the checker has more nodes.
 const NAMES_MAX: usize = 32;
@@ -25,12 +30,25 @@ pub struct NamedNodes {
     names: [NodeName; NAMES_MAX],
     count: u8,
     first_side: u8,
+    /// The words with roles that stand for these nodes. They are stored before them: `app=n2 n3`.
+    roles: Option<&'static str>,
 }
 
 impl NamedNodes {
     /// The names of both sides.
     pub fn all(&self) -> &[NodeName] {
         &self.names[..self.count.into()]
+    }
+
+    /// Whether roles stand for the nodes.
+    pub fn is_of_role(&self) -> bool {
+        self.roles.is_some()
+    }
+
+    /// The text from which they can be parsed without a description.
+    pub(super) fn stored(&self) -> String {
+        let nodes = NamedNodes { roles: None, ..*self };
+        self.roles.map_or(nodes.to_string(), |roles| format!("{roles}={nodes}"))
     }
 
     /// Whether the names form two sides of a partition.
@@ -98,6 +116,13 @@ impl FromStr for NamedNodes {
     type Err = String;
 
     fn from_str(text: &str) -> Result<NamedNodes, String> {
+        if let Some((roles, nodes)) = text.split_once('=')
+            && !nodes.contains('=')
+            && roles.chars().all(|letter| is_letter_of_role(letter) || " |".contains(letter))
+        {
+            let nodes = nodes.parse()?;
+            return Ok(NamedNodes { roles: Some(intern(roles)), ..nodes });
+        }
         let mut sides = Vec::new();
         for side in text.split('|') {
             let mut names: Vec<NodeName> =
@@ -122,8 +147,22 @@ impl FromStr for NamedNodes {
             }
             names[position] = *name;
         }
-        Ok(NamedNodes { names, count: all.len() as u8, first_side: sides[0].len() as u8 })
+        Ok(NamedNodes {
+            names,
+            count: all.len() as u8,
+            first_side: sides[0].len() as u8,
+            roles: None,
+        })
     }
+}
+
+/// Keeps one copy of a text for ever, because an aim must be `Copy`.
+fn intern(text: &str) -> &'static str {
+    static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut known = lock(&KNOWN);
+    let kept = known.get(text).copied().unwrap_or_else(|| String::from(text).leak());
+    known.insert(kept);
+    kept
 }
 
 impl Display for NodeName {
@@ -138,6 +177,9 @@ impl Display for NodeName {
 
 impl Display for NamedNodes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(roles) = self.roles {
+            return f.write_str(roles);
+        }
         for (position, name) in self.all().iter().enumerate() {
             if position == usize::from(self.first_side) {
                 f.write_str(" | ")?;

@@ -11,6 +11,7 @@ use super::aim::{Aim, Shape, Target};
 use super::fault::Fault;
 use super::kind::{Aims, Kind};
 use super::named::{NamedNodes, NodeName};
+use super::roles::Roles;
 use super::schedule::Schedule;
 
 /// A kind of fault, and where it must strike.
@@ -114,7 +115,7 @@ impl FromStr for FaultRequest {
     type Err = String;
 
     fn from_str(text: &str) -> Result<FaultRequest, String> {
-        FaultRequest::parse(text, str::parse)
+        FaultRequest::parse(text, &Roles::default(), str::parse)
     }
 }
 
@@ -122,12 +123,13 @@ impl FaultRequest {
     /// Parses a request. `kind`: finds the kind with a name.
     pub fn parse(
         text: &str,
+        roles: &Roles,
         kind: impl Fn(&str) -> Result<Kind, String>,
     ) -> Result<FaultRequest, String> {
         let (name, aim) =
             text.split_once(':').map_or((text, None), |(name, aim)| (name, Some(aim)));
         let kind = kind(name)?;
-        aim.map_or(Ok(kind.into()), |aim| FaultRequest::aimed(kind, aim))
+        aim.map_or(Ok(kind.into()), |aim| roles.aim(kind, aim))
     }
 
     /// Parses the aim of a request.
@@ -169,13 +171,14 @@ impl TryFrom<String> for FaultRequest {
     type Error = String;
 
     fn try_from(text: String) -> Result<FaultRequest, String> {
-        FaultRequest::parse(&text, Kind::stored)
+        FaultRequest::parse(&text, &Roles::default(), Kind::stored)
     }
 }
 
 impl From<FaultRequest> for String {
     fn from(request: FaultRequest) -> String {
-        request.to_string()
+        let FaultRequest { kind, aim } = request;
+        aim.map_or(kind.to_string(), |aim| format!("{kind}:{}", aim.stored()))
     }
 }
 

@@ -30,8 +30,8 @@ pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{
-    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord,
-    Recorder, Tally, Totals,
+    AUDIT_PROCESSES, Addition, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
+    FaultRecord, Recorder, Tally, Totals,
 };
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.

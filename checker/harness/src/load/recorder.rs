@@ -66,6 +66,8 @@ struct Records {
     write_once_keys: Vec<usize>,
     /// Keys with a successful write or compare-and-set.
     written_keys: BTreeSet<usize>,
+    /// Present if writes may show late. See [`Recorder::additions`].
+    additions: Option<BTreeMap<usize, Vec<Addition>>>,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
@@ -222,6 +224,7 @@ impl Recorder {
         let records = Records {
             out: BufWriter::new(File::create(file)?),
             index: 0,
+            additions: None,
             nodes: BTreeMap::new(),
             totals: Totals::default(),
             faults: Vec::new(),
@@ -394,12 +397,23 @@ impl Recorder {
         records.awaited_from_ns.take().is_none()
     }
 
+    /// Prepares for a system whose writes may show late: marks the final operations, and keeps the additions.
+    pub fn allow_lag(&self) {
+        self.records().additions = Some(BTreeMap::new());
+    }
+
+    /// The acknowledged elements of each set, oldest first.
+    pub fn additions(&self) -> BTreeMap<usize, Vec<Addition>> {
+        self.records().additions.clone().unwrap_or_default()
+    }
+
     /// Records an invocation. Call it before the operation is sent.
     pub fn invoke(&self, process: u64, operation: &Operation) {
         let (function, value) = (operation.function.name, operation.invoked());
         let mut records = self.records();
         records.totals.invoked += 1;
-        let is_final = process >= FINAL_READERS && operation.workload.hooks.settling.is_some();
+        let may_lag = operation.workload.hooks.settling.is_some() || records.additions.is_some();
+        let is_final = process >= FINAL_READERS && may_lag;
         let mark = is_final.then_some(("final?", &Json::Bool(true)));
         let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
         if process < BACKGROUND_PROCESSES {
@@ -450,6 +464,12 @@ impl Recorder {
                 self.write_succeeded.notify_all();
             }
             records.written_keys.extend(written_keys);
+            if let Some(additions) = &mut records.additions
+                && operation.workload.values == crate::workloads::Values::Collected
+            {
+                let addition = Addition { element: operation.argument.clone(), time_ns: time };
+                additions.entry(operation.key).or_default().push(addition);
+            }
         }
         drop(records);
         let contradiction = (operation.workload.hooks.contradiction)(process, operation, result);
@@ -547,6 +567,15 @@ impl Recorder {
     pub fn writes_during(&self, number: usize) -> super::WritesDuringFault {
         self.records().tracker.writes_during(number)
     }
+}
+
+/// An element that was added to a set.
+#[derive(Clone)]
+pub struct Addition {
+    /// The argument of the operation.
+    pub element: Json,
+    /// When it was acknowledged.
+    pub time_ns: u64,
 }
 
 impl Records {

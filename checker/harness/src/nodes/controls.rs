@@ -31,6 +31,24 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         self.hit_recovery(nodes, request)
     }
 
+    fn terminate(&self, node: NodeId) -> bool {
+        self.start_stop(node)
+    }
+
+    fn have_terminated(&self, nodes: &[NodeId]) -> bool {
+        self.finish_stops(nodes)
+    }
+
+    fn await_termination(&self, nodes: &[NodeId]) {
+        self.stop_in_order(nodes);
+    }
+
+    fn set_sync_time(&self, node: NodeId, time: Duration) {
+        if let Some(disk) = self.disk(node) {
+            disk.set_sync_time(time);
+        }
+    }
+
     fn fail_call(&self, nodes: &[NodeId], request: CrashRequest) -> u64 {
         for &id in nodes {
             self.transition(id, |state| state.expect_failed_call(true));

@@ -41,6 +41,7 @@ mod fatal_error;
 mod faults;
 pub mod files;
 mod hosts;
+mod lifecycle;
 mod log_entries;
 mod logs;
 mod starts;
@@ -60,6 +61,7 @@ pub use error::Error;
 pub use event::{Listener, NodeEvent};
 pub use files::{data, log};
 pub use hosts::create_hosts;
+pub use lifecycle::RestartPolicy;
 #[doc(hidden)]
 pub use logs::{error_in_tail, tail_of_log};
 pub use quorate_lab::clocks;
@@ -104,6 +106,7 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
 #[derive(Default)]
 struct Node {
     state: NodeState,
+    lifecycle: lifecycle::Lifecycle,
     child: Option<Child>,
     /// The clock of its latest process, if clocks can be set.
     clock: Option<Clock>,
@@ -129,6 +132,7 @@ impl Node {
     fn stop(&mut self) -> Option<Child> {
         let child = self.child.take()?;
         self.state.stop();
+        self.lifecycle.kill_at = None;
         Some(child)
     }
 }
@@ -358,10 +362,12 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Kills a node with SIGKILL and waits for its end. Returns `false` without effect if the node
     /// does not run or the cluster is frozen.
     pub fn kill(&self, id: NodeId) -> bool {
-        let child = self.take(id);
+        let mut child = self.take(id);
         if let Some(disk) = self.disk(id) {
             // A process that is stopped at a crash point dies only when its call returns.
-            if let Some(child) = &child {
+            if let Some(child) = &mut child
+                && matches!(child.try_wait(), Ok(None))
+            {
                 sandbox::signal(child, Signal::KILL);
             }
             disk.release();
@@ -380,11 +386,11 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     /// Takes the process of a node, to kill it; `None` if it does not run or the cluster is frozen.
-    /// A process that has exited stays for [`Nodes::ended`]: a kill must not hide a crash. Kills the
+    /// A process that has crashed stays for [`Nodes::ended`]: a kill must not hide a crash. Kills the
     /// commands that run on the node.
     fn take(&self, id: NodeId) -> Option<Child> {
         let child = self.with_node(id, |node| {
-            if self.is_frozen() || node.live_child().is_none() { None } else { node.stop() }
+            if self.is_frozen() || !self.is_in_service(id, node) { None } else { node.stop() }
         })?;
         if let Some(host) = self.system.host(id) {
             host.kill_jobs();
@@ -490,6 +496,7 @@ impl<S: System + ?Sized> Nodes<S> {
             if !node.state.is_supervised()
                 && let Some(status) = node.exit_status()
                 && !self.has_met_full_disk(id)
+                && !self.note_exit(id, node, status)
             {
                 ended.push((id, status));
             }

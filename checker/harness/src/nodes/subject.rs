@@ -95,6 +95,12 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// How long the system, or one node, may serve nothing while no fault is active.
+    pub fn recovery_timeout(&self) -> Duration {
+        const LEAST: Duration = Duration::from_secs(30);
+        LEAST.max(self.start_timeout.unwrap_or_default()) + self.failover
+    }
+
     /// The ids of a new cluster with this number of nodes, ascending.
     pub fn ids(&self, count: u16) -> Vec<NodeId> {
         (0..count).map(|at| NodeId(self.first_id.saturating_add(at))).collect()

@@ -30,7 +30,7 @@ pub struct Health {
 /// The checker's own part of the interface.
 #[doc(hidden)]
 impl<S: System + ?Sized> Nodes<S> {
-    /// Restarts the nodes that have exited after a failure of their disk, and with `health` also
+    /// Restarts the nodes that have exited on purpose or after a failure of their disk, and with `health` also
     /// those that do not serve. Call it often, from the main thread.
     pub fn supervise(&self, health: Option<&Health>) -> Result<(), Error> {
         for id in self.ids() {
@@ -38,6 +38,9 @@ impl<S: System + ?Sized> Nodes<S> {
                 self.transition(id, NodeState::serve);
             }
 
+            if self.restart_after_exit(id)? {
+                continue;
+            }
             let state = self.state(id);
             let Some(failure) = state.disk_failure() else { continue };
             if state.phase() != Phase::Running || self.is_disk_full(id) || self.is_frozen() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
-use super::{MemberCalls, MemberCommands, TestCommands};
+use super::{MemberCalls, MemberCommands, RestartPolicy, TestCommands};
 use crate::client::{Access, Client, Mistake};
 use crate::faults::{self, Kind};
 use crate::proxy::Proxy;
@@ -57,6 +57,12 @@ pub trait System: Send + Sync {
     #[doc(hidden)]
     fn is_listening(&self, _id: NodeId) -> Option<bool> {
         None
+    }
+
+    /// The exits after which a node is started again.
+    #[doc(hidden)]
+    fn restart_policy(&self, _id: NodeId) -> RestartPolicy {
+        RestartPolicy::Never
     }
 
     /// Whether a fault of the description needs its node to be down.

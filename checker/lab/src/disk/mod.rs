@@ -82,6 +82,8 @@ struct State {
     mounts: u64,
     /// The active faults, each with the number of requests that it affected.
     faults: BTreeMap<DiskFault, u64>,
+    /// What [`DiskFault::Slow`] adds to each sync.
+    sync_time: Duration,
     classes: Classes,
     failpoint: Option<Failpoint>,
     /// The call that the latest failpoint has caught.
@@ -109,6 +111,7 @@ impl Disk {
             random: Rng::with_seed(seed),
             mounts: 0,
             faults: BTreeMap::new(),
+            sync_time: server::SLOW_SYNC,
             classes: Classes::default(),
             failpoint: None,
             caught: None,
@@ -155,7 +158,11 @@ impl Disk {
 
     /// Starts a fault, which lasts until [`Disk::heal`].
     pub fn start(&self, fault: DiskFault) {
-        self.state().faults.insert(fault, 0);
+        let mut state = self.state();
+        state.faults.insert(fault, 0);
+        if fault == DiskFault::Slow {
+            state.sync_time = server::SLOW_SYNC;
+        }
     }
 
     /// Number of requests that an active fault has affected; `None` if the fault is not active.
@@ -215,6 +222,11 @@ impl Disk {
         let mut state = self.state();
         state.node = node.0;
         state.quota = Some(Quota::new(meter, node));
+    }
+
+    /// Sets what the present [`DiskFault::Slow`] adds to each sync.
+    pub fn set_sync_time(&self, time: Duration) {
+        self.state().sync_time = time;
     }
 
     /// Sets the rules by which unsynced changes are lost.

@@ -21,7 +21,7 @@ use super::{DiskFault, Shared, State, cache};
 use crate::lock::lock;
 
 /// Additional time of each sync on a slow disk, such as a busy hard disk.
-const SLOW_SYNC: Duration = Duration::from_millis(50);
+pub(super) const SLOW_SYNC: Duration = Duration::from_millis(50);
 
 type Reply = Result<Vec<u8>, Errno>;
 
@@ -57,8 +57,9 @@ impl Mount {
             let has_work = state.files.unsynced() > 0;
             state.note(&call, has_work);
             if state.affects(DiskFault::Slow) {
+                let time = state.sync_time;
                 drop(state);
-                thread::sleep(SLOW_SYNC);
+                thread::sleep(time);
             }
         }
         let mut state = self.state()?;
@@ -122,7 +123,8 @@ impl Mount {
         let finish =
             move || sync.reply(device, self.state().and_then(|mut state| state.apply(&sync)));
         let delayed = thread::Builder::new().spawn_scoped(scope, move || {
-            thread::sleep(SLOW_SYNC);
+            let time = lock(&self.shared.state).sync_time;
+            thread::sleep(time);
             finish();
         });
         if delayed.is_err() {
@@ -145,7 +147,7 @@ impl Mount {
                 if !guest::is_scheduled() {
                     return Ok(None);
                 }
-                guest::suspend_caller(Some(SLOW_SYNC));
+                guest::suspend_caller(Some(state.sync_time));
                 return state.apply(request).map(Some);
             }
             _ => return state.apply(request).map(Some),

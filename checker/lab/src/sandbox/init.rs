@@ -7,6 +7,7 @@ use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Sender};
 use std::time::{Duration, SystemTime};
 use std::{fs, process, thread};
@@ -15,13 +16,15 @@ use quorate_scheduler::guest;
 use rustix::fs::{Mode, OFlags, open};
 use rustix::io::Errno;
 use rustix::mount::{MountFlags, mount, mount_bind};
-use rustix::process::{WaitOptions, getpid, set_child_subreaper, wait};
+use rustix::process::{
+    Signal, WaitOptions, WaitStatus, getpid, kill_process, set_child_subreaper, wait,
+};
 use rustix::system::sethostname;
 use rustix::thread::UnshareFlags;
 
 use super::error::MaskedProc;
 use super::{enter_user_namespace, root, unshare};
-use crate::processes::kill_descendants;
+use crate::processes::{descendants, kill_descendants};
 
 /// The hidden subcommand of the checker that calls [`become_init`].
 pub const SUBCOMMAND: &str = "host";
@@ -65,6 +68,23 @@ const LAST_OUTPUT: Duration = Duration::from_millis(100);
 /// The same if no process is left, so that only a busy machine can delay the log.
 const COPYING_MAX: Duration = Duration::from_secs(5);
 
+/// Whether the checker has asked for an orderly stop.
+static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+
+/// Whether an exit code, of a shell or of [`become_init`], stands for a signal that only a bug causes.
+pub fn is_crash(code: i32) -> bool {
+    let signals = [
+        Signal::SEGV,
+        Signal::ABORT,
+        Signal::BUS,
+        Signal::ILL,
+        Signal::FPE,
+        Signal::TRAP,
+        Signal::SYS,
+    ];
+    signals.iter().any(|signal| code == 128 + signal.as_raw())
+}
+
 /// Runs shell commands on the host `name` until the first of them ends. `commands`: the name and
 /// the text of each command in turn. Returns the exit code of the command that ended, or 128 plus
 /// the number of the signal that killed it. Fails if a command cannot be started. Without commands,
@@ -102,8 +122,10 @@ fn isolate_and_run(name: &str, commands: &[String]) -> io::Result<u8> {
 /// `before_exit`: is called if the checker ends first.
 fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     thread::spawn(move || {
-        // The checker writes nothing. The end of the input means that it has ended.
-        let _ = io::stdin().read(&mut [0]);
+        // A byte asks for an orderly stop. The end of the input means that the checker has ended.
+        while matches!(io::stdin().read(&mut [0]), Ok(1)) {
+            terminate_all();
+        }
         before_exit();
         process::exit(0);
     });
@@ -141,15 +163,43 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         // Also waits for processes whose parent has ended.
         let Some((pid, status)) = wait(WaitOptions::empty())? else { continue };
         if let Some(name) = started.get(&(pid.as_raw_nonzero().get() as u32)) {
+            let mut code = exit_code(status);
+            if IS_STOPPING.load(Ordering::Acquire) {
+                code = await_others(code);
+            }
             let is_last = wait(WaitOptions::NOHANG).is_err_and(|error| error == Errno::CHILD);
             let _ = all_closed.recv_timeout(if is_last { COPYING_MAX } else { LAST_OUTPUT });
             if started.len() > 1 {
                 let _ = io::stderr().write_all(format!("{ENDED_PROCESS}{name}\n").as_bytes());
             }
-            let signal = || 128 + status.terminating_signal().unwrap_or(0);
-            return Ok(status.exit_status().unwrap_or_else(signal) as u8);
+            return Ok(code as u8);
         }
     }
+}
+
+/// Signals all processes of the node, as systemd does. A shell would not pass the signal on.
+fn terminate_all() {
+    IS_STOPPING.store(true, Ordering::Release);
+    for pid in descendants(getpid()) {
+        // An error means that the process has ended.
+        let _ = kill_process(pid, Signal::TERM);
+    }
+}
+
+/// Waits for all processes. Returns the exit code of one that has crashed, or else `code`.
+fn await_others(mut code: i32) -> i32 {
+    while !is_crash(code)
+        && let Ok(Some((_, status))) = wait(WaitOptions::empty())
+    {
+        if is_crash(exit_code(status)) {
+            code = exit_code(status);
+        }
+    }
+    code
+}
+
+fn exit_code(status: WaitStatus) -> i32 {
+    status.exit_status().unwrap_or_else(|| 128 + status.terminating_signal().unwrap_or(0))
 }
 
 /// Gives this process its own host name, `/proc`, shared memory and root. Then gives up all rights over

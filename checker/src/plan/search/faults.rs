@@ -50,7 +50,7 @@ impl SearchPlanner<'_> {
                 let has_failover = self.base.profile().survives_minority;
                 Storm { has_failover, ..self.storm(&options, pace) }.is_possible()
             }
-            Style::Workload(_) => true,
+            Style::Workload(_) | Style::Outages(_) => true,
             Style::Spaced => !self.spaced_kinds().is_empty(),
             Style::CrashPoints => !self.crash_kinds().is_empty(),
             Style::LargeData => self.base.workload.has_clients(),
@@ -87,6 +87,23 @@ impl SearchPlanner<'_> {
             Style::CrashPoints | Style::LargeData => {
                 self.draw_spaced(plan, SPACED_FAULTS, &[], &DISK_FAILURES, random)
             }
+            Style::Outages(kind) => {
+                let mut outages = if self.base.nemesis.contains(&kind) {
+                    self.base.outages(kind)
+                } else {
+                    Vec::new()
+                };
+                if let Some(first) = outages.first_mut() {
+                    // Pools and workers connect at their first use.
+                    first.at_ms += GAP_MS;
+                    first.heal_ms += GAP_MS;
+                }
+                join(
+                    plan,
+                    outages.into_iter().map(|step| Schedule { steps: vec![step] }).collect(),
+                    GAP_MS,
+                )
+            }
             Style::LongFaults => self.draw_long_faults(plan, random),
             Style::NarrowLinks => self.draw_narrow_links(plan, random),
         }
@@ -94,7 +111,7 @@ impl SearchPlanner<'_> {
 
     pub(super) fn storm_kinds(&self) -> Vec<Kind> {
         let mut kinds = self.base.nemesis.clone();
-        kinds.retain(|kind| Storm::allows(*kind));
+        kinds.retain(|kind| Storm::allows(*kind) && self.suits_any_style(*kind));
         if !self.survives_quick_kills() {
             kinds.retain(|kind| kind.restart.is_none());
         }
@@ -136,9 +153,10 @@ impl SearchPlanner<'_> {
         weighted.filter(|(kind, weight)| *weight > 0.0 && self.suits_any_style(*kind)).collect()
     }
 
-    /// Limited links need large values, so they stay in their own style, unless the user has named them.
+    /// Limited links need large values, so they stay in their own style, unless the user has named them. Orderly stops
+    /// are [variants](super::variants).
     fn suits_any_style(&self, kind: Kind) -> bool {
-        !kind.limits_rate || self.base.named_kinds().contains(&kind)
+        !(kind.limits_rate || kind.is_orderly_stop()) || self.base.named_kinds().contains(&kind)
     }
 
     /// Kills hit crash points only on simulated disks.
@@ -150,7 +168,7 @@ impl SearchPlanner<'_> {
     }
 
     /// Those of `kinds` that the test has. A description may allow its faults only in some workloads.
-    fn allowed(&self, plan: &Plan, kinds: &[Kind]) -> Vec<Kind> {
+    pub(super) fn allowed(&self, plan: &Plan, kinds: &[Kind]) -> Vec<Kind> {
         let subject = plan.subject();
         let is_allowed = |kind: &Kind| {
             self.base.nemesis.contains(kind)

@@ -103,6 +103,7 @@ impl SearchPlanner<'_> {
         let workloads = self.workloads();
         match style {
             Style::Workload(workload) => return workload,
+            Style::Outages(_) => return self.base.workload,
             // Only there can large values replace each other.
             Style::LargeData | Style::NarrowLinks if workloads.contains(&&REGISTER) => {
                 return &REGISTER;
@@ -131,7 +132,7 @@ fn draw_rate(plan: &Plan, style: Style, clients_per_node: usize, random: &mut Rn
     let per_failover = match style.pace() {
         Some(Pace::Relay | Pace::RestartRelay) => draw_logarithmic(random, 6.0..=14.0),
         Some(Pace::Events) => factor * draw_logarithmic(random, 3.0..=9.0),
-        None if matches!(style, Style::CrashPoints | Style::LargeData) => {
+        None if matches!(style, Style::CrashPoints | Style::LargeData | Style::Outages(_)) => {
             draw_logarithmic(random, 8.0..=16.0)
         }
         Some(Pace::Clock) | None => factor * draw_logarithmic(random, 9.0..=21.0),

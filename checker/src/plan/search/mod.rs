@@ -14,6 +14,7 @@ mod load;
 mod styles;
 #[cfg(test)]
 pub(super) mod tests;
+mod variants;
 
 pub(crate) use styles::Style;
 
@@ -105,6 +106,10 @@ impl<'a> SearchPlanner<'a> {
         if self.base.nodes < 2 || !self.base.workload.has_clients() || !profile.survives_minority {
             return None;
         }
+        // A role without a spare node has no failover, and that of stateless services is no measure for the system.
+        if self.base.roles().all().iter().any(|role| role.spare_count == 0) {
+            return None;
+        }
         let mut plan = self.survey_run(self.base.nodes, SURVEY_RATE);
         plan.system = plan.system.as_ref().map(Source::without_leader_command);
         // A violation, such as a race that needs no fault, says nothing about the failover.
@@ -133,7 +138,9 @@ impl<'a> SearchPlanner<'a> {
         let load_seed = if self.uses(Technique::Variety) { seed } else { SURVEY_SEED };
         planner.draw_load(&mut plan, style, load_seed);
 
-        let schedule = planner.draw_faults(&mut plan, style, &mut Rng::with_seed(seed));
+        let random = &mut Rng::with_seed(seed);
+        let mut schedule = planner.draw_faults(&mut plan, style, random);
+        planner.add_variants(&mut plan, style, &mut schedule, random);
         planner.set_schedule(&mut plan, schedule);
         if plan.schedule.steps.is_empty() {
             plan.time_limit_ms =

@@ -3,7 +3,7 @@
 
 use super::{SearchPlanner, Technique};
 use crate::described::Source;
-use crate::faults::Pace;
+use crate::faults::{Kind, Pace};
 use crate::plan::Plan;
 use crate::transactions::Level;
 use crate::workloads::Workload;
@@ -27,6 +27,8 @@ pub(crate) enum Style {
     LongFaults,
     /// Large values on links of limited rate, also while a node catches up.
     NarrowLinks,
+    /// A long fault of this kind at each role.
+    Outages(Kind),
 }
 
 impl Style {
@@ -44,12 +46,16 @@ impl Style {
             Style::LargeData => "large data",
             Style::LongFaults => "long faults",
             Style::NarrowLinks => "narrow links",
+            Style::Outages(_) => "outages of roles",
         }
     }
 
     /// Whether its plan depends on the measured failover. Other seeds can run during the survey.
     pub fn needs_survey(self) -> bool {
-        !matches!(self, Style::Workload(_) | Style::LongFaults | Style::NarrowLinks)
+        !matches!(
+            self,
+            Style::Workload(_) | Style::LongFaults | Style::NarrowLinks | Style::Outages(_)
+        )
     }
 
     pub(super) fn aims_at_leader(self) -> bool {
@@ -103,7 +109,8 @@ impl SearchPlanner<'_> {
                 ],
             )
         };
-        let mut styles = [before, &workloads, after].concat();
+        let outages = Vec::from_iter(self.base.outage_kinds().into_iter().map(Style::Outages));
+        let mut styles = [&outages, before, &workloads, after].concat();
         styles.retain(|style| self.has_faults_for(*style));
         styles
     }
@@ -133,6 +140,7 @@ impl SearchPlanner<'_> {
     pub fn wants_five_nodes(&self) -> bool {
         let profile = self.base.profile();
         let are_alike = profile.client_nodes.is_none()
+            && !self.base.has_roles
             && !self.base.system.as_ref().is_some_and(Source::has_hostnames);
         let is_cluster = self.base.nodes == 3 && profile.survives_minority && are_alike;
         is_cluster && !self.fixed.nodes && self.uses(Technique::Variety)

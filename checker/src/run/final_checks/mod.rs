@@ -9,10 +9,12 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::context::RunContext;
+use super::settling;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::FinalOperations;
 use crate::verdict::record::{CheckerPart, Fact};
+use crate::workloads::counter::COUNTER;
 use crate::{nodes, stdio};
 
 mod client;
@@ -50,7 +52,8 @@ struct FinalChecks<'a> {
 /// Heals the cluster, checks it, and records the facts. Returns the number of successful final reads.
 pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> u64 {
     // A user who has interrupted a run does not want to sit through a wait before its final reads.
-    let has_wait = matches!(context.policy.final_operations, FinalOperations::ReadsAfter(_));
+    let has_wait = matches!(context.policy.final_operations, FinalOperations::ReadsAfter(_))
+        || context.policy.lag_max.is_some();
     let checks = FinalChecks {
         context,
         interrupts,
@@ -93,6 +96,7 @@ impl FinalChecks<'_> {
 
         if self.may_restart()
             && policy.final_operations.has_writes()
+            && policy.lag_max.is_none()
             && self.context.plan.harshest_restart().is_some()
         {
             operations::write_before_restart(self)?;
@@ -101,6 +105,10 @@ impl FinalChecks<'_> {
             return Ok(());
         }
 
+        if !self.settle() {
+            self.context.record_exits();
+            return Ok(());
+        }
         match policy.final_operations {
             FinalOperations::None => {}
             FinalOperations::Writes => operations::write(self)?,
@@ -123,6 +131,29 @@ impl FinalChecks<'_> {
         }
         self.context.record_exits();
         Ok(())
+    }
+
+    /// Waits for supervised nodes, and for writes that may show late. Returns whether the final reads can follow.
+    fn settle(&self) -> bool {
+        let RunContext { plan, policy, nodes, .. } = self.context;
+        let pause = |time| {
+            thread::sleep(time);
+            nodes.supervise(None).is_ok() && nodes.ended().is_empty() && !self.is_cancelled()
+        };
+        if !self.ignores_interrupt && !self.context.has_failure() {
+            settling::await_stable_nodes(self.context, &pause);
+        }
+        if policy.lag_max.is_none() {
+            return true;
+        }
+
+        settling::await_late_elements(self.context, &pause);
+        if *plan.workload == COUNTER {
+            // Adds with an unknown outcome leave open when a sum is complete.
+            let end = Instant::now() + policy.recovery_timeout;
+            while Instant::now() < end && pause(10 * POLL_INTERVAL) {}
+        }
+        pause(Duration::ZERO)
     }
 
     /// Whether nothing has gone wrong so far, which a restart could hide.

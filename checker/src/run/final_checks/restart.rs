@@ -6,7 +6,7 @@ use quorate_client::wire::NodeId;
 use super::FinalChecks;
 use crate::error::Error;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::{Aim, Kind, Target};
+use crate::faults::{Aim, Kind, NodeName, Target};
 use crate::plan::Plan;
 use crate::run::context::RunContext;
 use crate::run::seccomp;
@@ -22,6 +22,16 @@ pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
         ids.retain(|id| may_kill && nodes.has_met_disk_failure(*id));
     }
 
+    // Another role may not survive this kind.
+    let aims = Vec::from_iter(plan.requests_of(kind).into_iter().map(|request| request.aim));
+    ids.retain(|id| {
+        aims.iter().any(|aim| match aim {
+            Some(Aim::Named(named)) if named.is_of_role() => {
+                named.all().contains(&NodeName::Id(*id))
+            }
+            _ => true,
+        })
+    });
     seccomp::record_if_inexact(checks.context, kind, recorder.now_ns());
     let at_once = if hits_all_nodes(plan, kind) { ids.len() } else { 1 };
     for ids in ids.chunks(at_once) {
@@ -29,6 +39,8 @@ pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
         recorder.note(&format!("{kind}{FINAL_RESTART}{}", names.join(" ")));
         if kind == POWER_LOSS {
             nodes.lose_power_now(ids).map_err(Error::io("a disk"))?;
+        } else if kind.is_orderly_stop() {
+            nodes.stop_in_order(ids);
         } else {
             for id in ids {
                 nodes.kill(*id);
@@ -46,7 +58,7 @@ fn hits_all_nodes(plan: &Plan, kind: Kind) -> bool {
     let may_hit_all = |aim: Option<Aim>| match aim {
         Some(Aim::Named(named)) => named.all().len() == usize::from(plan.nodes),
         Some(aim) => aim == Aim::Nodes(Target::All),
-        None => kind != KILL,
+        None => kind != KILL && !kind.is_orderly_stop(),
     };
     plan.nemesis.contains(&kind)
         && plan.requests_of(kind).iter().any(|request| may_hit_all(request.aim))

@@ -39,6 +39,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         gaps.push(Gap { rule: AIM_UNTESTED, reason, remedy });
     }
     gaps.extend(spared_node(policy, load));
+    gaps.extend(spared_role(policy, load));
     gaps
 }
 
@@ -53,9 +54,32 @@ fn spared_node(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     if policy.load.finds_leader || killed.is_empty() || policy.client_nodes.len() < 2 {
         return None;
     }
-    let node = *policy.client_nodes.iter().find(|node| !killed.contains(node))?;
+    let node = *policy
+        .client_nodes
+        .iter()
+        .find(|node| !killed.contains(node) && policy.roles.can_spare(&[**node]))?;
     let reason = format!("no kill hit n{node}, which may be the leader");
     Some(Gap { rule: AIM_UNTESTED, reason, remedy: Remedy::TestAim(request, Some(node)) })
+}
+
+/// Kills of random nodes must test the failover of each role that has one. The field `leader` names only one node, so
+/// each node of a role may be that role's leader.
+fn spared_role(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    let request = FaultRequest::of_one_node(KILL, false);
+    let is_requested =
+        policy.load.requests.iter().any(|(other, _)| [request, KILL.into()].contains(other));
+    if !is_requested || !policy.load.survivable.contains(&request) {
+        return None;
+    }
+    let kills =
+        load.faults.iter().filter(|fault| fault.fault.kind() == KILL && is_claimed(fault, policy));
+    let killed = Vec::from_iter(kills.flat_map(|kill| kill.minority.clone()));
+    let roles = policy.roles.all().iter().filter(|role| role.spare_count > 0);
+    let node = roles
+        .flat_map(|role| &role.nodes)
+        .find(|node| !killed.contains(&node.0) && policy.client_nodes != [node.0])?;
+    let reason = format!("no kill tested the failover of {node}{}", policy.roles.suffix(&[node.0]));
+    Some(Gap { rule: AIM_UNTESTED, reason, remedy: Remedy::TestAim(request, Some(node.0)) })
 }
 
 /// The index of a fault that left a quorum for the whole recovery timeout, but let no write succeed.
@@ -93,6 +117,7 @@ pub(super) fn is_claimed(fault: &InjectedFault, policy: &Policy) -> bool {
         && fault.has_struck()
         && has_hit_aim
         && leaves_client_node
+        && policy.roles.can_spare(&fault.minority)
 }
 
 fn is_survived(fault: &InjectedFault) -> bool {

@@ -139,7 +139,12 @@ fn few_successes_during(
     let is_other_responsible =
         policy.load.requests.iter().any(|(other, allows)| other.kind == request.kind && *allows);
     let had_time = quorum_ns >= QUORUM_NS_MIN && !is_other_responsible;
-    if !allows_operations && !had_time {
+    // With roles, that also depends on the nodes that the faults have hit.
+    let had_quorum = policy.roles.is_empty()
+        || effective_faults(request, load).any(|injected| {
+            injected.record.quorum_ns > 0 && policy.roles.can_spare(&injected.minority)
+        });
+    if !(had_time || allows_operations && had_quorum) {
         return None;
     }
     let shortage = shortage(&policy.load.functions, &ok, OK_MIN)?;

@@ -42,8 +42,8 @@ def perform(node: HTTPConnection, key: str, new: str | None) -> dict[str, object
     if status == 404 and new is None:
         return {"type": "ok", "value": [key, None]}
     if status in REJECTED:
-        return {"type": "fail", "error": f"HTTP {status}"}
-    return {"type": "info", "error": f"HTTP {status} is neither in DONE nor in REJECTED of the client"}
+        return {"type": "fail", "error": f"HTTP {status}: {body:.200}"}
+    return {"type": "info", "error": f"HTTP {status} is neither in DONE nor in REJECTED of the client: {body:.200}"}
 
 
 for line in sys.stdin:  # {"f":"write","id":1017,"process":3,"type":"invoke","value":["k7","3.1"]}

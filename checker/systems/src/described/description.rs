@@ -15,6 +15,7 @@ use super::documented::Documented;
 use super::needs::Need;
 use super::own_faults::OwnFault;
 use super::quorate::QuorateNodes;
+use super::roles::{Restart, Survives};
 use super::template::Names;
 use super::workloads::{Promises, basic_functions, functions};
 use super::{catalogue, template};
@@ -120,8 +121,8 @@ pub(super) struct Description {
     pub digest: Option<Spanned<String>>,
     #[serde(default = "five")]
     failover: f64,
-    #[serde(default)]
-    survives: Survives,
+    pub survives: Option<Survives>,
+    pub restart: Option<Restart>,
     pub version: Option<Spanned<String>>,
     pub install: Option<String>,
     #[serde(default)]
@@ -153,15 +154,6 @@ pub(super) struct Description {
 pub const VALUE_BYTES_MAX: u32 = 2 << 20;
 
 type FunctionName = &'static str;
-
-/// The loss of nodes after which the system must accept writes again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum Survives {
-    #[default]
-    Minority,
-    Nothing,
-}
 
 /// The client of a system.
 #[derive(Clone, Debug)]
@@ -272,11 +264,6 @@ impl Source {
         Duration::from_secs_f64(self.checked().failover)
     }
 
-    /// Whether the system must accept writes while a minority of its nodes is lost.
-    pub fn survives_minority(&self) -> bool {
-        self.checked().survives == Survives::Minority
-    }
-
     /// Whether the checker can find the leader: by a command of the description, or by a built-in
     /// client.
     pub fn finds_leader(&self) -> bool {
@@ -354,6 +341,7 @@ impl Source {
         let checked = description.check_hosts().and_then(|()| description.check());
         let checked = checked.and_then(|()| description.check_test_commands());
         let checked = checked.and_then(|()| description.check_workloads());
+        let checked = checked.and_then(|()| description.check_roles());
         checked.map_err(|why| format!("{name}: {why}"))?;
         description.check_limits().map_err(|why| format!("{name}: {why}"))?;
         Ok(description)

@@ -43,6 +43,7 @@ mod own_faults;
 mod portable;
 mod quorate;
 mod readiness;
+mod roles;
 mod running;
 mod subject;
 mod template;
@@ -319,6 +320,10 @@ impl System for Described {
             Ok(_) => Some(true),
             Err(error) => (error.kind() == io::ErrorKind::ConnectionRefused).then_some(false),
         }
+    }
+
+    fn restart_policy(&self, id: NodeId) -> nodes::RestartPolicy {
+        self.config.description.restart_policy(id.0)
     }
 
     fn fault_needs_restart(&self, kind: Kind) -> bool {

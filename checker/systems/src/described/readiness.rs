@@ -50,7 +50,11 @@ impl Readiness {
         let description = &config.description;
         self.client_advice = None;
         if let Some(init) = description.init.as_ref().filter(|_| !self.is_initialized) {
-            config.serving().into_iter().try_for_each(|id| check_port(config, id, false))?;
+            for other in config.serving() {
+                check_port(config, other, false).map_err(|why| {
+                    if other == id { why } else { format!("`init` waits for {other}, whose {why}") }
+                })?;
+            }
             config.run(Hook::Init, NodeId(1), init.get_ref()).map_err(|why| self.not_ready(why))?;
             self.is_initialized = true;
         }

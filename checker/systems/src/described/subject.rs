@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use super::{Described, Source};
+use crate::faults::kinds::kill::{KILL, RESTART_ALL};
 use crate::faults::kinds::links::DUPLICATE;
+use crate::faults::kinds::terminate::TERMINATE;
 use crate::faults::{Clock, Kind, Needs};
 use crate::maelstrom::Maelstrom;
 use crate::nodes::System;
@@ -27,6 +29,13 @@ impl Subject for Source {
         } else {
             Serving::EveryNode
         };
+        // Maelstrom never repeats a message.
+        let mut spared = Vec::from_iter(maelstrom.is_some().then_some(DUPLICATE));
+        let forgets = self.is_unfair(KILL) || self.is_unfair(RESTART_ALL);
+        if forgets && !self.claimed().contains(&TERMINATE) && !self.own_kinds().contains(&TERMINATE)
+        {
+            spared.push(TERMINATE);
+        }
         Profile {
             client_nodes: description.clients.clone(),
             serving,
@@ -46,8 +55,7 @@ impl Subject for Source {
             clock: if is_quorate { Clock::Monotonic } else { Clock::TimeOfDay },
             value_bytes_max: self.checked().value_size as usize,
             claimed: self.claimed(),
-            // Maelstrom never repeats a message.
-            spared: Vec::from_iter(maelstrom.is_some().then_some(DUPLICATE)),
+            spared,
             first_id: maelstrom.map_or(1, |options| options.first_id),
         }
     }
@@ -62,6 +70,9 @@ impl Subject for Source {
         let refusal = match kind.needs {
             Needs::Members if self.checked().quorate.is_some() => member_refusal(None),
             Needs::Members => Some("changes only members of Quorate"),
+            _ if kind.is_orderly_stop() && self.checked().maelstrom => {
+                Some("a node for Maelstrom has no orderly stop")
+            }
             _ => None,
         };
         let refusal = refusal.or(self.checked().refusal_for_commands(kind));

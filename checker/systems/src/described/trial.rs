@@ -17,19 +17,19 @@ use crate::nodes::{self, Digest, Nodes};
 use crate::proxy::Proxy;
 use crate::scratch::Scratch;
 use crate::stdio;
-use crate::subject::Site;
+use crate::subject::{Site, Subject};
 use crate::text::printable;
 use crate::workloads::register::{self, REGISTER};
 use crate::workloads::{Completion, Operation, Workload};
 
 /// How long an operation may take.
 const TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// The keys of a workload differ by this from try to try. A write that has timed out may still change its key.
+const KEY_STEP: usize = 100;
 
 /// Time after which the reason is printed why a node is not ready.
 const SOON: Duration = Duration::from_secs(3);
-
-/// Additional time for the replacement of a leader, beyond the time that the description promises.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Starts the system, performs an operation of each kind, and kills and restarts the leader. Call
 /// it only from the main thread; see [`sandbox::enter`](crate::sandbox::enter).
@@ -108,12 +108,17 @@ impl Trial {
         let serving: Vec<u16> = (1..=source.nodes()).filter(|n| description.serves(*n)).collect();
         let all = match serving[..] {
             [node] => format!("n{node} serves"),
+            _ if description.only_leader_serves => {
+                format!("{} nodes are up, and one serves", source.nodes())
+            }
             _ if serving.len() == usize::from(source.nodes()) => {
                 format!("all {} nodes serve", serving.len())
             }
             _ => format!("{} of {} nodes serve", serving.len(), source.nodes()),
         };
-        report(&format!("{all} clients after {took}"))
+        report(&format!("{all} clients after {took}"))?;
+        let roles = source.roles(source.nodes());
+        if roles.is_empty() { Ok(()) } else { report(&format!("roles: {roles}")) }
     }
 
     /// Adds the mistakes of the client to the result of the steps.
@@ -162,10 +167,7 @@ impl Trial {
         let workloads = source.workloads();
         // Each workload has its own key, because an object cannot change its type.
         for (key, &workload) in workloads.iter().enumerate() {
-            let mut client = self.client(NodeId(1), workload);
-            for (operation, expected) in (workload.trial)(key) {
-                perform(&mut *client, &operation, expected)?;
-            }
+            let (mut client, key) = self.try_workload(source, workload, key)?;
             if *workload == REGISTER {
                 self.find_separate(key)?;
                 if source.functions().contains(&"cas") {
@@ -187,9 +189,62 @@ impl Trial {
             None => report("no leader is known, so no fault will be aimed at it: see `leader`")?,
         }
         self.check_running()?;
-        let patience = (source.survives_minority() && workloads[0].has_clients())
-            .then(|| source.failover() + PATIENCE);
-        self.replace(leader.unwrap_or(NodeId(1)), workloads[0], patience)?;
+        let roles = source.roles(source.nodes());
+        if roles.is_empty() {
+            self.replace(leader.unwrap_or(NodeId(1)), source)?;
+        }
+        for role in roles.all() {
+            self.replace(
+                leader.filter(|node| role.nodes.contains(node)).unwrap_or(role.nodes[0]),
+                source,
+            )?;
+        }
+        self.check_running()
+    }
+
+    /// Performs the operations of a workload. As a run does, it waits for a system that is slow to accept its first write,
+    /// or that may show it late. Returns the client and the key with which they have succeeded.
+    fn try_workload(
+        &self,
+        source: &Source,
+        workload: &Workload,
+        mut key: usize,
+    ) -> Result<(Box<dyn Client>, usize), String> {
+        let deadline = Instant::now() + source.profile().recovery_timeout();
+        let may_lag = source.promised_model(workload).is_some_and(|model| model.allows_lag());
+        let mut client = self.client(NodeId(1), workload);
+        let mut position = 0;
+        let mut has_waited = false;
+        while let Some((operation, expected)) = (workload.trial)(key).into_iter().nth(position) {
+            let completion = client.perform(0, &operation);
+            let has_failed =
+                matches!(completion, Completion::NotExecuted(_) | Completion::Indeterminate(_));
+            let Err(why) = judge(&operation, completion, expected) else {
+                position += 1;
+                continue;
+            };
+            let is_client_wrong = self.mistakes.all().iter().any(|mistake| mistake.spoils_history);
+            if !(has_failed || may_lag) || is_client_wrong || Instant::now() >= deadline {
+                return Err(why);
+            }
+            if !std::mem::replace(&mut has_waited, true) {
+                report(&printable(format!("{why}; trying again")))?;
+            }
+            if has_failed {
+                client.reconnect().map_err(|error| error.to_string())?;
+                if !operation.written_keys().is_empty() {
+                    key += KEY_STEP;
+                    position = 0;
+                }
+            }
+            self.pause()?;
+        }
+        Ok((client, key))
+    }
+
+    fn pause(&self) -> Result<(), String> {
+        thread::sleep(RETRY_PAUSE);
+        self.nodes.supervise(None).map_err(|error| error.to_string())?;
         self.check_running()
     }
 
@@ -229,31 +284,41 @@ impl Trial {
         Ok(())
     }
 
-    /// Kills a node, waits until the others accept a write, and restarts the node. `patience`: how
-    /// long to wait; `None` if the others need not accept writes.
-    fn replace(
-        &self,
-        node: NodeId,
-        workload: &Workload,
-        patience: Option<Duration>,
-    ) -> Result<(), String> {
+    /// Kills a node, and restarts it. Meanwhile, the others must accept a write if the system claims that.
+    fn replace(&self, node: NodeId, source: &Source) -> Result<(), String> {
+        let roles = source.roles(source.nodes());
+        let name = format!("{node}{}", roles.suffix(&[node.0]));
+        let workload = source.workloads()[0];
+        let has_spare =
+            source.nodes() > 2 && roles.can_spare(&[node.0]) && self.config.serving() != [node];
+
         let killed = Instant::now();
         self.nodes.kill(node);
-        if let Some(patience) = patience.filter(|_| self.nodes.ids().len() > 2) {
+        if has_spare && source.survives_minority() && workload.has_clients() {
+            let timeout = source.profile().recovery_timeout();
             let mut client = self.client(node, workload);
             let write = (workload.final_write)(0, "3".to_string());
-            while !client.perform(0, &write).is_ok() {
-                if killed.elapsed() > patience {
-                    let limit = patience.as_secs();
-                    return Err(format!("killed n{}: no write succeeded within {limit} s", node.0));
+            while let completion = client.perform(0, &write)
+                && !completion.is_ok()
+            {
+                if killed.elapsed() > timeout {
+                    return Err(printable(format!(
+                        "killed {name}: no write succeeded within {} s: {completion}; if the system needs this node, say so in `survives`. \
+ If it was not able to fail over yet, let `ready` wait for that",
+                        timeout.as_secs()
+                    )));
                 }
                 client.reconnect().map_err(|error| error.to_string())?;
-                thread::sleep(Duration::from_millis(20));
+                self.pause()?;
             }
-            report(&format!("killed n{}: a write succeeded after {}", node.0, seconds(killed)))?;
+            report(&format!("killed {name}: a write succeeded after {}", seconds(killed)))?;
         }
+
         let took = self.start_all()?;
-        report(&format!("restarted n{}: it serves clients after {took}", node.0))
+        let description = &self.config.description;
+        let serves = description.serves(node.0) && !description.only_leader_serves;
+        let subject = if serves { "it" } else { "the system" };
+        report(&format!("restarted {name}: {subject} serves clients after {took}"))
     }
 
     fn client(&self, node: NodeId, workload: &Workload) -> Box<dyn Client> {
@@ -277,6 +342,14 @@ fn perform(
     operation: &Operation,
     expected: Option<Json>,
 ) -> Result<(), String> {
+    judge(operation, client.perform(0, operation), expected)
+}
+
+fn judge(
+    operation: &Operation,
+    completion: Completion,
+    expected: Option<Json>,
+) -> Result<(), String> {
     let key = operation.key_name();
     let what = match operation.names() {
         ("register", name @ ("read" | "delete")) => format!("{name} {key}"),
@@ -284,7 +357,7 @@ fn perform(
         ("register", _) => format!("cas {key} to {}", operation.argument[1]),
         (_, function) => format!("{function} {}", operation.invoked()),
     };
-    let completion = match client.perform(0, operation) {
+    let completion = match completion {
         Completion::Ok(result) => {
             Completion::Ok((operation.workload.hooks.foreseeable)(operation, result))
         }

@@ -1,5 +1,6 @@
 //! The workloads that the client of a description supports, and what the system promises in each.
 
+use quorate_consistency::internal::Weak;
 use serde::{Deserialize, Deserializer, de};
 use toml::Spanned;
 
@@ -16,15 +17,9 @@ pub(super) struct Promises {
     append: Option<Spanned<String>>,
     /// By default, that of `append`.
     rw_register: Option<Spanned<String>>,
-    queue: Option<QueuePromise>,
-}
-
-#[derive(Clone, Copy, PartialEq, Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum QueuePromise {
-    Linearizable,
-    /// Each element comes out, in any order, and perhaps several times.
-    AtLeastOnce,
+    set: Option<Spanned<String>>,
+    queue: Option<Spanned<String>>,
+    counter: Option<Spanned<String>>,
 }
 
 /// The promises for registers. An operation is a transaction on one key, so each is one of their
@@ -37,7 +32,9 @@ const OF_REGISTERS: [(&str, Option<Level>); 3] = [
 
 impl Promises {
     pub fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
-        self.register.iter().chain(&self.append).chain(&self.rw_register)
+        [&self.register, &self.append, &self.rw_register, &self.set, &self.queue, &self.counter]
+            .into_iter()
+            .flatten()
     }
 }
 
@@ -100,10 +97,10 @@ impl Source {
         self.promises().find(|(workload, _)| *workload == "append").map(|(_, level)| level)
     }
 
-    /// Whether its queues may deliver an element again, and out of order.
+    /// What it promises in a workload of sets, queues or counters, if that is less than linearizability.
     #[doc(hidden)]
-    pub fn redelivers(&self) -> bool {
-        self.checked().promises.queue == Some(QueuePromise::AtLeastOnce)
+    pub fn promised_model(&self, workload: &Workload) -> Option<Weak> {
+        self.checked().promised_model(workload.name).expect("it was checked when it was read")
     }
 
     /// The promised levels, by the name of the workload.
@@ -123,6 +120,9 @@ impl Source {
 impl Description {
     /// Checks the fields `workloads`, `operations` and `promises`.
     pub(super) fn check_workloads(&self) -> Result<(), String> {
+        for workload in ALL {
+            self.promised_model(workload.name)?;
+        }
         for name in self.workloads.iter().flatten() {
             let known = || ALL.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
             let unknown = || format!("workloads contains {name:?}; expected any of {}", known());
@@ -180,6 +180,27 @@ impl Description {
              operations",
             workload.of_load().into_iter().find(is_missing).filter(|_| workload.is_basic)?
         ))
+    }
+
+    fn promised_model(&self, workload: &str) -> Result<Option<Weak>, String> {
+        let template = match workload {
+            "set" => &self.promises.set,
+            "queue" => &self.promises.queue,
+            "counter" => &self.promises.counter,
+            _ => &None,
+        };
+        let Some(template) = template else { return Ok(None) };
+        let name = template::fill_settings(template.get_ref(), &self.set)?;
+        let models = Weak::of_object(workload);
+        let model =
+            models.iter().find(|model| model.name() == name || model.aliases().contains(&&*name));
+        if model.is_none() && name != "linearizable" && name != workload {
+            let names = Vec::from_iter(models.iter().map(|model| model.name())).join(", ");
+            return Err(format!(
+                "promises.{workload} is {name:?}; expected one of linearizable, {names}"
+            ));
+        }
+        Ok(model.copied())
     }
 
     fn promised(&self) -> Result<Vec<(&'static str, Level)>, String> {

@@ -1,6 +1,7 @@
 //! Faults that make disks full, slow or wrong. Nodes may end after all but a slow disk; they are restarted.
 
 use std::io;
+use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
@@ -57,20 +58,30 @@ const fn row(name: &'static str) -> Row {
         variants: &["disk"],
         draw: |kind, options| aimed(options, Fault::new(kind).with(FaultyDisk::of(kind))),
         ..Row::new(name, |fault| match fault.parameters::<FaultyDisk>()? {
-            disk if disk == FaultyDisk::of(fault.kind()) => Ok(Box::new(disk)),
+            disk if disk.fault == FaultyDisk::of(fault.kind()).fault => Ok(Box::new(disk)),
             _ => Err(format!("expected the fault of {}", fault.kind())),
         })
     }
 }
 
-#[derive(PartialEq, Serialize, Deserialize)]
+/// Changes a fault of [`SLOW`] so that each sync takes this long.
+pub fn stalling(fault: Fault, stall_ms: u16) -> Fault {
+    fault.with(FaultyDisk { fault: DiskFault::Slow, stall_ms: Some(stall_ms) })
+}
+
+#[derive(Serialize, Deserialize)]
 struct FaultyDisk {
     fault: DiskFault,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stall_ms: Option<u16>,
 }
 
 impl FaultyDisk {
     fn of(kind: Kind) -> FaultyDisk {
-        FaultyDisk { fault: if kind == FULL { DiskFault::Full } else { DiskFault::Slow } }
+        FaultyDisk {
+            fault: if kind == FULL { DiskFault::Full } else { DiskFault::Slow },
+            stall_ms: None,
+        }
     }
 }
 
@@ -81,8 +92,16 @@ impl Injection for FaultyDisk {
 
     fn traits(&self) -> Traits {
         let is_full = self.fault == DiskFault::Full;
-        let blocks = if is_full { Blocks::NodesAndLinks } else { Blocks::Nothing };
+        let blocks = if is_full || self.stall_ms.is_some() {
+            Blocks::NodesAndLinks
+        } else {
+            Blocks::Nothing
+        };
         Traits { blocks, ..Traits::default() }
+    }
+
+    fn detail(&self) -> String {
+        self.stall_ms.map(|stall_ms| format!(", syncs of {stall_ms} ms")).unwrap_or_default()
     }
 
     /// A removed node writes nothing.
@@ -91,8 +110,13 @@ impl Injection for FaultyDisk {
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        let mut nodes = scene.own.nodes.iter();
-        nodes.try_for_each(|node| scene.cluster.start_disk_fault(*node, self.fault))
+        for node in scene.own.nodes.clone() {
+            scene.cluster.start_disk_fault(node, self.fault)?;
+            if let Some(stall_ms) = self.stall_ms {
+                scene.controls()?.set_sync_time(node, Duration::from_millis(stall_ms.into()));
+            }
+        }
+        Ok(())
     }
 
     fn hold(&self) -> Option<Hold> {

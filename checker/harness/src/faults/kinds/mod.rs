@@ -11,6 +11,7 @@ pub mod member;
 pub mod own;
 pub mod partition;
 pub mod pause;
+pub mod terminate;
 pub(super) mod voters;
 
 use super::active::{Links, Others, Scene, cut, cut_off, for_all, reached};
@@ -43,6 +44,7 @@ pub const ALL: &[Kind] = &[
     disk::ERROR,
     disk::CORRUPT,
     bandwidth::BANDWIDTH,
+    terminate::TERMINATE,
 ];
 
 /// The first kinds of `ALL`, whose names a description cannot use. A description written for an earlier release may

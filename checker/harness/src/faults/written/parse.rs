@@ -10,6 +10,7 @@ use crate::faults::kinds::ALL;
 use crate::faults::kinds::kill::RESTART_ALL;
 use crate::faults::named::NamedNodes;
 use crate::faults::request::FaultRequest;
+use crate::faults::roles::Roles;
 use crate::faults::script::SHORT_MS;
 
 /// The limits of a schedule. The length of a line does not include its comment.
@@ -47,9 +48,17 @@ pub fn stated_nodes(text: &str) -> Result<Option<u16>, LineError> {
 
 impl WrittenSchedule {
     /// `kinds`: the words for the faults of the system.
-    pub fn parse(text: &str, kinds: &BTreeMap<String, Kind>) -> Result<WrittenSchedule, LineError> {
-        let mut parser =
-            Parser { kinds, schedule: WrittenSchedule::default(), open_restarts: Vec::new() };
+    pub fn parse(
+        text: &str,
+        kinds: &BTreeMap<String, Kind>,
+        roles: &Roles,
+    ) -> Result<WrittenSchedule, LineError> {
+        let mut parser = Parser {
+            kinds,
+            roles,
+            schedule: WrittenSchedule::default(),
+            open_restarts: Vec::new(),
+        };
         let skipped = usize::from(stated_nodes(text)?.is_some());
         for (line, instruction) in instructions(text).skip(skipped) {
             parser.add(line, &instruction).map_err(|message| LineError { line, message })?;
@@ -68,6 +77,7 @@ impl WrittenSchedule {
 
 struct Parser<'a> {
     kinds: &'a BTreeMap<String, Kind>,
+    roles: &'a Roles,
     /// Its `end_ms` is the time of the next line.
     schedule: WrittenSchedule,
     /// The lines with a `restart-all` that has no duration. It ends by itself, but a line may also heal it.
@@ -116,7 +126,7 @@ impl Parser<'_> {
         let request = if aim.is_empty() {
             FaultRequest::of_one_node(kind, false)
         } else {
-            FaultRequest::aimed(kind, &aim_text(&aim.join(" ")))?
+            self.roles.aim(kind, &aim_text(&aim.join(" ")))?
         };
         let heal_ms = if !time.is_empty() {
             Some(self.time_after(&time[1..].join(" "))?.max(at_ms + 1))
@@ -187,6 +197,9 @@ impl Parser<'_> {
             ));
         }
         let remedy = match word {
+            "stop" | "term" | "sigterm" | "shutdown" => String::from(
+                "write `terminate` for SIGTERM, `kill` for SIGKILL, or `pause` for SIGSTOP",
+            ),
             "sleep" => String::from("write `wait 2s`"),
             "restart" | "resume" | "start" | "recover" => {
                 String::from("`heal` ends a fault, and so restarts or resumes its nodes")

@@ -8,7 +8,7 @@ use crate::faults::{Clock, Options};
 
 fn parse(text: &str) -> Result<WrittenSchedule, LineError> {
     let kinds = ALL.iter().map(|kind| (kind.name.to_string(), *kind));
-    WrittenSchedule::parse(&text.replace('/', "\n"), &kinds.collect())
+    WrittenSchedule::parse(&text.replace('/', "\n"), &kinds.collect(), &Default::default())
 }
 
 fn schedule(text: &str, seed: u64) -> (Schedule, u64) {

@@ -1,0 +1,74 @@
+//! The faults that take each role of a system down.
+
+use super::Plan;
+use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use crate::faults::kinds::partition::PARTITION;
+use crate::faults::kinds::pause::PAUSE;
+use crate::faults::{FaultRequest, Kind, Roles, Step};
+
+/// The least duration of an outage. Client libraries often hide ten seconds behind their retries.
+const OUTAGE_MS_MIN: u64 = 12_000;
+
+impl Plan {
+    pub(crate) fn roles(&self) -> Roles {
+        match &self.system {
+            Some(source) if self.has_roles => source.roles(self.nodes),
+            _ => Roles::default(),
+        }
+    }
+
+    /// The kinds with which the test may take roles down, the most revealing first. The user has aimed none of them.
+    pub(super) fn outage_kinds(&self) -> Vec<Kind> {
+        let stop = self.nemesis.iter().copied().find(|kind| kind.is_orderly_stop());
+        let mut kinds =
+            Vec::from_iter([KILL, POWER_LOSS].into_iter().chain(stop).chain([PARTITION, PAUSE]));
+        kinds.retain(|kind| {
+            self.has_roles
+                && self.nemesis.contains(kind)
+                && self.requests_of(*kind).contains(&(*kind).into())
+        });
+        kinds
+    }
+
+    /// One fault for each role, each planned for the time 1. The roles on which the clients' nodes depend come first.
+    pub(super) fn outages(&self, kind: Kind) -> Vec<Step> {
+        // A named `kill` takes only a minority, and a role without disks needs one node that remembers.
+        let may_end_all =
+            (self.has_default_faults || self.nemesis.contains(&RESTART_ALL) || kind == POWER_LOSS)
+                && self.subject().refusal(RESTART_ALL, self.workload, self.nodes).is_none();
+        let client_nodes = self.profile().client_nodes.unwrap_or_default();
+        let mut roles = self.roles().all().to_vec();
+        roles.sort_by_key(|role| (role.count_among(&client_nodes) > 0, role.spare_count > 0));
+
+        let script = self.script();
+        let mut steps = Vec::new();
+        for role in roles {
+            let count = if may_end_all || kind.restart.is_none() { role.nodes.len() } else { 1 };
+            let step = script.step(FaultRequest { kind, aim: Some(role.aim(count)) }, 0, 1);
+            steps
+                .push(Step { heal_ms: 1 + script.long_ms(&step.fault).max(OUTAGE_MS_MIN), ..step });
+        }
+        steps
+    }
+
+    /// A line for each role that the user cannot name as an aim.
+    pub(super) fn remarks_on_roles(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        for role in self.roles().all().iter().filter(|role| role.is_shadowed()) {
+            remarks.push(format!(
+                "the role {0} has the name of a node or an aim, so {0} keeps that meaning in faults; rename the role, or aim at {1}",
+                role.name, role.node_names()));
+        }
+        if let Some(source) = &self.system
+            && self.running.is_none()
+        {
+            for role in source.roles(32).all().iter().filter(|role| role.nodes[0].0 > self.nodes) {
+                remarks.push(format!(
+                    "no node has the role {}; set `nodes` to at least {}",
+                    role.name, role.nodes[0].0
+                ));
+            }
+        }
+        remarks
+    }
+}

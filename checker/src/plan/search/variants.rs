@@ -1,0 +1,77 @@
+//! Orderly stops and stalls of disks. They vary the faults of a seed after these are drawn, so that they take no weight
+//! from the other kinds.
+
+use fastrand::Rng;
+
+use super::{SearchPlanner, Style, failover_of, search_of};
+use crate::faults::kinds::disk::{SLOW, stalling};
+use crate::faults::kinds::kill::{KILL, RESTART_ALL};
+use crate::faults::kinds::terminate::{self, TERMINATE};
+use crate::faults::{FaultRequest, Kind, Pace, Schedule, Step, Target};
+use crate::plan::Plan;
+
+/// Some systems end a node on purpose if its disk stalls for much longer.
+const STALL_MS_MAX: u64 = 10_000;
+
+impl SearchPlanner<'_> {
+    pub(super) fn add_variants(
+        &self,
+        plan: &mut Plan,
+        style: Style,
+        schedule: &mut Schedule,
+        random: &mut Rng,
+    ) {
+        let kinds = self.allowed(plan, &self.base.nemesis);
+        let may_stop = kinds.iter().any(|kind| kind.is_orderly_stop());
+        // The kills of the other styles wait for a crash point or a message.
+        let has_plain_kills = matches!(style, Style::Storm(Pace::Clock) | Style::LongFaults);
+        let named = self.base.named_kinds();
+        let replaces_kills =
+            may_stop && has_plain_kills && !named.contains(&TERMINATE) && random.bool();
+        for step in &mut schedule.steps {
+            let kind = step.fault.kind();
+            if replaces_kills && [KILL, RESTART_ALL].contains(&kind) && !named.contains(&kind) {
+                step.fault = terminate::in_place_of(&step.fault);
+            } else if kind == SLOW && random.u8(..3) == 0 {
+                stall(plan, step, random);
+            }
+        }
+
+        // Chance must not leave them out of a short search.
+        if self.fixed.time_limit
+            || ![Style::Workload(self.base.workload), Style::Spaced].contains(&style)
+        {
+            return;
+        }
+        if kinds.contains(&SLOW) {
+            let mut step =
+                step_at(plan, SLOW, if random.bool() { Target::All } else { Target::One });
+            step.heal_ms = stall(plan, &mut step, random);
+            append(plan, schedule, step);
+        }
+        if may_stop {
+            // The other replicas would hide what the stop of one node loses.
+            let target = if kinds.contains(&RESTART_ALL) { Target::All } else { Target::One };
+            append(plan, schedule, step_at(plan, TERMINATE, target));
+        }
+    }
+}
+
+/// Lets the syncs of a slow disk outlast a failover. Returns their time in milliseconds.
+fn stall(plan: &Plan, step: &mut Step, random: &mut Rng) -> u64 {
+    let stall_ms = random.u64(2 * failover_of(plan)..=4 * failover_of(plan)).min(STALL_MS_MAX);
+    step.fault = stalling(step.fault.clone(), stall_ms as u16);
+    stall_ms
+}
+
+/// A fault at `target`, unless the user has aimed its kind.
+fn step_at(plan: &Plan, kind: Kind, target: Target) -> Step {
+    let aim = plan.requests_of(kind)[0].aim.or(Some(target.into()));
+    plan.script().step(FaultRequest { kind, aim }, 0, 1)
+}
+
+fn append(plan: &mut Plan, schedule: &mut Schedule, step: Step) {
+    let start_ms = schedule.end_ms() + failover_of(plan);
+    search_of(plan).calms_ms.push(start_ms);
+    schedule.append(Schedule { steps: vec![step] }, start_ms);
+}

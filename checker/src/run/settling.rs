@@ -1,0 +1,82 @@
+//! Waits for the recovery that no failed operation shows. A restart could cure what hinders it, and so hide that.
+
+use std::collections::HashSet;
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+use serde_json::Value as Json;
+
+use super::context::RunContext;
+use crate::load::Addition;
+use crate::verdict::record::Fact;
+use crate::workloads::{Completion, key_name};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Lets this time pass. Returns whether the run continues.
+pub(super) type Pause<'a> = &'a dyn Fn(Duration) -> bool;
+
+/// Waits until no supervisor restarts its node any more. A node that exits after the recovery timeout has crashed.
+pub(super) fn await_stable_nodes(context: &RunContext<'_>, pause: Pause<'_>) {
+    if !context.nodes.has_supervisor() {
+        return;
+    }
+    let deadline = Instant::now() + context.policy.recovery_timeout;
+    while pause(POLL_INTERVAL) && context.nodes.is_restarting(Instant::now() >= deadline) {}
+}
+
+/// If the elements of a set may show late, waits until each node shows those that were acknowledged so far. The reads are
+/// not recorded.
+pub(super) fn await_late_elements(context: &RunContext<'_>, pause: Pause<'_>) {
+    let RunContext { policy, recorder, facts, .. } = context;
+    let Some(lag_max) = policy.lag_max else { return };
+    let additions = recorder.additions();
+    if additions.is_empty() || facts.any(|fact| matches!(fact, Fact::ElementLate { .. })) {
+        return;
+    }
+
+    let started = Instant::now();
+    for &node in &policy.client_nodes {
+        let is_pinned = policy.must_serve(node, &recorder.availability());
+        let Ok(mut client) = context.extra_client(NodeId(node), is_pinned, READ_TIMEOUT) else {
+            continue;
+        };
+        for (&key, added) in &additions {
+            let read = context.plan.workload.final_read.expect("a set has one")(key);
+            loop {
+                // Other rules judge a node that does not answer.
+                let mut missing = None;
+                if let Completion::Ok(shown) = client.perform(0, &read) {
+                    missing = first_missing(added, &shown);
+                    if missing.is_none() {
+                        break;
+                    }
+                } else if client.reconnect().is_err() {
+                    return;
+                }
+
+                if started.elapsed() >= lag_max {
+                    if let Some(Addition { element, time_ns }) = missing {
+                        let element = element.to_string();
+                        context.add_failure(Fact::ElementLate {
+                            node,
+                            key: key_name(key),
+                            element,
+                            since_ns: *time_ns,
+                        });
+                    }
+                    return;
+                }
+                if !pause(POLL_INTERVAL.max(started.elapsed() / 8)) {
+                    return;
+                }
+            }
+        }
+    }
+}
+
+fn first_missing<'a>(added: &'a [Addition], shown: &Json) -> Option<&'a Addition> {
+    let shown: HashSet<&Json> = shown.as_array().into_iter().flatten().collect();
+    added.iter().find(|addition| !shown.contains(&addition.element))
+}
