@@ -72,3 +72,59 @@ impl Plan {
         remarks
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command_line::tests::campaign_of;
+    use crate::plan::{Machine, Planned};
+
+    fn planned(command: &str, options: &str, seed: u64) -> Planned {
+        let campaign =
+            campaign_of(command, &format!("tests/plans/roles.toml {options}")).expect(options);
+        crate::plan::plan(&campaign.test, &Machine::default(), seed).expect(options)
+    }
+
+    fn outages(plan: &Plan) -> Vec<String> {
+        let stored = Plan::from_json(plan.json()).unwrap();
+        assert_eq!(stored.schedule, plan.schedule);
+        let steps = stored.schedule.steps.iter().take_while(|step| step.fault.names_role());
+        steps.map(|step| step.fault.to_string()).collect()
+    }
+
+    #[test]
+    fn runs_and_searches_start_with_an_outage_of_each_role() {
+        for (command, seed, kind) in [
+            ("run", 7, "kill"),
+            ("search", 1, "kill"),
+            ("search", 2, "power-loss"),
+            ("search", 3, "terminate"),
+        ] {
+            let expected = ["role leader", "main-db", "app"].map(|role| format!("{kind} {role}"));
+            assert_eq!(outages(&planned(command, "", seed).plan), expected);
+        }
+        assert_eq!(outages(&planned("run", "--nemesis kill", 1).plan)[2], "kill part of app");
+    }
+
+    #[test]
+    fn role_is_an_aim_unless_its_name_has_another_meaning() {
+        assert!(
+            outages(&planned("run", "--nemesis pause:APP", 1).plan)[0].starts_with("pause app")
+        );
+        let Planned { plan, remarks } = planned("run", "--nemesis kill:leader", 1);
+        assert!(outages(&plan).is_empty());
+        assert!(remarks.concat().contains("rename the role, or aim at n1"), "{remarks:?}");
+
+        let error = campaign_of("run", "tests/plans/roles.toml --nemesis kill:web")
+            .err()
+            .unwrap()
+            .to_string();
+        assert!(error.contains("the roles are leader (n1), main-db (n2), app (n3 n4)"), "{error}");
+    }
+
+    #[test]
+    fn only_a_role_with_several_nodes_must_fail_over() {
+        let roles = planned("run", "", 1).plan.roles();
+        assert!(roles.can_spare(&[3]) && !roles.can_spare(&[2]) && !roles.can_spare(&[3, 4]));
+    }
+}

@@ -145,9 +145,13 @@ impl<'a> Recovery<'a> {
         }
         self.await_end_of_outages();
         let has_recovered = self.await_each_function();
+        // Only now is there certainly a write from after the fault.
+        settling::await_late_elements(self.context, &|time| {
+            self.sleep_until(Instant::now() + time)
+        });
         // A node that has served must not take its disk failure into the next fault.
         self.supervise();
-        has_recovered
+        has_recovered && !self.context.facts.any(|fact| matches!(fact, Fact::ElementLate { .. }))
     }
 
     /// Waits until every node serves again. Returns whether the load continues.

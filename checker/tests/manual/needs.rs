@@ -8,7 +8,7 @@ use crate::network;
 use crate::page::{Action, Step};
 
 /// Programs that pages use, and that a machine may lack.
-const PROGRAMS: [&str; 3] = ["python3", "jq", "curl"];
+const PROGRAMS: [&str; 4] = ["python3", "jq", "curl", "redis-server"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Need {

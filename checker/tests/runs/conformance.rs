@@ -122,3 +122,71 @@ fn calls_have_the_results_of_linux_on_a_simulated_disk() {
     let Some(dir) = project(&names.map(|name| Path::new(SOURCES).join(name))) else { return };
     compare(dir.path(), " --disk ext4");
 }
+
+/// The node n2 serves clients, and is ready when all connections of `dead_peer.c` are open.
+const TWO_HOSTS: &str = r#"
+roles = ["peer", "store"]
+nodes = 2
+clients = [2]
+client = "etcd"
+processes.cases = "exec {{here | quote}}/cases {{node}}"
+processes.store = "{% if role == 'store' %}exec 'STORE' --insecure --listen-client-urls http://{{ip}}:2379 --advertise-client-urls http://{{ip}}:2379{% endif %}"
+ready = "test {{role}} = peer || test $(ls plain keepalive* user-* | wc -l) = 10"
+"#;
+
+/// Expects the same errors from Linux and the scheduler. `reset`: the connections that outlast the fault, and end then.
+fn compare_dead_peer(fault: &str, reset: &[&str]) {
+    const TIMED_OUT: [(&str, u64); 6] = [
+        ("keepalive", 3),
+        ("keepalive-error", 2),
+        ("keepalive-inherited", 3),
+        ("keepalive-nonblocking", 3),
+        ("keepalive-user-timeout", 3),
+        ("user-timeout-writing", 2),
+    ];
+    let Some(dir) = project(&[Path::new(SOURCES).join("peers/dead_peer.c")]) else { return };
+    let dir = dir.path();
+    let store = shared::program("quorate-etcd");
+    fs::write(dir.join("db.toml"), TWO_HOSTS.replace("STORE", store.to_str().unwrap())).unwrap();
+    fs::write(dir.join("faults"), format!("{fault} peer for 7s\nwait 10s")).unwrap();
+    let mut expected =
+        Vec::from_iter(TIMED_OUT.map(|(name, _)| format!("{name}: Connection timed out")));
+    expected.extend(reset.iter().map(|name| format!("{name}: Connection reset by peer")));
+    expected.sort();
+
+    for mode in ["", " --deterministic"] {
+        checker(
+            dir,
+            &format!(
+                "run db.toml --schedule faults --rate 20 --keys 1 --concurrency 1 --seed 1{mode}"
+            ),
+            None,
+        );
+        let log = fs::read_to_string(dir.join("store/latest/nodes/2/node.log")).unwrap();
+        let ends = log.lines().filter_map(|line| line.split_once("ended: ")?.1.split_once("; "));
+        let ends = std::collections::BTreeMap::from_iter(ends);
+        assert_eq!(Vec::from_iter(ends.keys().copied()), expected, "{fault}{mode}");
+        for (name, expected_s) in TIMED_OUT.iter().filter(|_| !mode.is_empty()) {
+            assert_eq!(
+                ends[&*format!("{name}: Connection timed out")],
+                expected_s.to_string(),
+                "{name}"
+            );
+        }
+    }
+    assert!(checker(dir, "run --replay store/latest", None).contains("repeated exactly"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn timeouts_of_tcp_have_the_results_of_linux_at_a_dead_peer() {
+    if machine::has(Feature::Disk) {
+        compare_dead_peer("power-loss", &["keepalive-patient", "keepalive-writing"]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn timeouts_of_tcp_have_the_results_of_linux_in_a_partition() {
+    compare_dead_peer("partition", &[]);
+}

@@ -364,3 +364,19 @@ fn program_of_a_store_may_be_a_file_beside_the_description() {
     let (code, said) = project.checker("try db.toml");
     assert_eq!(code, 0, "{said}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn trial_waits_for_late_writes_and_asks_no_single_node_to_fail_over() {
+    let Some(project) = Project::new() else { return };
+    let read = |name: &str| fs::read_to_string(format!("../scripts/calibration/{name}")).unwrap();
+    project.write("application.py", &read("application.py"));
+    project.describe(&[&read("application.toml").replace("python3", "PYTHON")]);
+    let steps = ["restarted n1 (db): all nodes are ready", "killed n2 (app): a write succeeded"];
+    super::storage::expect(
+        &project,
+        "try db.toml --set switches=lags,exits --set promise=eventual",
+        0,
+        &steps,
+    );
+}

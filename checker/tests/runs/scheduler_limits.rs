@@ -48,6 +48,13 @@ fn dropped_packets_excuse_everything() {
 
 #[test]
 #[ignore = "slow"]
+fn socket_option_that_has_missed_its_effect_excuses_a_crash() {
+    run("defers,exits", 2, &["the verdict would be crashed", "TCP_DEFER_ACCEPT"]);
+    run("stamps,exits", 2, &["the verdict would be crashed", "SO_TIMESTAMP"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn full_receive_buffer_drops_no_packet() {
     run("fills,forgets", 1, &["invalid · "]);
 }

@@ -291,3 +291,18 @@ fn bank_is_drawn_only_if_the_system_promises_snapshot_isolation() {
         assert_eq!(seeds.iter().any(|seed| seed.workload.name == "bank"), has_bank);
     }
 }
+
+#[test]
+fn first_seeds_have_an_orderly_stop_and_a_stall_unless_nodes_may_forget() {
+    let faults = |options: &str| {
+        let steps = plans(options, Some(failover(300)), 1, 3)
+            .into_iter()
+            .flat_map(|plan| plan.schedule.steps);
+        String::from_iter(steps.map(|step| step.fault.to_string()))
+    };
+    let all = faults("");
+    assert!(all.contains("terminate all") && all.contains(", syncs of "), "{all}");
+    for options in ["--nemesis kill", "--nemesis all,-kill", "tests/plans/memory.toml"] {
+        assert!(!faults(options).contains("terminate"), "{options}");
+    }
+}

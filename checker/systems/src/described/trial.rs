@@ -317,8 +317,8 @@ impl Trial {
         let took = self.start_all()?;
         let description = &self.config.description;
         let serves = description.serves(node.0) && !description.only_leader_serves;
-        let subject = if serves { "it" } else { "the system" };
-        report(&format!("restarted {name}: {subject} serves clients after {took}"))
+        let state = if serves { "it serves clients" } else { "all nodes are ready" };
+        report(&format!("restarted {name}: {state} after {took}"))
     }
 
     fn client(&self, node: NodeId, workload: &Workload) -> Box<dyn Client> {

@@ -24,6 +24,17 @@ if "echoes" in HABITS:
     ends[0].send(b"again")
     for end in ends:
         threading.Thread(target=echo, args=[end]).start()
+if "defers" in HABITS:
+    listener = socket.create_server(("127.0.0.1", 0))
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 5)
+    with socket.create_connection(listener.getsockname()):
+        listener.accept()
+if "stamps" in HABITS:
+    SO_TIMESTAMP = 29
+    sender, receiver = socket.socketpair(type=socket.SOCK_DGRAM)
+    receiver.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
+    sender.send(b"x")
+    receiver.recvmsg(1, 64)
 if "overflows" in HABITS:
     listener = socket.create_server(("127.0.0.1", 0))
     for _ in range(4_200):
