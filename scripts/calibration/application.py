@@ -5,7 +5,7 @@ The database on n1 keeps sets. Each service passes requests on, and needs a subs
   no-keepalive   a service does not notice that the host of the database has lost power
   needs-n2       all services depend on that of n2
   exits          a service exits when it loses the database
-  loops          after such an exit, the service exits again soon after each start
+  loops          after such an exit, the service exits again 11 s after each start
   segfaults      such an exit is a crash
   lags           the database shows each element a second late
   stops-showing  after a restart, the database shows no new element until the next one
@@ -107,7 +107,7 @@ class Service:
         self.subscribed_to: Elements = None
         threading.Thread(target=self.subscribe, daemon=True).start()
         if "loops" in SWITCHES and Path("has-exited").exists():
-            threading.Timer(4, os._exit, [1]).start()
+            threading.Timer(11, os._exit, [1]).start()
 
     def perform(self, key: str, element: str | None) -> Elements:
         if "needs-n2" in SWITCHES and socket.gethostname() != "n2":
@@ -137,8 +137,12 @@ def run_client() -> None:
     for request in map(json.loads, sys.stdin):
         key, element = request["value"]
         try:
-            found = call(os.environ["NODE"], key, element)
-            request.update(type="ok", value=[key, element or found])
+            if os.environ["WORKLOAD"] == "counter":
+                count = len(call(os.environ["NODE"], key, element and os.urandom(8).hex()) or [])
+                request.update(type="ok", value=[key, element or count or None])
+            else:
+                found = call(os.environ["NODE"], key, element)
+                request.update(type="ok", value=[key, element or found])
         except (OSError, ValueError) as error:
             request.update(type="info", error=str(error))
         print(json.dumps(request), flush=True)

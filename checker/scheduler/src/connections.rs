@@ -40,6 +40,9 @@ pub struct Reset {
 struct State {
     next_sequence: u32,
     acknowledged: u32,
+    /// Its latest and its largest receive window, both without their scale.
+    window: u16,
+    window_max: u16,
     has_closed: bool,
     /// Whether its host no longer knows the connection.
     is_forgotten: bool,
@@ -51,10 +54,9 @@ impl End {
         End { own: self.peer, peer: self.own }
     }
 
-    /// The end that has sent an IPv4 packet, and whether it has room for more data. `None` unless that is of TCP.
-    pub fn of_sender(packet: &[u8]) -> Option<(End, bool)> {
-        let segment = Segment::parse(packet)?;
-        Some((segment.sender, segment.window > 0 || segment.has(RESET)))
+    /// The end that has sent an IPv4 packet. `None` unless that is of TCP.
+    pub fn of_sender(packet: &[u8]) -> Option<End> {
+        Some(Segment::parse(packet)?.sender)
     }
 }
 
@@ -129,10 +131,16 @@ impl Connections {
         self.ends.get(&end).is_some_and(|state| !state.is_forgotten)
     }
 
-    /// Whether TCP would repeat something that this end has sent.
+    /// Whether TCP would repeat something that this end has sent, or would probe the window of its peer.
     pub fn awaits_acknowledgement(&self, end: End) -> bool {
         let acknowledged = self.ends.get(&end.opposite()).map(|peer| peer.acknowledged);
-        self.is_known(end) && acknowledged != Some(self.ends[&end].next_sequence)
+        self.is_known(end)
+            && (acknowledged != Some(self.ends[&end].next_sequence) || self.is_full(end.opposite()))
+    }
+
+    /// Whether an end has next to no room for data. Its peer stops before the window is zero.
+    pub fn is_full(&self, end: End) -> bool {
+        self.ends.get(&end).is_some_and(|state| state.window < state.window_max / 16)
     }
 
     /// Answers an end as a host does that does not know the connection.
@@ -175,6 +183,10 @@ impl Connections {
             state.next_sequence = segment.next_sequence;
         }
         state.acknowledged = segment.acknowledged;
+        if !segment.has(SYN) {
+            state.window = segment.window;
+            state.window_max = state.window_max.max(segment.window);
+        }
         state.has_closed |= segment.has(FIN);
         if state.has_closed && self.ends.get(&end.opposite()).is_some_and(|peer| peer.has_closed) {
             self.remove(end);

@@ -28,7 +28,7 @@ pub struct DeadPeers {
     pub connections: Connections,
     /// The inodes of the sockets that have timed out, and have not reported that yet.
     pub timed_out: BTreeSet<u64>,
-    /// When a full window first held up a socket with a user timeout, which Linux would have ended for that.
+    /// When a full window had first outlasted a user timeout. If data waited, Linux would have ended the connection.
     pub first_full_window: Option<u64>,
     cuts: BTreeSet<(Ipv4Addr, Ipv4Addr)>,
     watches: BTreeMap<End, Watch>,
@@ -45,6 +45,8 @@ struct Watch {
     probes: u64,
     /// Since when data has waited for a peer that cannot answer.
     unanswered_since: Option<u64>,
+    /// Since when the window of the peer has been full.
+    full_since: Option<u64>,
 }
 
 impl Watch {
@@ -81,7 +83,14 @@ impl DeadPeers {
     /// Sets the options of the socket with this inode.
     pub fn watch(&mut self, end: End, inode: u64, timeouts: Timeouts, now: u64) {
         let earlier = self.watches.remove(&end).filter(|watch| watch.inode == inode);
-        let new = Watch { inode, timeouts, heard: now, probes: 0, unanswered_since: None };
+        let new = Watch {
+            inode,
+            timeouts,
+            heard: now,
+            probes: 0,
+            unanswered_since: None,
+            full_since: None,
+        };
         self.watches.insert(end, Watch { timeouts, ..earlier.unwrap_or(new) });
         self.update(end, now);
     }
@@ -89,20 +98,16 @@ impl DeadPeers {
     /// As [`Connections::admit`].
     pub fn admit(&mut self, from: Ipv4Addr, to: Ipv4Addr, packet: &[u8], now: u64) -> bool {
         let is_admitted = self.connections.admit(from, to, packet);
-        let Some((sender, has_room)) = End::of_sender(packet) else { return is_admitted };
+        let Some(sender) = End::of_sender(packet) else { return is_admitted };
         if is_admitted
             && !self.cuts.contains(&(from, to))
             && let Some(watch) = self.watches.get_mut(&sender.opposite())
         {
             watch.hear(now);
-            if !has_room && watch.timeouts.user_timeout_ns.is_some() {
-                self.first_full_window.get_or_insert(now);
-            }
         }
         for end in [sender, sender.opposite()] {
-            if self.connections.is_known(end) {
-                self.update(end, now);
-            } else {
+            self.update(end, now);
+            if !self.connections.is_known(end) {
                 self.watches.remove(&end);
             }
         }
@@ -163,7 +168,8 @@ impl DeadPeers {
             && !self.cuts.contains(&(peer, own))
     }
 
-    fn update_all(&mut self, now: u64) {
+    /// Also call it at the end of a run.
+    pub fn update_all(&mut self, now: u64) {
         for end in Vec::from_iter(self.watches.keys().copied()) {
             self.update(end, now);
         }
@@ -172,6 +178,14 @@ impl DeadPeers {
     fn update(&mut self, end: End, now: u64) {
         let can_answer = self.can_answer(end);
         let Some(watch) = self.watches.get_mut(&end) else { return };
+        if let Some((since, timeout_ns)) = watch.full_since.zip(watch.timeouts.user_timeout_ns)
+            && now >= since + timeout_ns
+        {
+            self.first_full_window.get_or_insert(since + timeout_ns);
+        }
+        let is_full = can_answer && self.connections.is_full(end.opposite());
+        watch.full_since = is_full.then_some(watch.full_since.unwrap_or(now));
+
         if can_answer {
             if watch.unanswered_since.take().is_some() {
                 watch.hear(now);

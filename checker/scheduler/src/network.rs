@@ -106,7 +106,7 @@ impl Network {
         for Reset { packet, is_local } in &resets {
             if *is_local {
                 self.deliver(packet);
-            } else if let Some((End { own, peer }, _)) = End::of_sender(packet) {
+            } else if let Some(End { own, peer }) = End::of_sender(packet) {
                 self.send(own.ip().to_bits(), peer.ip().to_bits(), packet, watcher);
             }
         }

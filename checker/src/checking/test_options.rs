@@ -14,13 +14,13 @@ use crate::transactions::Level;
 /// Maelstrom logs the options of a test at its start.
 const HEAD_BYTES: u64 = 256 << 10;
 
-/// Returns the settings for the test in `dir`, if it has a workload of Maelstrom and the user has chosen no
+/// Returns the settings for the test in `dir`, if it has a workload of Maelstrom or allows late writes, and the user has chosen no
 /// other model.
 pub fn of_test(settings: &Settings, dir: &Path) -> Option<Settings> {
     let of_jepsen = in_log(dir).map(|test| (test, FinalPhase::Certain));
     let ((workload, level), final_phase) =
         of_jepsen.or_else(|| Some((in_run(dir)?, FinalPhase::Marked)))?;
-    let model = Model::of_maelstrom(&workload)?;
+    let model = Model::of_maelstrom(&workload).or_else(|| lagging_model(dir))?;
     // The command that a run prints names its model, and must find the same final reads as the run.
     let repeats_run = final_phase == FinalPhase::Marked && settings.model == Some(model);
     if settings.model.is_some() && !repeats_run {
@@ -64,6 +64,12 @@ fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
     let models = after(":consistency-models").and_then(|rest| rest.split([']', ')']).next());
     let models = models.map(|list| list.split(|c| !is_in_name(c)).filter(|name| !name.is_empty()));
     Some((workload.to_string(), models.and_then(|models| strongest(models).ok())))
+}
+
+fn lagging_model(dir: &Path) -> Option<Model> {
+    let plan = Plan::read(dir).ok()?;
+    plan.system.as_ref()?.check().ok()?;
+    plan.promised_model().filter(|model| model.allows_lag()).map(Model::Weak)
 }
 
 fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {

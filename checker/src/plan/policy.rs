@@ -224,8 +224,8 @@ impl LoadRequirements {
     fn of(plan: &Plan, profile: &Profile) -> LoadRequirements {
         let workload = plan.workload;
         let script = plan.script();
-        let allows_operations =
-            |request| script.allows_operations(request, profile.survives_minority);
+        let has_spare_node = profile.survives_minority && (plan.nodes > 2 || plan.has_roles);
+        let allows_operations = |request| script.allows_operations(request, has_spare_node);
 
         let steps = &plan.schedule.steps;
         let kinds = plan.schedule.kinds();

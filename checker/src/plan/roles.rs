@@ -123,6 +123,19 @@ mod tests {
     }
 
     #[test]
+    fn one_of_two_nodes_is_spare_only_if_its_role_is_listed() {
+        let is_claimed = |options: &str| {
+            let test = campaign_of("run", &format!("{options} --nodes 2")).unwrap().test;
+            let plan = crate::plan::plan(&test, &Machine::default(), 1).unwrap().plan;
+            let policy = crate::plan::Policy::of(&plan);
+            policy.load.survivable.contains(&FaultRequest::of_one_node(KILL, false))
+                && policy.roles.can_spare(&[1])
+        };
+        assert!(!is_claimed("") && !is_claimed("tests/plans/roles.toml"));
+        assert!(is_claimed("tests/plans/cache.toml"));
+    }
+
+    #[test]
     fn only_a_role_with_several_nodes_must_fail_over() {
         let roles = planned("run", "", 1).plan.roles();
         assert!(roles.can_spare(&[3]) && !roles.can_spare(&[2]) && !roles.can_spare(&[3, 4]));

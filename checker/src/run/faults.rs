@@ -245,7 +245,8 @@ impl Faults {
     fn has_quorum(&self) -> bool {
         self.groups.iter().all(|members| {
             let quorum = if self.survives_minority { members.len() / 2 + 1 } else { members.len() };
-            has_quorum(members, quorum, &self.active)
+            let is_pair_of_roles = members.len() == 2 && !self.roles.is_empty();
+            has_quorum(members, if is_pair_of_roles { 1 } else { quorum }, &self.active)
         }) && self.has_each_role()
     }
 

@@ -26,7 +26,7 @@ pub(super) fn await_stable_nodes(context: &RunContext<'_>, pause: Pause<'_>) {
     while pause(POLL_INTERVAL) && context.nodes.is_restarting(Instant::now() >= deadline) {}
 }
 
-/// If the elements of a set may show late, waits until each node shows those that were acknowledged so far. The reads are
+/// If additions may show late, waits until each node shows those that were acknowledged so far. The reads are
 /// not recorded.
 pub(super) fn await_late_elements(context: &RunContext<'_>, pause: Pause<'_>) {
     let RunContext { policy, recorder, facts, .. } = context;
@@ -43,7 +43,7 @@ pub(super) fn await_late_elements(context: &RunContext<'_>, pause: Pause<'_>) {
             continue;
         };
         for (&key, added) in &additions {
-            let read = context.plan.workload.final_read.expect("a set has one")(key);
+            let read = context.plan.workload.final_read.expect("sets and counters have one")(key);
             loop {
                 // Other rules judge a node that does not answer.
                 let mut missing = None;
@@ -77,6 +77,9 @@ pub(super) fn await_late_elements(context: &RunContext<'_>, pause: Pause<'_>) {
 }
 
 fn first_missing<'a>(added: &'a [Addition], shown: &Json) -> Option<&'a Addition> {
+    if let Some(sum) = shown.as_u64() {
+        return added.get(sum as usize);
+    }
     let shown: HashSet<&Json> = shown.as_array().into_iter().flatten().collect();
     added.iter().find(|addition| !shown.contains(&addition.element))
 }

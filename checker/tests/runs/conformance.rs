@@ -131,7 +131,7 @@ clients = [2]
 client = "etcd"
 processes.cases = "exec {{here | quote}}/cases {{node}}"
 processes.store = "{% if role == 'store' %}exec 'STORE' --insecure --listen-client-urls http://{{ip}}:2379 --advertise-client-urls http://{{ip}}:2379{% endif %}"
-ready = "test {{role}} = peer || test $(ls plain keepalive* user-* | wc -l) = 10"
+ready = "test {{role}} = peer || test $(ls plain* keepalive* user-* | wc -l) = 11"
 "#;
 
 /// Expects the same errors from Linux and the scheduler. `reset`: the connections that outlast the fault, and end then.
@@ -181,7 +181,10 @@ fn compare_dead_peer(fault: &str, reset: &[&str]) {
 #[ignore = "slow"]
 fn timeouts_of_tcp_have_the_results_of_linux_at_a_dead_peer() {
     if machine::has(Feature::Disk) {
-        compare_dead_peer("power-loss", &["keepalive-patient", "keepalive-writing"]);
+        compare_dead_peer(
+            "power-loss",
+            &["keepalive-patient", "keepalive-writing", "plain-full-window"],
+        );
     }
 }
 

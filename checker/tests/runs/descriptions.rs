@@ -379,4 +379,12 @@ fn trial_waits_for_late_writes_and_asks_no_single_node_to_fail_over() {
         0,
         &steps,
     );
+
+    let run = "run db.toml --set switches=lags --set promise=set-final --nemesis terminate:db,kill:app --rate 20 --keys 1 --time-limit 2 --deterministic";
+    if super::machine::has(super::machine::Feature::Scheduler) {
+        super::storage::expect(&project, run, 0, &[]);
+        let history = project.read("store/latest/history.jsonl");
+        assert_eq!(history.matches(" before the final reads").count(), 3, "each node is restarted");
+        super::storage::expect(&project, "verify store/latest", 0, &["set final"]);
+    }
 }

@@ -171,7 +171,10 @@ impl TryFrom<String> for FaultRequest {
     type Error = String;
 
     fn try_from(text: String) -> Result<FaultRequest, String> {
-        FaultRequest::parse(&text, &Roles::default(), Kind::stored)
+        match text.split_once(':') {
+            Some((name, aim)) => FaultRequest::aimed(Kind::stored(name)?, aim),
+            None => Kind::stored(&text).map(FaultRequest::from),
+        }
     }
 }
 

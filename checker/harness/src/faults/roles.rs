@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use quorate_client::wire::NodeId;
 
 use super::aim::{Aim, Shape, Target};
-use super::kind::Kind;
+use super::kind::{Aims, Kind};
 use super::named::NodeName;
 use super::request::FaultRequest;
 
@@ -28,7 +28,7 @@ impl Roles {
     /// `names`: the role of each node from n1 on. `fails_over`: whether the system survives the loss of a node, given
     /// the name of its role and the number of nodes in that.
     pub fn new(names: &[&str], fails_over: impl Fn(&str, usize) -> bool) -> Roles {
-        let mut roles = Vec::new();
+        let mut roles: Vec<Role> = Vec::new();
         for (position, name) in names.iter().enumerate() {
             if names[..position].contains(name) {
                 continue;
@@ -37,7 +37,11 @@ impl Roles {
             let nodes = Vec::from_iter(members.map(|(node, _)| NodeId(node)));
             let spare_count =
                 if fails_over(name, nodes.len()) { Target::Minority.of(nodes.len()) } else { 0 };
-            roles.push(Role { name: word_of(name), nodes, spare_count });
+            let mut name = word_of(name);
+            if roles.iter().any(|role| role.name == name) {
+                name += &format!("-{}", nodes[0]);
+            }
+            roles.push(Role { name, nodes, spare_count });
         }
         if roles.len() == 1 { Roles::default() } else { Roles(roles) }
     }
@@ -66,6 +70,9 @@ impl Roles {
 
     /// Parses the aim of a request, in which a role stands for all its nodes.
     pub(super) fn aim(&self, kind: Kind, text: &str) -> Result<FaultRequest, String> {
+        if text.contains('=') {
+            return Err(format!("unexpected `=` in {text:?}; name a node or a role"));
+        }
         let spaced = text.replace('|', " | ");
         let mut words = Vec::new();
         let mut has_role = false;
@@ -75,7 +82,7 @@ impl Roles {
             has_role |= role.is_some();
             words.push(role.map_or(word.to_string(), Role::node_names));
         }
-        if has_role {
+        if has_role && !matches!(kind.aims, Aims::Nothing) {
             return FaultRequest::aimed(
                 kind,
                 &format!("{}={}", text.to_lowercase(), words.join(" ")),

@@ -141,9 +141,9 @@ impl Script {
         }
     }
 
-    /// Whether a sound system can serve clients during faults of `request`. `survives_minority`:
-    /// whether it must do so without a minority of its nodes.
-    pub fn allows_operations(&self, request: FaultRequest, survives_minority: bool) -> bool {
+    /// Whether a sound system can serve clients during faults of `request`. `has_spare_node`:
+    /// whether it must do so without some node.
+    pub fn allows_operations(&self, request: FaultRequest, has_spare_node: bool) -> bool {
         let traits = self.step(request, 0, 0).fault.traits();
         let spares_quorum = match request.aim {
             Some(Aim::Nodes(target)) => target != Target::All,
@@ -156,7 +156,7 @@ impl Script {
             ),
             None => true,
         };
-        let has_spare_node = survives_minority && self.options.nodes.len() > 2;
+
         traits.blocks == Blocks::Nothing || (spares_quorum && has_spare_node && !traits.is_short)
     }
 
@@ -237,17 +237,16 @@ mod tests {
 
     #[test]
     fn operations_are_expected_only_where_a_quorum_can_remain() {
-        for (text, count, survives_minority, allows) in [
+        for (text, count, has_spare_node, allows) in [
             ("partition", 3, true, true),
             ("kill:leader", 3, true, true),
             ("delay:all", 1, false, true),
             ("kill", 3, false, false),
-            ("kill", 2, true, false),
             ("kill:all", 3, true, false),
             ("partition:majorities-ring", 3, true, false),
             ("power-loss", 3, true, false),
         ] {
-            let found = script(count, 1, 1).allows_operations(requests(text)[0], survives_minority);
+            let found = script(count, 1, 1).allows_operations(requests(text)[0], has_spare_node);
             assert_eq!(found, allows, "{text} on {count} nodes");
         }
     }

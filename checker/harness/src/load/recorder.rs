@@ -402,7 +402,7 @@ impl Recorder {
         self.records().additions = Some(BTreeMap::new());
     }
 
-    /// The acknowledged elements of each set, oldest first.
+    /// The acknowledged additions to each set or counter, oldest first.
     pub fn additions(&self) -> BTreeMap<usize, Vec<Addition>> {
         self.records().additions.clone().unwrap_or_default()
     }
@@ -464,9 +464,7 @@ impl Recorder {
                 self.write_succeeded.notify_all();
             }
             records.written_keys.extend(written_keys);
-            if let Some(additions) = &mut records.additions
-                && operation.workload.values == crate::workloads::Values::Collected
-            {
+            if let Some(additions) = &mut records.additions {
                 let addition = Addition { element: operation.argument.clone(), time_ns: time };
                 additions.entry(operation.key).or_default().push(addition);
             }
@@ -569,7 +567,7 @@ impl Recorder {
     }
 }
 
-/// An element that was added to a set.
+/// An addition to a set or a counter.
 #[derive(Clone)]
 pub struct Addition {
     /// The argument of the operation.

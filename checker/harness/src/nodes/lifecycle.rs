@@ -17,8 +17,9 @@ use super::{Error, Node, NodeEvent, Nodes, POLL_INTERVAL, System};
 const GRACE: Duration = Duration::from_secs(10);
 /// The time from an exit to the next start.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
-/// A node is out of its crash loop when it has not exited for this long.
-const STABLE_TIME: Duration = Duration::from_secs(10);
+/// A node is out of its crash loop when it has run for twice as long as after its previous restart, within these limits.
+const STABLE_TIME_MIN: Duration = Duration::from_secs(15);
+const STABLE_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The exits after which the supervisor of a node starts it again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
@@ -40,6 +41,8 @@ pub(super) struct Lifecycle {
     pub kill_at: Option<Instant>,
     /// When the supervisor last saw an exit.
     exited_at: Option<Instant>,
+    /// When the node will be out of its crash loop, unless it fails again.
+    stable_at: Option<Instant>,
     /// The number of the start that has ended then.
     exited_start: u64,
     /// Whether the time for a recovery is over, so that the next exit is a crash.
@@ -82,8 +85,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let mut is_restarting = false;
         for id in self.ids() {
             self.with_node(id, |Node { lifecycle, .. }| {
-                let is_recent =
-                    lifecycle.exited_at.is_some_and(|time| time.elapsed() < STABLE_TIME);
+                let is_recent = lifecycle.stable_at.is_some_and(|time| Instant::now() < time);
                 lifecycle.is_overdue = is_recent && is_overdue;
                 is_restarting |= is_recent;
             });
@@ -147,9 +149,21 @@ impl<S: System + ?Sized> Nodes<S> {
         }
         if lifecycle.exited_start != node.starts {
             let is_running = node.state.phase() == Phase::Running;
-            if !is_running || lifecycle.is_overdue || !self.system.restart_policy(id).covers(status)
+            if !is_running
+                || (lifecycle.is_overdue && !status.success())
+                || !self.system.restart_policy(id).covers(status)
             {
                 return false;
+            }
+            let previous =
+                lifecycle.exited_at.filter(|_| lifecycle.exited_start + 1 == node.starts);
+            let stable_time = previous.map_or(Duration::ZERO, |time| 2 * time.elapsed());
+            if !status.success() {
+                lifecycle.stable_at = Some(
+                    Instant::now()
+                        + RESTART_DELAY
+                        + stable_time.clamp(STABLE_TIME_MIN, STABLE_TIME_MAX),
+                );
             }
             lifecycle.exited_start = node.starts;
             lifecycle.exited_at = Some(Instant::now());

@@ -79,7 +79,8 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         }
         Request::EndRecord => {
             world.record.end();
-            if let Some(peers) = &world.network.dead_peers {
+            if let Some(peers) = &mut world.network.dead_peers {
+                peers.update_all(world.now);
                 world.half_open = peers.connections.half_open();
             }
         }

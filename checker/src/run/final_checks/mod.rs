@@ -105,6 +105,11 @@ impl FinalChecks<'_> {
             return Ok(());
         }
 
+        // The final reads of a counter must follow all its additions.
+        let writes_first = policy.lag_max.is_some() && *self.context.plan.workload == COUNTER;
+        if writes_first {
+            operations::write(self)?;
+        }
         if !self.settle() {
             self.context.record_exits();
             return Ok(());
@@ -112,6 +117,7 @@ impl FinalChecks<'_> {
         match policy.final_operations {
             FinalOperations::None => {}
             FinalOperations::Writes => operations::write(self)?,
+            FinalOperations::ReadsAndWrites if writes_first => operations::read(self)?,
             FinalOperations::ReadsAndWrites => operations::read_and_write(self)?,
             FinalOperations::ReadsAfter(wait) => settled::read(self, wait)?,
         }

@@ -14,8 +14,8 @@ use crate::workloads::{Operation, Origin};
 /// The most keys that get a final write, besides one of each group.
 const WRITTEN_KEYS_MAX: usize = 32;
 
-/// Reads every key at every node, and then writes. An earlier write could hide a lost one.
-pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
+/// Reads every key at every node.
+pub(super) fn read(checks: &FinalChecks<'_>) -> Result<(), Error> {
     let RunContext { plan, policy, nodes, .. } = checks.context;
     let read = plan.workload.final_read.expect("the policy has reads only for such workloads");
     for id in policy.client_nodes.iter().copied().map(NodeId) {
@@ -23,8 +23,16 @@ pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
             read_all_keys(checks, id, read)?;
         }
     }
+    Ok(())
+}
+
+/// Reads, and then writes. An earlier write could hide a lost one.
+pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
+    read(checks)?;
     write(checks)?;
 
+    let RunContext { plan, policy, .. } = checks.context;
+    let read = plan.workload.final_read.expect("the policy has reads only for such workloads");
     // A queue that may deliver at any time must be empty at the end.
     if read(0).function.origin == Origin::Final
         && checks.context.facts.any(|fact| *fact == Fact::FinalWritesDone)

@@ -14,24 +14,36 @@ use crate::storage::FINAL_RESTART;
 
 /// Returns whether the nodes are ready again.
 pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
-    let RunContext { plan, nodes, recorder, .. } = checks.context;
+    let RunContext { plan, nodes, .. } = checks.context;
     let mut ids = nodes.ids();
-    let kind = plan.harshest_restart().unwrap_or(KILL);
-    if plan.harshest_restart().is_none() {
+    let mut kinds = plan.nemesis.clone();
+    kinds.retain(|kind| kind.restart.is_some());
+    if kinds.is_empty() {
         let may_kill = plan.subject().refusal(KILL, plan.workload, plan.nodes).is_none();
         ids.retain(|id| may_kill && nodes.has_met_disk_failure(*id));
+        return restart(checks, KILL, &ids);
     }
 
-    // Another role may not survive this kind.
-    let aims = Vec::from_iter(plan.requests_of(kind).into_iter().map(|request| request.aim));
-    ids.retain(|id| {
-        aims.iter().any(|aim| match aim {
-            Some(Aim::Named(named)) if named.is_of_role() => {
-                named.all().contains(&NodeName::Id(*id))
-            }
-            _ => true,
-        })
-    });
+    kinds.sort_by_key(|kind| kind.restart);
+    for kind in kinds.into_iter().rev() {
+        let hit = Vec::from_iter(ids.extract_if(.., |id| may_hit(plan, kind, *id)));
+        if !hit.is_empty() && !restart(checks, kind, &hit)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// A kind that is aimed only at some roles may be unfair to the others.
+fn may_hit(plan: &Plan, kind: Kind, id: NodeId) -> bool {
+    plan.requests_of(kind).iter().any(|request| match request.aim {
+        Some(Aim::Named(named)) if named.is_of_role() => named.all().contains(&NodeName::Id(id)),
+        _ => true,
+    })
+}
+
+fn restart(checks: &FinalChecks<'_>, kind: Kind, ids: &[NodeId]) -> Result<bool, Error> {
+    let RunContext { plan, nodes, recorder, .. } = checks.context;
     seccomp::record_if_inexact(checks.context, kind, recorder.now_ns());
     let at_once = if hits_all_nodes(plan, kind) { ids.len() } else { 1 };
     for ids in ids.chunks(at_once) {

@@ -58,7 +58,7 @@ impl Source {
         let names = Vec::from_iter((1..=nodes).filter_map(|node| description.role_of(node)));
         Roles::new(&names, |role, node_count| match &description.survives {
             None => node_count > 1,
-            Some(Survives::InEachRole(loss)) => *loss == Loss::Minority,
+            Some(Survives::InEachRole(loss)) => *loss == Loss::Minority && nodes > 2,
             Some(Survives::InRoles(roles)) => roles.iter().any(|listed| listed == role),
         })
     }

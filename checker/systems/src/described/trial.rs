@@ -289,8 +289,9 @@ impl Trial {
         let roles = source.roles(source.nodes());
         let name = format!("{node}{}", roles.suffix(&[node.0]));
         let workload = source.workloads()[0];
-        let has_spare =
-            source.nodes() > 2 && roles.can_spare(&[node.0]) && self.config.serving() != [node];
+        let has_spare = (source.nodes() > 2 || !roles.is_empty())
+            && roles.can_spare(&[node.0])
+            && self.config.serving() != [node];
 
         let killed = Instant::now();
         self.nodes.kill(node);

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum style { READS, POLLS, ASKS_FOR_ERROR, WRITES, ACCEPTS };
+enum style { READS, POLLS, ASKS_FOR_ERROR, WRITES, FILLS, ACCEPTS };
 
 static const struct connection {
     const char *name;
@@ -20,6 +20,7 @@ static const struct connection {
     int probes, user_timeout_ms;
 } connections[] = {
     {"plain", READS, 0, 0},
+    {"plain-full-window", FILLS, 0, 0},
     {"keepalive", READS, 2, 0},
     {"keepalive-nonblocking", POLLS, 2, 0},
     {"keepalive-error", ASKS_FOR_ERROR, 1, 0},
@@ -82,6 +83,11 @@ static int receive(int fd, enum style style) {
 static void observe(const struct connection *connection, int fd) {
     double heard_s = now_s();
     int error;
+    /* The peer never reads. */
+    while (connection->style == FILLS && poll(&(struct pollfd){fd, POLLOUT}, 1, 300) == 1) {
+        static char bytes[1 << 16];
+        send(fd, bytes, sizeof bytes, MSG_DONTWAIT);
+    }
     creat(connection->name, 0600);
     while ((error = receive(fd, connection->style)) == 0 || error == EAGAIN) {
         if (error == 0) heard_s = now_s();
