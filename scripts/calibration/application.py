@@ -9,6 +9,7 @@ The database on n1 keeps sets. Each service passes requests on, and needs a subs
   segfaults      such an exit is a crash
   lags           the database shows each element a second late
   stops-showing  after a restart, the database shows no new element until the next one
+  catches-up     the same, but it shows those of its first five seconds at the end of these
   erases         the database erases its log at SIGTERM
   ignores        the database ignores SIGTERM
   buffers        the database writes its log only at SIGTERM, and takes two seconds for that
@@ -57,7 +58,8 @@ class Database:
     def __init__(self) -> None:
         self.lock = threading.Lock()
         self.lag_s = 1.0 if "lags" in SWITCHES else 0.0
-        if "stops-showing" in SWITCHES and Path("log").exists():
+        self.catch_up_at = time.monotonic() + (5 if "catches-up" in SWITCHES else 0)
+        if SWITCHES & {"stops-showing", "catches-up"} and Path("log").exists():
             self.lag_s = math.inf
         self.log = os.open("log", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
         self.unsaved = ""
@@ -81,7 +83,7 @@ class Database:
             self.unsaved += f"\n{json.dumps([key, element])}\n"
             if "buffers" not in SWITCHES:
                 self.save()
-            self.shown_from[key, element] = now + self.lag_s
+            self.shown_from[key, element] = self.catch_up_at if now < self.catch_up_at else now + self.lag_s
             return None
 
     def save(self) -> None:

@@ -83,8 +83,8 @@ impl Output<'_> {
                 self.start_of_outage(*since_ns)
             ),
             Fact::ElementLate { node, key, element, since_ns } => format!(
-                "{element} was added to {key} {}, and {} did not show it within {} s without a fault; if the system may lag for longer, raise `start_timeout`",
-                self.start_of_outage(*since_ns),
+                "{element} was added to {key} {}, and {} did not show it within {} s without a fault. It is lost, or a node is stuck; if the system may lag for longer, raise `start_timeout`",
+                self.time_and_fault(*since_ns, *since_ns),
                 self.name_of(*node),
                 self.policy.lag_max.unwrap_or_default().as_secs()
             ),
@@ -263,8 +263,13 @@ impl Output<'_> {
     fn start_of_outage(&self, time_ns: u64) -> String {
         // An operation may be invoked this long before the fault that makes it fail.
         const IN_FLIGHT_NS: u64 = 500_000_000;
+        self.time_and_fault(time_ns, time_ns + IN_FLIGHT_NS)
+    }
+
+    /// A time, with the latest fault that had started by `started_ns`.
+    pub(super) fn time_and_fault(&self, time_ns: u64, started_ns: u64) -> String {
         let mut faults = self.record.load.faults.iter();
-        match faults.rfind(|fault| fault.record.started <= time_ns + IN_FLIGHT_NS) {
+        match faults.rfind(|fault| fault.record.started <= started_ns) {
             Some(InjectedFault { record, minority, .. }) => format!(
                 "at {}, after the {}{} at {}",
                 seconds(time_ns.max(record.started)),

@@ -233,6 +233,18 @@ impl Output<'_> {
             writeln!(out, "  longest outage without a fault: {}", outages.join(", "))?;
         }
 
+        let waits = self.record.facts().filter_map(|fact| match fact {
+            Fact::ElementsAwaited { since_ns, waited_ns } => Some((*waited_ns, *since_ns)),
+            _ => None,
+        });
+        if let Some((waited_ns, since_ns)) = waits.max() {
+            writeln!(
+                out,
+                "  longest wait for late writes: {}, {}",
+                seconds(waited_ns),
+                self.time_and_fault(since_ns, since_ns)
+            )?;
+        }
         for used in self.waivers() {
             writeln!(out, "  waiver {}: {}", used.waiver, used.text)?;
         }

@@ -12,6 +12,8 @@ use crate::verdict::record::Fact;
 use crate::workloads::{Completion, key_name};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const FRESH_WRITE_TIMEOUT: Duration = Duration::from_secs(3);
+const NOTABLE_WAIT_NS: u64 = 2_000_000_000;
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Lets this time pass. Returns whether the run continues.
@@ -29,6 +31,24 @@ pub(super) fn await_stable_nodes(context: &RunContext<'_>, pause: Pause<'_>) {
 /// If additions may show late, waits until each node shows those that were acknowledged so far. The reads are
 /// not recorded.
 pub(super) fn await_late_elements(context: &RunContext<'_>, pause: Pause<'_>) {
+    if context.policy.lag_max.is_none() {
+        return;
+    }
+    // A worker may work off its backlog once, and then be stuck. So later additions must show, too.
+    for _ in 0..2 {
+        let since_ns = context.recorder.now_ns();
+        await_additions(context, pause);
+        let waited_ns = context.recorder.now_ns() - since_ns;
+        if waited_ns >= NOTABLE_WAIT_NS && !context.has_failure() {
+            context.facts.add(Fact::ElementsAwaited { since_ns, waited_ns });
+        }
+        if !pause(POLL_INTERVAL) || !context.recorder.await_write(FRESH_WRITE_TIMEOUT) {
+            return;
+        }
+    }
+}
+
+fn await_additions(context: &RunContext<'_>, pause: Pause<'_>) {
     let RunContext { policy, recorder, facts, .. } = context;
     let Some(lag_max) = policy.lag_max else { return };
     let additions = recorder.additions();

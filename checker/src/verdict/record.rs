@@ -142,6 +142,11 @@ pub(crate) enum Fact {
         since_ns: u64,
         error: String,
     },
+    /// The checker has waited for long until all nodes showed the acknowledged elements.
+    ElementsAwaited {
+        since_ns: u64,
+        waited_ns: u64,
+    },
     /// An acknowledged element did not show at a node in the allowed time, while no fault was active.
     ElementLate {
         node: u16,

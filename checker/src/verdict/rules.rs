@@ -174,6 +174,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
 
         Fact::ClusterOfUser
         | Fact::SupervisedExit { .. }
+        | Fact::ElementsAwaited { .. }
         | Fact::DiskFailed { .. }
         | Fact::DiskRecovered { .. }
         | Fact::InexactFault { .. }
