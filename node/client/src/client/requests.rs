@@ -1,5 +1,6 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
+mod read_window;
 mod retries;
 mod sending;
 mod steering;
@@ -18,6 +19,7 @@ use crate::config::{Cluster, Limits};
 use crate::placement::Table;
 use crate::wire::inquiry::{WriteState, flip_number};
 use crate::wire::{Command, GroupId, Mismatch, NodeId, Response, ResponseBody, SessionId};
+use read_window::ReadWindow;
 use retries::Retries;
 
 /// The number of low bits of a request number that contain the request's place in `pending`. The
@@ -93,6 +95,7 @@ struct Group {
     /// The node that sent the latest reply, and when that arrived.
     leader: Option<NodeId>,
     replied: Option<Instant>,
+    read_window: ReadWindow,
     read_retries: Retries,
     write_retries: Retries,
     latency: Latency,
@@ -133,6 +136,10 @@ struct Pending {
     is_parked: bool,
     /// Whether the leader was busy, and the request was not sent since.
     is_refused: bool,
+    /// Whether an overloaded leader has ever refused this write.
+    has_met_overload: bool,
+    /// Whether it counts in the [`ReadWindow`] of its group.
+    is_in_window: bool,
     /// Whether the link was still delivering the request at its last timeout.
     was_uploading: bool,
 }
@@ -145,6 +152,7 @@ impl Requests {
             members: table.preference(group).iter().copied().chain(joined()).collect(),
             leader: None,
             replied: None,
+            read_window: ReadWindow::new(),
             read_retries: Retries::default(),
             write_retries: Retries::default(),
             latency: Latency::default(),
@@ -350,7 +358,8 @@ impl Requests {
     /// Returns why a request got no reply before its deadline: a refusal, if there was nothing else.
     fn cause_of_silence(&self, place: usize) -> Cause {
         let Pending { kind, started, search, was_uploading, .. } = &self.pending[place];
-        if self.pending[place].is_refused && self.pending[place].sent_count == 0 {
+        let Pending { is_refused, sent_count, has_met_overload, .. } = self.pending[place];
+        if has_met_overload || is_refused && sent_count == 0 {
             return Cause::OVERLOADED;
         }
         if *was_uploading || self.is_downloading && !kind.is_command() {
@@ -453,7 +462,11 @@ impl Requests {
         let Pending { kind, group, sent, sent_count, ticket, .. } = self.pending[place];
         let timeout = self.pending[place].search.as_ref().and_then(Search::first_timeout);
         if let ResponseBody::Reply(_) = response.body {
-            let Group { leader, replied, latency, .. } = &mut self.groups[group.0 as usize];
+            let Group { leader, replied, latency, read_window, .. } =
+                &mut self.groups[group.0 as usize];
+            if kind == Kind::Get {
+                read_window.note_reply(now.saturating_duration_since(sent), self.timeout);
+            }
             *leader = Some(from);
             *replied = Some(now);
             match timeout {
@@ -488,6 +501,7 @@ impl Requests {
     fn complete(&mut self, place: usize, outcome: Outcome<Done>, now: Instant) {
         let Pending { tag, kind, group, started, ticket, .. } = self.pending[place];
         self.end_search(place, now);
+        self.leave_window(place, now);
         self.vacate(place);
         let Group { sessions, opening, waiting, .. } = &mut self.groups[group.0 as usize];
         if kind == Kind::Open {
@@ -514,6 +528,7 @@ impl Requests {
     /// executed.
     fn restart(&mut self, place: usize, group: GroupId, now: Instant) {
         self.end_search(place, now);
+        self.leave_window(place, now);
         let number = self.next_number(place);
         let pending = &mut self.pending[place];
         let (left, ticket) = (std::mem::replace(&mut pending.group, group), pending.ticket.take());
@@ -590,7 +605,9 @@ impl Requests {
         self.next_check = self.next_check.min(search.until());
         pending.search = Some(search);
         pending.sent = now;
-        self.queue_new(place, now);
+        if self.enter_window(place) {
+            self.queue_new(place, now);
+        }
     }
 
     fn queue(&mut self, place: usize) {
@@ -646,6 +663,8 @@ impl Pending {
             holder: None,
             is_parked: false,
             is_refused: false,
+            has_met_overload: false,
+            is_in_window: false,
             was_uploading: false,
         }
     }
@@ -657,6 +676,7 @@ impl Pending {
         self.blocked_at = None;
         self.holder = None;
         self.is_refused = false;
+        self.has_met_overload = false;
         self.was_uploading = false;
         self.bytes.clear();
     }

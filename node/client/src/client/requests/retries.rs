@@ -83,6 +83,10 @@ impl Requests {
     /// Notes that the leader has responded to a request with *busy*.
     pub(super) fn note_refusal(&mut self, place: usize, leader: NodeId, now: Instant) {
         self.pending[place].is_refused = true;
+        let Pending { is_in_window, group, .. } = self.pending[place];
+        if is_in_window {
+            self.groups[group.0 as usize].read_window.shrink();
+        }
         let Some(retries) = self.retries(place) else { return };
         retries.last_refusal = Some(now);
         if retries.searching == Some(place) {
@@ -180,6 +184,7 @@ impl Requests {
         let pending = &mut self.pending[place];
         pending.number = number;
         pending.sent_count = 0;
+        pending.has_met_overload = true;
         pending.blocked_at = None;
         pending.is_parked = false;
         self.pass_to_search(

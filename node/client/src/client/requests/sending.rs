@@ -51,7 +51,8 @@ impl Requests {
         }
         let latency = self.groups[group.0 as usize].latency.expected();
         let has_newer = self.last_submission - started > self.timeout / 8;
-        deadline - now < if has_newer { 2 * latency } else { latency.min(self.timeout / 2) }
+        deadline - now
+            < if has_newer { 2 * latency + self.timeout / 8 } else { latency.min(self.timeout / 2) }
     }
 
     /// Lets the blocked requests follow the redirect of another request. Each would otherwise cross a slow link only

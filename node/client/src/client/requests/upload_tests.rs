@@ -141,3 +141,16 @@ fn refusal_is_definite_only_for_the_only_copy() {
         assert_eq!(requests.completion().map(|completion| completion.outcome), Some(expected));
     }
 }
+
+#[test]
+fn unknown_outcome_after_a_refusal_names_the_overload() {
+    let Uploading { mut requests, link } = Uploading::new(usize::MAX);
+    let number = flip_number(requests.pending[0].number);
+    let refusal =
+        Response { client: 7, number, group: GroupId(0), body: WriteState::Refused.encode() };
+    requests.handle_event(NodeId(1), Event::Response(refusal), link.now);
+    // The next attempt gets no response.
+    requests.pending[0].sent_count = 1;
+    requests.check_time(link.now + TIMEOUT);
+    assert_eq!(requests.completion().unwrap().outcome, Outcome::Indeterminate(Cause::OVERLOADED));
+}
