@@ -56,8 +56,9 @@ impl World {
         let before = self.tally.clone();
         let start_us = self.now_us();
         let mut measured = Measured::default();
-        while self.now_us() < start_us + duration_us {
-            self.run_for(SAMPLE_US)?;
+        // A step may end late. Two measurements of one duration must still have the same number of samples.
+        for sample in 1..=duration_us.div_ceil(SAMPLE_US) {
+            self.run_until(start_us + sample * SAMPLE_US)?;
             if let Some(leader) = self.leader().and_then(|at| self.nodes[at].replica()) {
                 let status = leader.status();
                 let undecided = leader.log().iter(status.decided, status.accepted);
