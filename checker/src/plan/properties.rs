@@ -148,6 +148,14 @@ impl Plan {
         self.system.as_ref()?.maelstrom()
     }
 
+    /// Whether power losses silence hosts. The connections to an embedded store only stand for pipes.
+    pub(crate) fn has_silent_hosts(&self) -> bool {
+        let uses_pipes = |source: &Source| {
+            (source.is_embedded() && self.nodes == 1) || source.maelstrom().is_some()
+        };
+        self.has_dead_peers && !self.system.as_ref().is_some_and(uses_pipes)
+    }
+
     /// Whether a fault needs the nodes to be in a sandbox.
     pub(crate) fn needs_sandbox(&self) -> bool {
         let needs_one = |kind: &Kind| match kind.needs {

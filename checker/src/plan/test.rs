@@ -116,7 +116,7 @@ impl Test {
             command: self.command.with_seed(seed),
             seed,
             has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
-            has_dead_peers: system.has_network(),
+            has_dead_peers: system.running.is_none(),
             has_roles: !system.roles().is_empty(),
             system: system.description,
             running: system.running,
@@ -207,14 +207,6 @@ impl System {
             Some(source) if self.running.is_none() => source.roles(self.nodes),
             _ => Roles::default(),
         }
-    }
-
-    /// Whether the nodes use a network of the checker.
-    fn has_network(&self) -> bool {
-        let uses_pipes = |source: &Source| {
-            (source.is_embedded() && self.nodes == 1) || source.maelstrom().is_some()
-        };
-        self.running.is_none() && !self.description.as_ref().is_some_and(uses_pipes)
     }
 
     pub fn profile(&self) -> Profile {

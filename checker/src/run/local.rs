@@ -170,7 +170,7 @@ fn install(
     let clocks = if plan.sets_rates() { Library::find() } else { None };
     let mut nodes = <Nodes>::new(system, site.dir, clocks);
     nodes.collect_assertions(site.assertions);
-    if plan.has_dead_peers {
+    if plan.has_silent_hosts() {
         nodes.set_power_switch(proxy.power_switch());
     }
     let system_version = nodes.system().version().map(String::from);
@@ -249,7 +249,7 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     record.totals = recorder.totals();
     record.ok = recorder.totals().ok;
     record.starts = nodes.start_count();
-    if context.plan.has_dead_peers {
+    if context.plan.has_silent_hosts() {
         record.half_open = context.proxy.half_open();
     }
     record.last_error = recorder.last_error();

@@ -172,7 +172,7 @@ fn faults_of_a_description_run_and_their_failures_accuse_nobody() {
         3,
         &["`faults.hang.run` did not end on n1 within 2 s"],
     );
-    expect(&project, &format!("{run} mrak"), 254, &["hang, mark, wipe, all or none"]);
+    expect(&project, &format!("{run} mrak"), 254, &["hang, mark, wipe, terminate, all or none"]);
 }
 
 #[test]
