@@ -115,10 +115,11 @@ mod tests {
         assert!(outages(&plan).is_empty());
         assert!(remarks.concat().contains("rename the role, or aim at n1"), "{remarks:?}");
 
-        let error = campaign_of("run", "tests/plans/roles.toml --nemesis kill:web")
-            .err()
-            .unwrap()
-            .to_string();
+        assert_eq!(
+            campaign_of("run", "tests/plans/roles.toml --nemesis kill:web").err(),
+            Some(254)
+        );
+        let error = FaultRequest::parse("kill:web", &plan.roles(), str::parse).unwrap_err();
         assert!(error.contains("the roles are leader (n1), main-db (n2), app (n3 n4)"), "{error}");
     }
 

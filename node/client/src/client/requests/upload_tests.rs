@@ -154,3 +154,19 @@ fn unknown_outcome_after_a_refusal_names_the_overload() {
     requests.check_time(link.now + TIMEOUT);
     assert_eq!(requests.completion().unwrap().outcome, Outcome::Indeterminate(Cause::OVERLOADED));
 }
+
+#[test]
+fn flood_of_reads_waits_in_the_client_and_each_prompt_reply_releases_two() {
+    let mut uploading = Uploading::new(usize::MAX);
+    uploading.requests = requests_to_three(TIMEOUT, uploading.link.now);
+    uploading.requests.groups[0].leader = Some(NodeId(1));
+    for _ in 0..1_000 {
+        uploading.requests.submit(0, Request::Get { key: b"k" }, uploading.link.now);
+    }
+    assert_eq!(uploading.count_sent(1), 64);
+    uploading.respond_to_oldest(
+        NodeId(1),
+        ResponseBody::Reply(crate::wire::Reply::Found(Default::default())),
+    );
+    assert_eq!(uploading.count_sent(1), 2);
+}
