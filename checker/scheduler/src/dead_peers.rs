@@ -1,6 +1,6 @@
 //! Keepalive and `TCP_USER_TIMEOUT` in virtual time. The kernel would run them in real time, so it never gets them.
 //!
-//! A probe is no packet: it is answered unless a link is cut, or the peer has no power. So loss and delay end no
+//! Probes are not sent as packets. One counts as answered unless a link is cut, or the peer has no power. So loss and delay end no
 //! connection. Sources: tcp(7); RFC 1122, section 4.2.3.6; RFC 5482.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,10 +1,8 @@
 //! Waits for the recovery that no failed operation shows. A restart could cure what hinders it, and so hide that.
 
-use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use serde_json::Value as Json;
 
 use super::context::RunContext;
 use crate::load::Addition;
@@ -52,7 +50,7 @@ fn await_additions(context: &RunContext<'_>, pause: Pause<'_>) {
     let RunContext { policy, recorder, facts, .. } = context;
     let Some(lag_max) = policy.lag_max else { return };
     let additions = recorder.additions();
-    if additions.is_empty() || facts.any(|fact| matches!(fact, Fact::ElementLate { .. })) {
+    if additions.keys().is_empty() || facts.any(|fact| matches!(fact, Fact::ElementLate { .. })) {
         return;
     }
 
@@ -62,13 +60,13 @@ fn await_additions(context: &RunContext<'_>, pause: Pause<'_>) {
         let Ok(mut client) = context.extra_client(NodeId(node), is_pinned, READ_TIMEOUT) else {
             continue;
         };
-        for (&key, added) in &additions {
+        for key in additions.keys() {
             let read = context.plan.workload.final_read.expect("sets and counters have one")(key);
             loop {
                 // Other rules judge a node that does not answer.
                 let mut missing = None;
                 if let Completion::Ok(shown) = client.perform(0, &read) {
-                    missing = first_missing(added, &shown);
+                    missing = additions.first_missing(key, &shown);
                     if missing.is_none() {
                         break;
                     }
@@ -94,12 +92,4 @@ fn await_additions(context: &RunContext<'_>, pause: Pause<'_>) {
             }
         }
     }
-}
-
-fn first_missing<'a>(added: &'a [Addition], shown: &Json) -> Option<&'a Addition> {
-    if let Some(sum) = shown.as_u64() {
-        return added.get(sum as usize);
-    }
-    let shown: HashSet<&Json> = shown.as_array().into_iter().flatten().collect();
-    added.iter().find(|addition| !shown.contains(&addition.element))
 }

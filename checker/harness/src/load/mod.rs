@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use crate::client::{Client, Refusal};
 use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 
+mod additions;
 mod availability;
 mod background;
 mod outages;
@@ -23,6 +24,7 @@ mod recorder;
 mod stalls;
 mod values;
 
+pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use stalls::WriteStall;
@@ -30,8 +32,8 @@ pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{
-    AUDIT_PROCESSES, Addition, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
-    FaultRecord, Recorder, Tally, Totals,
+    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord,
+    Recorder, Tally, Totals,
 };
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.

@@ -11,6 +11,7 @@ use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
 use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES};
 use crate::client::Refusal;
@@ -66,8 +67,10 @@ struct Records {
     write_once_keys: Vec<usize>,
     /// Keys with a successful write or compare-and-set.
     written_keys: BTreeSet<usize>,
-    /// Present if writes may show late. See [`Recorder::additions`].
-    additions: Option<BTreeMap<usize, Vec<Addition>>>,
+    /// Whether writes may show late.
+    may_lag: bool,
+    /// Empty unless they may.
+    additions: Additions,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
@@ -224,7 +227,8 @@ impl Recorder {
         let records = Records {
             out: BufWriter::new(File::create(file)?),
             index: 0,
-            additions: None,
+            may_lag: false,
+            additions: Additions::default(),
             nodes: BTreeMap::new(),
             totals: Totals::default(),
             faults: Vec::new(),
@@ -399,12 +403,12 @@ impl Recorder {
 
     /// Prepares for a system whose writes may show late: marks the final operations, and keeps the additions.
     pub fn allow_lag(&self) {
-        self.records().additions = Some(BTreeMap::new());
+        self.records().may_lag = true;
     }
 
-    /// The acknowledged additions to each set or counter, oldest first.
-    pub fn additions(&self) -> BTreeMap<usize, Vec<Addition>> {
-        self.records().additions.clone().unwrap_or_default()
+    /// The acknowledged additions so far.
+    pub fn additions(&self) -> Additions {
+        self.records().additions.clone()
     }
 
     /// Records an invocation. Call it before the operation is sent.
@@ -412,7 +416,7 @@ impl Recorder {
         let (function, value) = (operation.function.name, operation.invoked());
         let mut records = self.records();
         records.totals.invoked += 1;
-        let may_lag = operation.workload.hooks.settling.is_some() || records.additions.is_some();
+        let may_lag = operation.workload.hooks.settling.is_some() || records.may_lag;
         let is_final = process >= FINAL_READERS && may_lag;
         let mark = is_final.then_some(("final?", &Json::Bool(true)));
         let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
@@ -464,9 +468,8 @@ impl Recorder {
                 self.write_succeeded.notify_all();
             }
             records.written_keys.extend(written_keys);
-            if let Some(additions) = &mut records.additions {
-                let addition = Addition { element: operation.argument.clone(), time_ns: time };
-                additions.entry(operation.key).or_default().push(addition);
+            if records.may_lag {
+                records.additions.push(operation, time);
             }
         }
         drop(records);
@@ -565,15 +568,6 @@ impl Recorder {
     pub fn writes_during(&self, number: usize) -> super::WritesDuringFault {
         self.records().tracker.writes_during(number)
     }
-}
-
-/// An addition to a set or a counter.
-#[derive(Clone)]
-pub struct Addition {
-    /// The argument of the operation.
-    pub element: Json,
-    /// When it was acknowledged.
-    pub time_ns: u64,
 }
 
 impl Records {

@@ -155,8 +155,8 @@ impl<S: System + ?Sized> Nodes<S> {
             {
                 return false;
             }
-            let previous =
-                lifecycle.exited_at.filter(|_| lifecycle.exited_start + 1 == node.starts);
+            let is_repeated = lifecycle.exited_start + 1 == node.starts;
+            let previous = if is_repeated { lifecycle.exited_at } else { None };
             let stable_time = previous.map_or(Duration::ZERO, |time| 2 * time.elapsed());
             if !status.success() {
                 lifecycle.stable_at = Some(

@@ -106,7 +106,7 @@ impl<'a> SearchPlanner<'a> {
         if self.base.nodes < 2 || !self.base.workload.has_clients() || !profile.survives_minority {
             return None;
         }
-        // A role without a spare node has no failover, and that of stateless services is no measure for the system.
+        // A role without a spare node has no failover, and that of stateless services says little about the system.
         if self.base.roles().all().iter().any(|role| role.spare_count == 0) {
             return None;
         }
