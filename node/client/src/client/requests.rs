@@ -118,6 +118,8 @@ struct Pending {
     started: Instant,
     /// When the request was first sent to a node. It may have waited for a session before.
     sent: Instant,
+    /// When the latest copy was sent.
+    last_sent: Instant,
     deadline: Instant,
     /// The key of a read, or the encoded command of a write.
     bytes: Vec<u8>,
@@ -605,6 +607,7 @@ impl Requests {
         self.next_check = self.next_check.min(search.until());
         pending.search = Some(search);
         pending.sent = now;
+        pending.last_sent = now;
         if self.enter_window(place) {
             self.queue_new(place, now);
         }
@@ -653,6 +656,7 @@ impl Pending {
             group: GroupId(0),
             started: now,
             sent: now,
+            last_sent: now,
             deadline: now,
             bytes: Vec::new(),
             ticket: None,

@@ -63,7 +63,7 @@ impl Keys {
         links.insert(at, Link { peer, inbound, outbound });
     }
 
-    /// Whether there is no secret, so that everybody can derive the keys.
+    /// Whether the keys are public, because the cluster has no secret.
     pub(super) fn are_public(&self) -> bool {
         self.secret.is_empty()
     }

@@ -100,7 +100,9 @@ impl Requests {
             match upload {
                 Upload::Progressing => search.postpone(Duration::ZERO, now),
                 // The leader sends the request on to its followers, perhaps over links that are as slow.
-                Upload::Ended if was_uploading => search.postpone((now - pending.sent) * 2, now),
+                Upload::Ended if was_uploading => {
+                    search.postpone((now - pending.last_sent) * 2, now)
+                }
                 Upload::Ended | Upload::Stalled => {}
             }
         }
@@ -176,6 +178,7 @@ impl Requests {
             if sent_count == 0 {
                 pending.sent = now;
             }
+            pending.last_sent = now;
             pending.sent_count += 1;
             pending.is_refused = false;
             pending.holder = (is_streamed && kind.is_command()).then_some(target);

@@ -170,3 +170,22 @@ fn flood_of_reads_waits_in_the_client_and_each_prompt_reply_releases_two() {
     );
     assert_eq!(uploading.count_sent(1), 2);
 }
+
+#[test]
+fn wait_after_an_upload_does_not_count_the_time_at_earlier_nodes() {
+    let wait_after = |earlier_s| {
+        let mut uploading = Uploading::new(usize::MAX);
+        uploading.link.now += Duration::from_secs(earlier_s);
+        uploading.respond_to_oldest(NodeId(1), ResponseBody::Redirect(Some(NodeId(2))));
+        uploading.count_sent(1);
+
+        let Uploading { mut requests, link } = uploading;
+        let timeout = |requests: &Requests| requests.pending[0].search.as_ref().unwrap().until();
+        let now = timeout(&requests);
+        requests.pending[0].was_uploading = true;
+        requests.postpone_uploads(&link, now);
+        timeout(&requests) - now
+    };
+    assert!(wait_after(0) > Duration::from_secs(1));
+    assert!(wait_after(3) < wait_after(0) + Duration::from_secs(1));
+}
