@@ -32,6 +32,8 @@ const ALONE_US_MAX: u64 = 2_000_000;
 const FAST_US: u64 = 300;
 /// The snapshots that may follow the last write, one after another, with the syncs of their trims.
 const SAVES_IN_A_ROW: u64 = 4;
+/// After this time without a message, a stream has forgotten the losses of the faults.
+const STREAM_IDLE_US: u64 = 1_000_000;
 /// Datagrams that are lost even on a healthy network, per mille.
 const HEALED_LOSS: u64 = 10;
 
@@ -57,6 +59,8 @@ impl World {
         self.tally.steady_us_max = steady_us.max(again_us);
         // A log may be full until the snapshots of the last writes are saved.
         self.run_until(self.queue.now_us() + SAVES_IN_A_ROW * self.plan.save_us.end)?;
+        // The burst tests the window of replication, which a small congestion window would hide.
+        self.run_until(self.queue.now_us() + STREAM_IDLE_US)?;
         self.wait(STEADY_TIMEOUTS_MAX, World::missing)?;
         self.burst()?;
         self.sweep()

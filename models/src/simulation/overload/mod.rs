@@ -62,6 +62,7 @@ impl World {
         let value_bytes = self.random.usize(500..2_000);
         self.loads.iter_mut().for_each(|load| load.demand.value_bytes = value_bytes);
         self.run_for(SECOND_US / 5)?;
+        self.note(|| format!("links carry {rate_mbit} Mbit/s, and queue {queue_bytes} bytes"));
         self.links.limit(self.ids.next(), fault, Bottleneck { rate_mbit, queue_bytes });
         self.links.active[0].effective = true;
 
