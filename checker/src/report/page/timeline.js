@@ -125,7 +125,8 @@ function showTimeline(drawing) {
     const count = drawing.columns.length;
     const roomPx = frame.clientWidth - TIME_PX - TEXT_PX_MIN;
     columnPx = Math.min(Math.max(roomPx / Math.max(count - 1, 1), 24), 130);
-    const names = drawing.columns.map((name, at) => element("span", "", name, { left: xOf(at) }));
+    const titles = drawing.columns.map((name, at) => name + (drawing.roles[at - 1] ?? ""));
+    const names = titles.map((title, at) => element("span", "", title, { left: xOf(at) }));
     names[0].style.left = `${xOf(0) - (columnPx < 44 ? 16 : 0)}px`;
     const head = frame.querySelector(".columns");
     head.replaceChildren(element("span", "", "s", { left: 60 }), ...names);

@@ -89,6 +89,7 @@ mod tests {
             ..Row::new(time_ns, kind, Some(1), String::new())
         };
         let mut timeline = Timeline {
+            roles: Vec::new(),
             columns: Columns(["clients", "n1", "n2"].map(String::from).into()),
             rows: vec![
                 row(1, Kind::Write, None, Fate::Replaced),

@@ -46,6 +46,8 @@ pub(crate) enum Payloads {
 
 pub(super) struct Timeline {
     columns: Columns,
+    /// What follows the name of each node in the head of its column.
+    roles: Vec<String>,
     /// Ascending by time.
     rows: Vec<Row>,
     /// The time of the failure, and the start of its outage if it is one. The page opens at the earlier one.
@@ -125,7 +127,9 @@ impl Timeline {
         let failure_ns = violation_ns.or(contents.results.failure_ns()).unwrap_or(contents.end_ns);
         let first_fault_ns = contents.results.faults.first().map_or(0, |fault| fault.started);
         let nodes = contents.test.ids().into_iter().map(|id| format!("n{}", id.0));
+        let roles = contents.test.roles();
         let mut timeline = Timeline {
+            roles: contents.test.ids().iter().map(|id| roles.suffix(&[id.0])).collect(),
             columns: Columns([String::from("clients")].into_iter().chain(nodes).collect()),
             rows: Vec::new(),
             focus_ns: if is_valid { first_fault_ns as i64 } else { failure_ns as i64 },

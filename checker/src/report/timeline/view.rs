@@ -40,6 +40,7 @@ pub(in crate::report) struct View {
 #[derive(Serialize)]
 pub(in crate::report) struct Drawing {
     columns: Vec<String>,
+    roles: Vec<String>,
     focus_us: i64,
     /// Whether the rows after the focus matter more than those before it.
     looks_ahead: bool,
@@ -137,6 +138,7 @@ impl Timeline {
         });
         Drawing {
             columns: self.columns.0.clone(),
+            roles: self.roles.clone(),
             focus_us: self.outage_ns.unwrap_or(self.focus_ns) / 1_000,
             looks_ahead: self.outage_ns.is_some() || self.is_valid,
             values: self.values.clone(),
