@@ -2,6 +2,7 @@
 
 The database on n1 keeps sets. Each service passes requests on, and needs a subscription to the database for that.
   gives-up       a service never subscribes a second time
+  hangs-if-idle  the same, but only if it was idle when it lost the database
   no-keepalive   a service does not notice that the host of the database has lost power
   needs-n2       all services depend on that of n2
   exits          a service exits when it loses the database
@@ -14,6 +15,8 @@ The database on n1 keeps sets. Each service passes requests on, and needs a subs
   ignores        the database ignores SIGTERM
   buffers        the database writes its log only at SIGTERM, and takes two seconds for that
   aborts         the database crashes at SIGTERM
+  needs-speed    the database crashes after a sync of a second
+  clogs          a service has TCP_USER_TIMEOUT, and sends data that the database never reads
 """
 
 import json
@@ -88,7 +91,10 @@ class Database:
 
     def save(self) -> None:
         os.write(self.log, self.unsaved.encode())
+        started = time.monotonic()
         os.fsync(self.log)
+        if "needs-speed" in SWITCHES and time.monotonic() - started > 1:
+            os.abort()
         self.unsaved = ""
 
     def stop(self, *_: object) -> None:
@@ -107,11 +113,13 @@ class Service:
     def __init__(self) -> None:
         # The start of the database to which it has subscribed.
         self.subscribed_to: Elements = None
+        self.requested_at = time.monotonic()
         threading.Thread(target=self.subscribe, daemon=True).start()
         if "loops" in SWITCHES and Path("has-exited").exists():
             threading.Timer(11, os._exit, [1]).start()
 
     def perform(self, key: str, element: str | None) -> Elements:
+        self.requested_at = time.monotonic()
         if "needs-n2" in SWITCHES and socket.gethostname() != "n2":
             return call("n2", key, element)
         if call("n1", "start", None) != self.subscribed_to:
@@ -126,7 +134,12 @@ class Service:
                 for option in socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL, socket.TCP_KEEPCNT:
                     connection.setsockopt(socket.IPPROTO_TCP, option, 2)
                 self.subscribed_to = call("n1", "start", None)
+                if "clogs" in SWITCHES:
+                    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 100)
+                    connection.sendall(bytes(32 << 20))
                 connection.recv(1)
+            if self.subscribed_to and "hangs-if-idle" in SWITCHES and time.monotonic() - self.requested_at > 1.4:
+                return
             if self.subscribed_to is not None and "segfaults" in SWITCHES:
                 os.kill(os.getpid(), signal.SIGSEGV)
             if self.subscribed_to is not None and SWITCHES & {"exits", "loops"}:

@@ -45,6 +45,9 @@ pub(crate) struct SeedCoverage {
     overlapping: u64,
     /// The numbers of the faults that had an effect.
     faults: BTreeMap<Kind, u64>,
+    /// As in [`Covered`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    roles: Vec<String>,
     /// Whether the nodes may need no messages to each other, and have sent none.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_no_links: bool,
@@ -179,6 +182,7 @@ impl SeedCoverage {
             rare_successes,
             overlapping: run.load.availability.overlapping,
             faults,
+            roles: affected_roles(run, plan),
             needs_no_links: plan.workload.is_of_maelstrom() && run.load.are_links_unused,
             may_hide_failure: false,
             elections,
@@ -249,6 +253,7 @@ impl Coverage {
         }
         if row.verdict() == Some(Verdict::Valid) {
             self.covered.overlapping += seed.overlapping;
+            self.covered.roles.extend(seed.roles.iter().cloned());
             for (function, count) in &seed.successes {
                 *self.covered.successes.entry(function.clone()).or_default() += count;
             }
@@ -460,6 +465,19 @@ impl Display for Coverage {
             writeln!(f, "  new behaviour: none in the last {}", counted(calm, "seed"))
         }
     }
+}
+
+fn affected_roles(run: &FinishedRun, plan: &Plan) -> Vec<String> {
+    let mut nodes = Vec::new();
+    for fault in &run.load.faults {
+        let kind = fault.fault.kind();
+        if fault.has_struck() && (kind.needs_failover || kind.restart.is_some()) {
+            nodes.extend(&fault.minority);
+        }
+    }
+    let roles = plan.roles();
+    let affected = roles.all().iter().filter(|role| role.count_among(&nodes) > 0);
+    affected.map(|role| role.name.clone()).collect()
 }
 
 /// A line with those of `all` that were not `reached`; empty if there are none.

@@ -137,11 +137,11 @@ impl Policy {
             has_outside_faults: plan.running.is_some(),
             failover: profile.failover,
             recovery_timeout,
-            // A system may first have to recover, and then to wait for the lease of a job.
+            // A system may first have to recover, then to wait for the lease of a job, and then to notice its end.
             lag_max: plan
                 .promised_model()
                 .is_some_and(Weak::allows_lag)
-                .then_some(2 * recovery_timeout),
+                .then_some(3 * recovery_timeout),
             availability_min: plan.maelstrom().and_then(|options| options.availability),
             has_fixed_length: is_maelstrom_test,
             is_search_seed: plan.search.is_some(),

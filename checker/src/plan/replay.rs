@@ -260,7 +260,7 @@ impl Invocation {
 /// Fails with a reason if `test` contains a value that `checker run` would not write.
 pub(crate) fn check_stored(test: &Plan) -> Result<(), String> {
     let fields = [
-        ("nodes", u64::from(test.nodes), 32),
+        ("nodes", u64::from(test.nodes), super::roles::NODES_MAX.into()),
         ("time_limit_ms", test.time_limit_ms, 86_400_000),
         ("concurrency", test.concurrency as u64, 32_000),
         ("keys", test.keys as u64, 100_000),

@@ -9,6 +9,9 @@ use crate::faults::{FaultRequest, Kind, Roles, Step};
 /// The least duration of an outage. Client libraries often hide ten seconds behind their retries.
 const OUTAGE_MS_MIN: u64 = 12_000;
 
+/// The most nodes of a run.
+pub(super) const NODES_MAX: u16 = 32;
+
 impl Plan {
     pub(crate) fn roles(&self) -> Roles {
         match &self.system {
@@ -18,7 +21,7 @@ impl Plan {
     }
 
     /// The kinds with which the test may take roles down, the most revealing first. The user has aimed none of them.
-    pub(super) fn outage_kinds(&self) -> Vec<Kind> {
+    pub(crate) fn outage_kinds(&self) -> Vec<Kind> {
         let stop = self.nemesis.iter().copied().find(|kind| kind.is_orderly_stop());
         let mut kinds =
             Vec::from_iter([KILL, POWER_LOSS].into_iter().chain(stop).chain([PARTITION, PAUSE]));
@@ -30,8 +33,18 @@ impl Plan {
         kinds
     }
 
+    /// Whether a step is one of the [outages](Plan::outages).
+    pub(crate) fn is_outage(&self, step: &Step) -> bool {
+        step.line.is_none()
+            && step.fault.names_role()
+            && self.outage_kinds().contains(&step.fault.kind())
+    }
+
     /// One fault for each role, each planned for the time 1. The roles on which the clients' nodes depend come first.
-    pub(super) fn outages(&self, kind: Kind) -> Vec<Step> {
+    ///
+    /// The first outage of a run meets idle nodes, whose blocking calls fail in other ways than requests do. So with
+    /// `starts_run`, its role gets a second one.
+    pub(super) fn outages(&self, kind: Kind, starts_run: bool) -> Vec<Step> {
         // A named `kill` takes only a minority, and a role without disks needs one node that remembers.
         let may_end_all =
             (self.has_default_faults || self.nemesis.contains(&RESTART_ALL) || kind == POWER_LOSS)
@@ -39,6 +52,10 @@ impl Plan {
         let client_nodes = self.profile().client_nodes.unwrap_or_default();
         let mut roles = self.roles().all().to_vec();
         roles.sort_by_key(|role| (role.count_among(&client_nodes) > 0, role.spare_count > 0));
+
+        if starts_run && let Some(first) = roles.first() {
+            roles.insert(0, first.clone());
+        }
 
         let script = self.script();
         let mut steps = Vec::new();
@@ -62,7 +79,9 @@ impl Plan {
         if let Some(source) = &self.system
             && self.running.is_none()
         {
-            for role in source.roles(32).all().iter().filter(|role| role.nodes[0].0 > self.nodes) {
+            for role in
+                source.roles(NODES_MAX).all().iter().filter(|role| role.nodes[0].0 > self.nodes)
+            {
                 remarks.push(format!(
                     "no node has the role {}; set `nodes` to at least {}",
                     role.name, role.nodes[0].0
@@ -100,10 +119,11 @@ mod tests {
             ("search", 2, "power-loss"),
             ("search", 3, "terminate"),
         ] {
-            let expected = ["role leader", "main-db", "app"].map(|role| format!("{kind} {role}"));
+            let expected = ["role leader", "role leader", "main-db", "app"]
+                .map(|role| format!("{kind} {role}"));
             assert_eq!(outages(&planned(command, "", seed).plan), expected);
         }
-        assert_eq!(outages(&planned("run", "--nemesis kill", 1).plan)[2], "kill part of app");
+        assert_eq!(outages(&planned("run", "--nemesis kill", 1).plan)[3], "kill part of app");
     }
 
     #[test]

@@ -69,7 +69,7 @@ fn prepend_outages(plan: &mut Plan) {
     let mut schedule = Schedule::default();
     for (position, kind) in plan.outage_kinds().into_iter().enumerate() {
         if position == 0 || kind.restart.is_some() {
-            for step in plan.outages(kind) {
+            for step in plan.outages(kind, position == 0) {
                 schedule.append(Schedule { steps: vec![step] }, schedule.end_ms() + GAP_MS);
             }
         }

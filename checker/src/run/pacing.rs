@@ -40,6 +40,9 @@ const EXTRA_TRIES_TIME: Duration = Duration::from_secs(30);
 /// How much longer a fault of disks lasts each time that it is repeated.
 const DISK_STEP_MS: u64 = 3_000;
 
+/// How long the load pauses, so that workers and pools are idle when their first outage starts.
+const IDLE_TIME: Duration = Duration::from_millis(1_500);
+
 /// The nemesis of a run.
 pub(super) struct Pacing<'a> {
     context: &'a RunContext<'a>,
@@ -368,7 +371,23 @@ impl<'a> Pacing<'a> {
         Ok(())
     }
 
+    /// Pauses the load, from the planned start of a step until it has really started.
+    fn await_idle_nodes(&mut self, step: &Step) {
+        if self.clock.wait_until(step.at_ms) {
+            self.context.recorder.pause_load();
+            self.clock.recovery.sleep_until(Instant::now() + IDLE_TIME);
+            self.clock.set_to(step.at_ms);
+        }
+    }
+
     fn execute_on_time(&mut self, schedule: &Schedule, steps: Range<usize>) -> io::Result<()> {
+        if self.faults.steps.is_empty()
+            && let Some(first) = schedule.steps[steps.clone()].first()
+            && self.context.plan.is_outage(first)
+        {
+            self.await_idle_nodes(first);
+        }
+
         let RunContext { mut nodes, proxy, recorder, .. } = *self.context;
         let context = self.context;
         let mut record_event = |event: Event| {

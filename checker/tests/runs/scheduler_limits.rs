@@ -8,7 +8,7 @@ use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::repeats::{RUN, expect, project};
-use super::{eventually, shared, text};
+use super::{eventually, search, shared, text};
 
 fn run(habits: &str, code: i32, parts: &[&str]) {
     let Some(project) = project() else { return };
@@ -51,6 +51,15 @@ fn dropped_packets_excuse_everything() {
 fn socket_option_that_has_missed_its_effect_excuses_a_crash() {
     run("defers,exits", 2, &["the verdict would be crashed", "TCP_DEFER_ACCEPT"]);
     run("stamps,exits", 2, &["the verdict would be crashed", "SO_TIMESTAMP"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn user_timeout_at_a_full_window_excuses_a_crash() {
+    let Some(store) = search::store() else { return };
+    let options = "--deterministic --seed 1 --rate 8 --keys 1 --time-limit 3 --nemesis kill:db --set switches=clogs,segfaults";
+    let said = search::ran(&["run", search::APPLICATION], options, store.path(), 2);
+    assert!(said.contains("TCP_USER_TIMEOUT at a peer that does not read"), "{said}");
 }
 
 #[test]

@@ -9,6 +9,9 @@ use super::{node, read_json, shared, text};
 
 pub const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/calibration/raft.toml");
 
+pub const APPLICATION: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/calibration/application.toml");
+
 /// A directory for results, unless this machine cannot run a search.
 pub fn store() -> Option<tempfile::TempDir> {
     let has_all =
@@ -342,4 +345,24 @@ fn finding_names_the_settings_that_its_seed_has_drawn() {
                    --stop-at-first --no-shrink";
     let said = ran(&["search", &file], options, store.path(), 1);
     assert!(said.contains("this seed has --set ") && said.contains("bug=early-read"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_disk_stalls_for_longer_than_a_failover() {
+    let Some(store) = store() else { return };
+    let options = "--seed 1 --seeds 1 --workload set --rate 8 --nemesis disk-slow:db --no-shrink";
+    let said =
+        ran(&["search", APPLICATION, "--set", "switches=needs-speed"], options, store.path(), 4);
+    assert!(said.contains("134"), "{said}");
+    ran(&["search", APPLICATION], options, store.path(), 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn search_that_spares_a_role_is_vacuous() {
+    let Some(store) = store() else { return };
+    let options = "--seed 2 --seeds 1 --workload set --time-limit 1 --rate 20 --nemesis pause";
+    let said = ran(&["search", APPLICATION], options, store.path(), 3);
+    assert!(said.contains("no fault of the role "), "{said}");
 }

@@ -156,7 +156,7 @@ impl FromStr for NamedNodes {
     }
 }
 
-/// Keeps one copy of a text for ever, because an aim must be `Copy`.
+/// Keeps one copy of a text until the process ends, because an aim must be `Copy`.
 fn intern(text: &str) -> &'static str {
     static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut known = lock(&KNOWN);

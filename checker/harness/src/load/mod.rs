@@ -39,6 +39,8 @@ pub use recorder::{
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.
 const NOT_LEADER_PAUSE: Duration = Duration::from_millis(200);
 
+const PAUSE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
 /// One sequential client.
 pub struct Process<'a> {
     number: u64,
@@ -123,6 +125,11 @@ pub fn run_client(
     // The node at which this process last succeeded.
     let mut session = None;
     while wait_until(starts.next().unwrap_or_else(|| rate_limit.next()), is_over) {
+        while recorder.is_load_paused() {
+            if !wait_until(Instant::now() + PAUSE_POLL_INTERVAL, is_over) {
+                return Ok(());
+            }
+        }
         let operation = generator.draw(seen_values);
         let (hooks, mut completion) = (&operation.workload.hooks, process.run(&operation));
         (hooks.observe)(&operation, &completion, seen_values);

@@ -71,6 +71,7 @@ struct Records {
     may_lag: bool,
     /// Empty unless they may.
     additions: Additions,
+    is_load_paused: bool,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
@@ -228,6 +229,7 @@ impl Recorder {
             out: BufWriter::new(File::create(file)?),
             index: 0,
             may_lag: false,
+            is_load_paused: false,
             additions: Additions::default(),
             nodes: BTreeMap::new(),
             totals: Totals::default(),
@@ -406,6 +408,16 @@ impl Recorder {
         self.records().may_lag = true;
     }
 
+    /// Lets the clients wait until the next fault starts.
+    pub fn pause_load(&self) {
+        self.note("the load pauses until the next fault");
+        self.records().is_load_paused = true;
+    }
+
+    pub(super) fn is_load_paused(&self) -> bool {
+        self.records().is_load_paused
+    }
+
     /// The acknowledged additions so far.
     pub fn additions(&self) -> Additions {
         self.records().additions.clone()
@@ -484,6 +496,7 @@ impl Recorder {
     /// quorum now.
     pub fn start_fault(&self, kind: Kind, what: String, has_quorum: bool) -> usize {
         let mut records = self.records();
+        records.is_load_paused = false;
         let started = self.write_fault(&mut records, kind, &what);
         records.set_quorum(started, has_quorum);
         records.tracker.start_fault(started);

@@ -26,7 +26,7 @@ pub struct Sockets {
     tried_ports: u64,
     /// The values of the options that have no effect, by socket, level and name.
     pub ignored_options: HashMap<(Inode, i32, i32), i32>,
-    /// The address to which each socket was told to connect. The kernel shows it only after the handshake.
+    /// The address in the `connect` call of each socket. The kernel shows it only after the handshake.
     pub peers: HashMap<Inode, SocketAddr>,
     /// The sockets that have asked for the times of their packets.
     pub stamped: HashSet<Inode>,

@@ -89,7 +89,7 @@ impl SearchPlanner<'_> {
             }
             Style::Outages(kind) => {
                 let mut outages = if self.base.nemesis.contains(&kind) {
-                    self.base.outages(kind)
+                    self.base.outages(kind, true)
                 } else {
                     Vec::new()
                 };

@@ -1,6 +1,6 @@
 //! The minimum coverage of a search. No seed is extended for it; all seeds together must have it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,9 @@ pub(crate) struct Requirements {
     /// The same for the values of the field `vary`, as `NAME=VALUE`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub settings: Vec<String>,
+    /// The roles that a fault must take down or cut off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    roles: Vec<String>,
 }
 
 /// What the seeds have covered together.
@@ -38,6 +41,8 @@ pub(crate) struct Covered {
     pub successes: BTreeMap<String, u64>,
     pub overlapping: u64,
     pub faults: BTreeMap<Kind, u64>,
+    /// The roles that those faults have taken down or cut off.
+    pub roles: BTreeSet<String>,
     /// Whether the nodes send messages to each other, or should.
     pub needs_links: bool,
     /// The test commands, each with whether it has run to its end under the faults of the test.
@@ -52,7 +57,12 @@ impl Requirements {
     pub fn of(outline: &Plan) -> Requirements {
         let mut usual_kinds = outline.nemesis.clone();
         usual_kinds.retain(|kind| kind.is_essential(outline.nodes));
+        let mut roles = Vec::new();
+        if !outline.outage_kinds().is_empty() {
+            roles.extend(outline.roles().all().iter().map(|role| role.name.clone()));
+        }
         Requirements {
+            roles,
             kinds: outline.nemesis.clone(),
             named_kinds: outline.named_kinds(),
             usual_kinds,
@@ -125,6 +135,9 @@ fn missing_fault(requirements: &Requirements, covered: &Covered) -> Option<Strin
         None if covered.faults.is_empty() && !requirements.kinds.is_empty() => {
             Some(String::from("fault"))
         }
-        None => None,
+        None => {
+            let role = requirements.roles.iter().find(|role| !covered.roles.contains(*role))?;
+            Some(format!("fault of the role {role}"))
+        }
     }
 }
