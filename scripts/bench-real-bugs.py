@@ -5,7 +5,7 @@ Each case of scripts/real-bugs/cases.tsv gets one search on one core. The case i
 logs of its nodes, matches the column `sign`. Other accusations are counted, and the search goes on. Do not tune the
 search on the set held-out.
 
-Installs the packages of the cases without root. Needs Debian 12, pip, cargo, micromamba and curl. Exits with 1 if
+Installs the packages of the cases without root. Needs Debian 12, pip, cargo, cc, micromamba and curl. Exits with 1 if
 the sign of a bug shows in its fixed version, and with 2 if it cannot measure.
 """
 
@@ -99,6 +99,17 @@ def install_package(registry: str, name: str, home: Path) -> None:
     elif registry == "deb":
         call("apt-get", "-qq", "download", name)
         call("dpkg", "--extract", next(home.glob("*.deb")), ".")
+    elif registry == "cc":
+        # The name is a driver in C, followed by the Debian packages of its libraries.
+        driver, *packages = name.split(",")
+        call("apt-get", "-qq", "download", *packages)
+        for archive in home.glob("*.deb"):
+            call("dpkg", "--extract", archive, ".")
+        libraries = sorted(home.glob("usr/lib/*/*.so"))
+        # Unlike RUNPATH, the older RPATH also applies to the libraries' own dependencies.
+        rpath = f"-Wl,--disable-new-dtags,-rpath,{libraries[0].parent}"
+        (home / "bin").mkdir()
+        call("cc", "-O1", "-Iusr/include", CASES / f"{driver}.c", *libraries, rpath, "-o", f"bin/{driver}-store")
     else:
         crate, version = name.split("=")
         source = CASES / f"{crate}.rs"
