@@ -24,6 +24,7 @@ pub mod budget {
 
 pub mod disk {
     pub use crate::disk::calls::Seen;
+    pub use crate::disk::copies::{CallId, DiskCopy, DiskState, Watch};
     pub use crate::disk::failpoint::{Caught, Effect, Wanted, catch, stall_syncs};
     pub use crate::disk::loss::{Image, Rules, Undone};
 }

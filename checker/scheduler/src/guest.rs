@@ -60,7 +60,8 @@ requests!(
     GetWriteAge,
     Capture,
     SetPower,
-    SetCut
+    SetCut,
+    GetRealTime
 );
 
 impl Request {
@@ -240,6 +241,11 @@ pub fn take_datagram_count() -> u64 {
 /// Leaves all later calls out of the record.
 pub fn end_record() {
     tell(Request::EndRecord, [0; 3]);
+}
+
+/// The real time that the run has taken. It does not repeat, so call it only after [`end_record`].
+pub fn real_time() -> Duration {
+    Duration::from_nanos(ask(Request::GetRealTime, [0; 3]).try_into().unwrap_or(0))
 }
 
 /// Ends the run, and leaves the processes of all other groups stopped for a debugger.

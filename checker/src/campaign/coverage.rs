@@ -17,7 +17,7 @@ use crate::assertions::Assertion;
 use crate::described::Source;
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
-use crate::plan::Plan;
+use crate::plan::{Plan, is_default};
 use crate::verdict::Verdict;
 use crate::verdict::many::{Covered, Requirements};
 use crate::verdict::record::{AssertionRecord, Waits};
@@ -60,6 +60,12 @@ pub(crate) struct SeedCoverage {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     lacks_leader: bool,
     restarts: u64,
+    /// The number of states that were tested on copies of disks.
+    #[serde(skip_serializing_if = "is_default")]
+    tested_states: u64,
+    /// The number of failures there that no real crash has confirmed.
+    #[serde(skip_serializing_if = "is_default")]
+    pub false_hints: u64,
     /// Of a search.
     #[serde(skip_serializing_if = "Option::is_none")]
     style: Option<String>,
@@ -109,6 +115,8 @@ pub(crate) struct Coverage {
     /// Whether some seed has asked who leads, and seen no leader.
     lacks_leader: bool,
     restarts: u64,
+    tested_states: u64,
+    false_hints: u64,
     styles: BTreeSet<String>,
     workloads: BTreeSet<String>,
     /// The varied settings of the seeds that have found something, or were valid under faults.
@@ -185,6 +193,11 @@ impl SeedCoverage {
             roles: affected_roles(run, plan),
             needs_no_links: plan.workload.is_of_maelstrom() && run.load.are_links_unused,
             may_hide_failure: false,
+            tested_states: run
+                .copies
+                .as_ref()
+                .map_or(0, |report| report.tested_states.len() as u64),
+            false_hints: 0,
             elections,
             lacks_leader: asks_for_leader && elections.is_none(),
             restarts: run.starts.saturating_sub(plan.nodes.into()),
@@ -226,6 +239,8 @@ impl Coverage {
         }
         self.lacks_leader |= seed.lacks_leader;
         self.restarts += seed.restarts;
+        self.tested_states += seed.tested_states;
+        self.false_hints += seed.false_hints;
         self.styles.extend(seed.style.clone());
         self.workloads.extend(seed.workload.clone());
         let has_passed =
@@ -446,6 +461,13 @@ impl Display for Coverage {
                 HumanBytes(sum),
                 HumanBytes(most)
             )?;
+        }
+        if self.tested_states > 0 {
+            write!(f, "  copies of disks: {} tested", counted(self.tested_states, "state"))?;
+            if self.false_hints > 0 {
+                write!(f, "; {} failed, but not after a real crash", self.false_hints)?;
+            }
+            writeln!(f)?;
         }
         if !self.waits.is_empty() {
             writeln!(f, "  triggers: {}", describe_waits(&self.waits))?;

@@ -32,6 +32,7 @@ pub(super) struct FinishedRun {
     pub was_cut_short: bool,
     pub ignored: Vec<String>,
     pub disks: Disks,
+    pub copies: Option<run::CopyReport>,
     pub load: LoadRecord,
     /// Number of starts of nodes.
     pub starts: u64,
@@ -230,6 +231,7 @@ fn conclude(
         was_cut_short,
         ignored: record.ignored.clone(),
         disks: record.disks.clone(),
+        copies: run.copies.take(),
         load: record.load.clone(),
         starts: record.starts,
         frozen,

@@ -15,7 +15,7 @@ use super::junit::{Junit, Suite};
 use super::merge::StoredJournal;
 use super::queue::Queue;
 use super::row::{Row, State};
-use super::search::{Search, Survey};
+use super::search::{Copies, Search, Survey};
 use super::single::{hold, print_start};
 use super::worker::SeedResult;
 use super::{Campaign, Seeds, named_files, progress, resume, worker};
@@ -50,6 +50,7 @@ pub(super) struct Jobs<'a> {
     junit: Junit<'a>,
     /// Present in a search.
     pub survey: Option<Survey>,
+    copies: Copies,
     shared: Mutex<Shared>,
 }
 
@@ -131,6 +132,7 @@ impl<'a> Jobs<'a> {
             started,
             junit,
             survey,
+            copies: Copies::new(),
             shared,
         };
         jobs.write_junit(&lock(&jobs.shared), None)?;
@@ -319,7 +321,9 @@ impl<'a> Jobs<'a> {
     ) -> Result<(Plan, Row, SeedResult), Error> {
         let plan = self.plan_of(seed)?;
         let started = Instant::now();
-        let result = self.run_seed(&plan, options.clone());
+        let mut result = self
+            .run_seed(&plan, RunOptions { copies: self.copies.request(&plan), ..options.clone() });
+        self.copies.conclude(&plan, &mut result, started.elapsed(), options);
         let row =
             Row { took: started.elapsed(), state: result.state.clone(), ..self.planned_row(seed) };
         Ok((plan, row, result))

@@ -21,7 +21,7 @@ use super::row::{Finished, State};
 use crate::error::Error;
 use crate::nodes::{self, CrashPoints};
 use crate::plan::Plan;
-use crate::run::{Frozen, RunOptions, deterministic};
+use crate::run::{CopyReport, Frozen, RunOptions, deterministic};
 use crate::{guard, stdio};
 
 /// The hidden subcommand that reads a plan from its input, and prints a [`SeedResult`].
@@ -42,6 +42,7 @@ pub struct WorkerLine {
 pub(super) struct SeedResult {
     pub state: State,
     pub crash_points: CrashPoints,
+    pub copies: Option<CopyReport>,
     /// `None` without a verdict.
     pub coverage: Option<SeedCoverage>,
     #[serde(skip)]
@@ -58,7 +59,13 @@ impl From<Error> for SeedResult {
                 is_fatal: is_fatal(&error),
             },
         };
-        SeedResult { state, crash_points: CrashPoints::default(), coverage: None, frozen: None }
+        SeedResult {
+            state,
+            crash_points: CrashPoints::default(),
+            coverage: None,
+            copies: None,
+            frozen: None,
+        }
     }
 }
 
@@ -85,6 +92,7 @@ pub(super) fn run_here(plan: &Plan, options: &RunOptions) -> SeedResult {
         coverage: Some(SeedCoverage::of(&run, plan)),
         crash_points: run.disks.crash_points,
         frozen: run.frozen,
+        copies: run.copies,
     }
 }
 

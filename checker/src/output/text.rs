@@ -201,6 +201,17 @@ impl Output<'_> {
                 counted(count, "time")
             )?;
         }
+        if let Some(last) = &self.plan.final_crash
+            && self.record.load.faults.len() == self.record.load.steps.len()
+        {
+            writeln!(
+                out,
+                "  no final crash: {} did not make call {} of the class {:?}",
+                last.node(),
+                last.call.number,
+                last.call.class
+            )?;
+        }
         write!(out, "{}", disks::crash_points(&self.record.disks))
     }
 

@@ -10,7 +10,7 @@ use quorate_lab::internal::disk::Rules;
 use quorate_systems::running::RunningCluster;
 use serde::{Deserialize, Serialize};
 
-use super::Purpose;
+use super::{Crash, FinalCrash, Purpose};
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
 use crate::nodes::CrashSelection;
@@ -64,6 +64,9 @@ pub struct Plan {
     pub purpose: Purpose,
     /// The faults.
     pub schedule: Schedule,
+    /// The crash that confirms what a copy of a disk has shown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub final_crash: Option<FinalCrash>,
     /// Whether the user has written the schedule, so that the run has no further faults.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_written_schedule: bool,
@@ -200,6 +203,9 @@ pub struct SearchSeed {
     /// Of Quorate: the limits in its cluster file.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, u64>,
+    /// The crashes that it tests on copies of its disks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copied_crashes: Vec<Crash>,
 }
 
 impl Determinism {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use quorate_systems::described::Source;
 
-use super::{OriginalRun, Plan, Purpose, Replay, Test};
+use super::{FinalCrash, OriginalRun, Plan, Purpose, Replay, Test};
 use crate::nodes::CrashPoints;
 
 /// A further run. Its `order` counts the orders of threads from that of the earlier run on.
@@ -27,6 +27,8 @@ pub(crate) enum Derived<'a> {
     Try {
         order: u64,
     },
+    /// The same run until this crash.
+    Confirmation(FinalCrash),
     Survey,
     /// The same run with the files and the variables that a bundle contains.
     Portable {
@@ -53,6 +55,10 @@ impl Plan {
                 plan.stop_at_first = plan.deterministic.is_none();
                 plan.original.namesake = None;
                 plan.reorder(order);
+            }
+            Derived::Confirmation(crash) => {
+                plan.final_crash = Some(crash);
+                plan.set_schedule(self.schedule.clone());
             }
             Derived::Survey => {
                 plan = Plan { purpose: Purpose::Survey, ..super::survey::reduced(plan) }
@@ -101,6 +107,12 @@ impl Plan {
         if let Some(mode) = &mut self.deterministic {
             mode.order = mode.order.wrapping_add(order);
             self.original.repeats = None;
+        }
+        // Another order has other calls, and perhaps fewer of that class.
+        if let Some(crash) = &mut self.final_crash
+            && order % 2 == 1
+        {
+            crash.call.number = 1;
         }
     }
 }

@@ -10,6 +10,7 @@
 use crate::error::Error;
 
 mod budgets;
+mod copies;
 mod definition;
 mod derive;
 mod identity;
@@ -31,6 +32,7 @@ mod survey;
 mod test;
 
 pub(crate) use budgets::{BudgetOption, volume};
+pub(crate) use copies::{Crash, FinalCrash};
 pub(crate) use definition::{AsMaelstrom, Determinism, OriginalRun, Plan, SearchSeed, is_default};
 pub(crate) use derive::Derived;
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};

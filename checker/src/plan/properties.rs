@@ -82,6 +82,11 @@ impl Plan {
     /// Replaces the faults, and sets the kinds to theirs.
     pub(super) fn set_schedule(&mut self, schedule: Schedule) {
         self.nemesis = schedule.kinds();
+        if let Some(last) = &self.final_crash
+            && !self.nemesis.contains(&last.crash.kind)
+        {
+            self.nemesis.push(last.crash.kind);
+        }
         self.schedule = schedule;
     }
 
@@ -97,7 +102,9 @@ impl Plan {
 
     /// Whether its command gives the same test. That of a replay or of a continuation does not.
     pub(crate) fn follows_from_seed(&self) -> bool {
-        self.is_new() && self.search.as_ref().is_none_or(|search| search.continued_by.is_none())
+        self.final_crash.is_none()
+            && self.is_new()
+            && self.search.as_ref().is_none_or(|search| search.continued_by.is_none())
     }
 
     /// The system under test.

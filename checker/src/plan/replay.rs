@@ -294,6 +294,15 @@ pub(crate) fn check_stored(test: &Plan) -> Result<(), String> {
     if has_wrong_sizes || test.background_bytes_max.as_ref().is_some_and(is_too_large) {
         return Err(format!("expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"));
     }
+    if test
+        .final_crash
+        .as_ref()
+        .is_some_and(|last| !test.has_disks() || !test.copied_crashes().contains(&last.crash))
+    {
+        return Err(String::from(
+            "final_crash needs simulated disks, and an entry in search.copied_crashes",
+        ));
+    }
     let mut last_ms = 0;
     for (number, step) in test.schedule.steps.iter().enumerate() {
         check_step(test, step, last_ms)

@@ -52,6 +52,10 @@ pub(crate) fn without(plan: &Plan, removed: &[usize]) -> Plan {
     plan
 }
 
+pub(crate) fn without_final_crash(plan: Plan) -> Plan {
+    without(&Plan { final_crash: None, ..plan }, &[])
+}
+
 pub(crate) fn with_clients(plan: Plan, concurrency: usize) -> Plan {
     Plan { concurrency, ..plan }
 }

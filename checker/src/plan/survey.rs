@@ -30,6 +30,7 @@ pub(super) fn reduced(outline: Plan) -> Plan {
         stop_at_first: false,
         ends_at_violation: false,
         search: None,
+        final_crash: None,
         ..outline
     };
     let own = plan.nemesis.iter().copied().filter(|kind| kind.needs == Needs::Commands);

@@ -44,7 +44,7 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
 }
 
 /// When the first failure of the run showed, and when the data that it lacks was last seen.
-fn failure_ns(context: &RunContext<'_>) -> Option<(u64, Option<u64>)> {
+pub(super) fn failure_ns(context: &RunContext<'_>) -> Option<(u64, Option<u64>)> {
     let of_history = early::failure_ns(&context.plan.checking(), context.history);
     of_history.or(context.has_failure().then_some((u64::MAX, None)))
 }

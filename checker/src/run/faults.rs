@@ -32,7 +32,7 @@ pub(super) struct Faults {
     /// The nodes and links that each active fault blocks, by step of the schedule.
     active: BTreeMap<usize, Blocked>,
     /// The faults by their numbers.
-    started: Vec<StartedFault>,
+    started: BTreeMap<usize, StartedFault>,
     /// See [`LoadRecord::steps`](crate::verdict::record::LoadRecord::steps).
     pub steps: Vec<Step>,
     /// See [`Faults::take_outage`].
@@ -65,7 +65,7 @@ impl Faults {
             has_remote_commands: false,
             numbers: BTreeMap::new(),
             active: BTreeMap::new(),
-            started: Vec::new(),
+            started: BTreeMap::new(),
             steps: Vec::new(),
             has_outage: false,
             narrator: None,
@@ -75,7 +75,8 @@ impl Faults {
     /// The faults so far. `recorder`: the one that received the events.
     pub fn injected(&self, recorder: &Recorder) -> Vec<InjectedFault> {
         let mut injected = Vec::new();
-        for (started, mut record) in self.started.iter().zip(recorder.fault_records()) {
+        for (number, mut record) in recorder.fault_records().into_iter().enumerate() {
+            let Some(started) = self.started.get(&number) else { continue };
             record.affected_unit = started.fault.affected_units().join(" and ");
             injected.push(InjectedFault {
                 fault: started.fault.clone(),
@@ -85,7 +86,7 @@ impl Faults {
                 ok_at_start: started.ok_at_start.clone(),
                 ok_during: record.ok.clone(),
                 ok_at_end: started.ok_at_end.clone(),
-                writes: recorder.writes_during(injected.len()),
+                writes: recorder.writes_during(number),
                 write_due_ns: started.write_due_ns,
                 held_until_ns: started.held_until_ns,
                 record,
@@ -158,18 +159,22 @@ impl Faults {
                 if fault.kind().idle == Idle::Lossless {
                     to.fault_took_effect(number, now_ns + POWER_LOSS_NS);
                 }
-                self.started.push(StartedFault {
-                    fault: fault.clone(),
-                    found_leader: leader.is_some(),
-                    has_missed,
-                    words,
-                    ok_at_start: to.totals().ok,
-                    ok_at_end: None,
-                    minority,
-                    write_due_ns: now_ns + script.long_ms(fault) * NS_PER_MS,
-                    held_until_ns: now_ns
-                        .saturating_add(schedule.steps[step].holds_ms().saturating_mul(NS_PER_MS)),
-                });
+                self.started.insert(
+                    number,
+                    StartedFault {
+                        fault: fault.clone(),
+                        found_leader: leader.is_some(),
+                        has_missed,
+                        words,
+                        ok_at_start: to.totals().ok,
+                        ok_at_end: None,
+                        minority,
+                        write_due_ns: now_ns + script.long_ms(fault) * NS_PER_MS,
+                        held_until_ns: now_ns.saturating_add(
+                            schedule.steps[step].holds_ms().saturating_mul(NS_PER_MS),
+                        ),
+                    },
+                );
             }
             EventKind::TookEffect => {
                 to.note(&format!("took effect: {fault}"));
@@ -192,9 +197,10 @@ impl Faults {
                 let has_quorum = self.has_quorum();
                 let number = self.numbers[&step];
                 to.fault_healed(number, affected, has_quorum);
-                self.started[number].ok_at_end = Some(to.totals().ok);
+                self.started.get_mut(&number).expect("it has started").ok_at_end =
+                    Some(to.totals().ok);
                 if let Some(narrator) = &self.narrator
-                    && !self.started[number].has_missed
+                    && !self.started[&number].has_missed
                 {
                     let effect = match (affected, fault.kind().idle) {
                         (0, Idle::Lossless) => "; it has undone no write",
@@ -204,7 +210,7 @@ impl Faults {
                     let words = if fault.isolates() {
                         &fault.to_string()
                     } else {
-                        &self.started[number].words
+                        &self.started[&number].words
                     };
                     narrator.add_step(
                         to.now_ns(),

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::alarms::Alarms;
 use super::context::RunContext;
+use super::final_crash::DiskWatch;
 use super::monitor;
 use super::pacing::Pacing;
 use crate::client::{Access, Client};
@@ -55,6 +56,7 @@ pub(super) fn run(
     let of_readers =
         Shared { rate_limit: reader_rate_limit.as_ref().unwrap_or(shared.rate_limit), ..shared };
 
+    let disk_watch = &DiskWatch::start(context);
     let record = thread::scope(|scope| {
         let end_of_load = EndOnDrop(is_over);
         let clients = clients
@@ -62,7 +64,7 @@ pub(super) fn run(
             .map_err(Error::io("a client's thread"))?;
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
             let _end_of_load = EndOnDrop(is_over);
-            monitor::watch(context, interrupts, is_over, alarms);
+            monitor::watch(context, interrupts, is_over, alarms, disk_watch);
             context.nodes.stop_waiting_for_calls();
         });
         let monitor = monitor.map_err(Error::io("a thread"))?;
@@ -75,6 +77,7 @@ pub(super) fn run(
         }
         monitor.join().expect("the monitor does not panic");
 
+        let crash = disk_watch.finish().map_err(Error::io("a disk"))?;
         for client in clients {
             join_client(context, client);
         }
@@ -88,7 +91,9 @@ pub(super) fn run(
         if let Some(narrator) = context.narrator {
             narrator.finish(recorder).iter().for_each(stdio::print_error);
         }
-        Ok::<_, Error>(pacing.record())
+        let mut record = pacing.record();
+        record.faults.extend(crash);
+        Ok::<_, Error>(record)
     })?;
 
     if interrupts.received() {

@@ -14,7 +14,9 @@ use super::facts::Facts;
 use super::narrator::Narrator;
 use super::observer::Observer;
 use super::test_commands::CommandRunner;
-use super::{FailedRun, RunOptions, budgets, disks, final_checks, load, seccomp};
+use super::{
+    CopyReport, FailedRun, RunOptions, budgets, copies, disks, final_checks, load, seccomp,
+};
 use crate::assertions::Assertions;
 use crate::described::COMMANDS_LOG;
 use crate::error::Error;
@@ -35,6 +37,8 @@ use crate::verdict::record::{CheckerPart, Fact, RunRecord};
 pub(crate) struct Cluster {
     pub nodes: Nodes,
     proxy: Proxy,
+    /// Present if the nodes have ended for tests of copies.
+    pub copies: Option<CopyReport>,
 }
 
 /// Starts the nodes, and runs the load and the final checks.
@@ -119,7 +123,14 @@ pub(super) fn perform(
         return Err(FailedRun { error, record: Some(Box::new(record)) });
     }
     record.disks = disks::record(&context, dir);
-    Ok((record, cluster))
+
+    let copies = copies::test(&context, dir, interrupts).unwrap_or_else(|error| {
+        // The verdict stands without them.
+        stdio::print_error(format_args!("checker: a copy of a disk cannot be tested: {error}"));
+        None
+    });
+    drop(commands);
+    Ok((record, Cluster { copies, ..cluster }))
 }
 
 /// Returns the record of a run without operations, if an assertion has failed before `error` ended the start.
@@ -182,7 +193,7 @@ fn install(
     }
     let call_timeout = Policy::of(plan).pace.call_timeout;
     nodes.select_crash_points(plan.crash_selection.clone(), call_timeout, plan.seed);
-    Ok(Cluster { nodes, proxy })
+    Ok(Cluster { nodes, proxy, copies: None })
 }
 
 /// Runs the load and the final checks. Fails if the load cannot start, or its history is incomplete.

@@ -10,6 +10,7 @@ use super::alarms::Alarms;
 use super::context::RunContext;
 use super::digests;
 use super::early::EarlyCheck;
+use super::final_crash::DiskWatch;
 use super::overload::Overload;
 use crate::interrupts::Interrupts;
 use crate::output::{StatusLine, load_state};
@@ -27,6 +28,7 @@ pub(super) fn watch(
     interrupts: &Interrupts,
     is_over: &AtomicBool,
     alarms: &mut Alarms,
+    disk_watch: &DiskWatch<'_>,
 ) {
     let RunContext { plan, nodes, recorder, facts, .. } = context;
     let line = StatusLine::new(plan.time_limit());
@@ -59,6 +61,9 @@ pub(super) fn watch(
             alarms.search(context);
         }
         thread::sleep(context.policy.pace.monitor_interval);
+        if disk_watch.crash_if_stopped() {
+            break;
+        }
 
         if violation.is_none()
             && let Some(sentence) = find_violation(context, &mut early_check)

@@ -34,6 +34,8 @@ pub(crate) struct RunOptions {
     pub trace: Option<PathBuf>,
     /// Whether to record the packets and the writes to disks.
     pub captures: bool,
+    /// Present to test copies of the disks after the run.
+    pub copies: Option<super::CopyRequest>,
 }
 
 impl RunOptions {
@@ -53,6 +55,7 @@ impl RunOptions {
             stop_at: None,
             trace: None,
             captures: false,
+            copies: None,
         })
     }
 

@@ -13,6 +13,7 @@ pub(crate) struct PerformedRun {
     /// Of a deterministic run: the record of its calls, and the lines about them.
     pub calls: Option<Calls>,
     pub remarks: String,
+    pub copies: Option<super::CopyReport>,
     /// The nodes of a run in real time, which still run.
     pub(super) cluster: Option<Cluster>,
     /// The nodes of a deterministic run, if it has frozen them.
@@ -21,7 +22,14 @@ pub(crate) struct PerformedRun {
 
 impl PerformedRun {
     pub fn of_record(record: RunRecord) -> PerformedRun {
-        PerformedRun { record, calls: None, remarks: String::new(), cluster: None, frozen: None }
+        PerformedRun {
+            record,
+            calls: None,
+            copies: None,
+            remarks: String::new(),
+            cluster: None,
+            frozen: None,
+        }
     }
 
     /// Freezes the nodes for a debugger, if they still run.

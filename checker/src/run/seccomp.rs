@@ -14,6 +14,7 @@ use crate::verdict::record::Fact;
 pub(super) fn prepare(plan: &Plan, nodes: &Nodes) {
     let is_planned = |kind| {
         plan.nemesis.contains(&kind)
+            || plan.copied_crashes().iter().any(|crash| crash.kind == kind)
             || plan.schedule.steps.iter().any(|step| step.fault.kind() == kind)
     };
     if depends_on_calls(plan, CLOCK) && is_planned(CLOCK) {

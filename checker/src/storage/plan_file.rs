@@ -14,8 +14,8 @@ pub const TEST: &str = "test.json";
 /// misread them, and keep reading the earlier formats. A run without the number has format 1.
 /// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
 /// clusters; format 5 is for the seeds of a search, and for runs without a client; format 6 is for seeds
-/// that have a style, and for shrunk storms; format 7 is for written schedules, roles and named nodes; other runs
-/// are written in format 1.
+/// that have a style, and for shrunk storms; format 7 is for written schedules, roles, named nodes and copies of
+/// disks; other runs are written in format 1.
 const FORMAT: u64 = 7;
 
 /// The version of this program, which [`TEST`] contains for information.
@@ -57,6 +57,7 @@ impl Plan {
             self.requests.iter().any(|request| matches!(request.aim, Some(Aim::Named(_))));
         json["format"] = match self.workload {
             _ if self.has_written_schedule || names_node || self.has_roles => FORMAT.into(),
+            _ if !self.copied_crashes().is_empty() => FORMAT.into(),
             _ if self.has_audits() || (self.purpose.is_auxiliary() && self.has_storm()) => 6.into(),
             workload if self.search.is_some() || !workload.has_clients() => 5.into(),
             _ if self.running.is_some() => 4.into(),

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::NodeId;
@@ -45,7 +46,8 @@ pub const CONTRADICTION_READERS: u64 = 2_000_000_000;
 
 struct Records {
     out: BufWriter<File>,
-    index: u64,
+    /// The number of events.
+    index: Arc<AtomicU64>,
     /// The node that each process uses, if it is known.
     nodes: BTreeMap<u64, NodeId>,
     totals: Totals,
@@ -227,7 +229,7 @@ impl Recorder {
     pub fn create(file: &Path) -> io::Result<Recorder> {
         let records = Records {
             out: BufWriter::new(File::create(file)?),
-            index: 0,
+            index: Arc::default(),
             may_lag: false,
             is_load_paused: false,
             additions: Additions::default(),
@@ -360,11 +362,11 @@ impl Recorder {
         extra: Option<(&str, &Json)>,
     ) -> u64 {
         let time = self.started.elapsed().as_nanos() as u64;
-        let index = records.index;
+        let index = records.index.fetch_add(1, Ordering::Relaxed);
         let extra = extra.map_or(String::new(), |(name, value)| format!(",\"{name}\":{value}"));
         let node = process.as_u64().and_then(|process| records.nodes.get(&process));
         let node = node.map_or(String::new(), |node| format!(",\"node\":{}", node.0));
-        records.index += 1;
+
         let written = writeln!(
             records.out,
             r#"{{"index":{index},"time":{time},"process":{process},"type":"{what}","f":"{function}","value":{value}{extra}{node}}}"#
@@ -406,6 +408,11 @@ impl Recorder {
     /// Prepares for a system whose writes may show late: marks the final operations, and keeps the additions.
     pub fn allow_lag(&self) {
         self.records().may_lag = true;
+    }
+
+    /// The number of events, for a thread that must not wait for a lock.
+    pub fn event_count(&self) -> Arc<AtomicU64> {
+        self.records().index.clone()
     }
 
     /// Lets the clients wait until the next fault starts.

@@ -90,6 +90,9 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         if self.is_frozen() {
             return Ok(false);
         }
+        if command == Command::Run && self.needs_restart(kind) {
+            self.expect_join(node);
+        }
         let started = Instant::now();
         let Err(why) = self.system.run_fault(kind, command, node) else { return Ok(true) };
         self.note(why.clone());

@@ -33,6 +33,7 @@ use crate::sandbox;
 
 mod change;
 mod controls;
+mod copies;
 mod crash_points;
 mod crashes;
 mod error;
@@ -55,6 +56,7 @@ pub use change::MemberCalls;
 pub use change::MemberCommands;
 use change::{Change, Phase};
 use clocks::{Clock, Library};
+pub use copies::LoneStart;
 pub use crash_points::{CrashPoint, CrashPoints};
 pub use crashes::{CrashHit, CrashSelection, PowerLoss};
 pub use error::Error;
@@ -97,6 +99,8 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     listener: Mutex<Option<Listener>>,
     /// The size of the log of each node at its latest start.
     log_starts: Mutex<BTreeMap<NodeId, u64>>,
+    /// Whether the disks watch the calls of their nodes.
+    has_watches: AtomicBool,
     assertions: Assertions,
     /// Present if a host without power is silent.
     power_switch: Option<PowerSwitch>,
@@ -112,6 +116,8 @@ struct Node {
     clock: Option<Clock>,
     /// Number of its starts.
     starts: u64,
+    /// Whether it must not start, because its final crash is not over.
+    is_held: bool,
     /// The files for the assertions of its latest start.
     assertion_files: AssertionFiles,
 }
@@ -168,6 +174,7 @@ impl<S: System + ?Sized> Nodes<S> {
             failed_kinds: Mutex::default(),
             listener: Mutex::default(),
             log_starts: Mutex::default(),
+            has_watches: AtomicBool::new(false),
             assertions: Assertions::default(),
             power_switch: None,
         }
@@ -226,7 +233,7 @@ impl<S: System + ?Sized> Nodes<S> {
                     self.end(child);
                 }
             }
-            if node.state.phase() != state::Phase::Down || self.is_frozen() {
+            if node.state.phase() != state::Phase::Down || node.is_held || self.is_frozen() {
                 return Ok(());
             }
 

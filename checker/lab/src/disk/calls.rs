@@ -94,6 +94,12 @@ impl Call {
     }
 }
 
+impl std::fmt::Display for Call {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} {}", self.verb.name(), self.path)
+    }
+}
+
 impl Classes {
     /// Notes that a new process uses the disk.
     pub fn start(&mut self) {

@@ -114,6 +114,15 @@ impl Contents {
         self.pages.iter().filter(is_shared).count() as u64 * PAGE
     }
 
+    /// Hashes what a reader would see.
+    pub fn hash_bytes(&self, hasher: &mut impl std::hash::Hasher) {
+        hasher.write_u64(self.size);
+        for (number, page) in &self.pages {
+            hasher.write_u64(*number);
+            hasher.write(&page[..]);
+        }
+    }
+
     /// Whether a power loss could change the contents.
     pub fn is_unsynced(&self) -> bool {
         self.synced.is_some()

@@ -28,6 +28,7 @@ mod cache;
 pub(crate) mod calls;
 mod capture;
 mod contents;
+pub(crate) mod copies;
 mod damage;
 pub(crate) mod failpoint;
 mod files;
@@ -92,6 +93,7 @@ struct State {
     is_stopped: bool,
     /// The latest damage, unless it was repaired.
     damage: Option<Damage>,
+    watcher: copies::Watcher,
 }
 
 impl Disk {
@@ -117,6 +119,7 @@ impl Disk {
             caught: None,
             is_stopped: false,
             damage: None,
+            watcher: copies::Watcher::default(),
         });
         let shared = Arc::new(Shared { state, released: Condvar::new() });
         let disk = Disk { dir: dir.to_path_buf(), shared };
@@ -194,6 +197,7 @@ impl Disk {
         self.remount(|state| {
             state.files = state.files.emptied();
             state.damage = None;
+            state.watcher.is_joining = true;
             guest::capture(&Event::Erased(state.node), &[]);
         })
     }
@@ -202,6 +206,7 @@ impl Disk {
     fn remount<T>(&self, change: impl FnOnce(&mut State) -> T) -> io::Result<T> {
         let mut state = self.state();
         state.mounts += 1;
+        state.watcher.end_process();
         (state.failpoint, state.is_stopped) = (None, false);
         state.files.release_all();
         let changed = change(&mut state);
@@ -238,6 +243,7 @@ impl Disk {
     pub fn prepare_start(&self) -> io::Result<()> {
         let mut state = self.state();
         state.classes.start();
+        state.watcher.has_process = true;
         state.caught = None;
         if !state.files.has_dropped_data() {
             return Ok(());
@@ -252,7 +258,11 @@ impl Disk {
 
     /// Notes that the start is over.
     pub fn end_start(&self) {
-        self.state().classes.is_starting = false;
+        let mut state = self.state();
+        state.classes.is_starting = false;
+        if state.watcher.has_process {
+            state.watcher.is_joining = false;
+        }
     }
 
     /// The classes of all calls so far.
@@ -267,7 +277,10 @@ impl Disk {
 
     /// Lets a stopped disk continue. Kill the programs that use it first.
     pub fn release(&self) {
-        self.state().is_stopped = false;
+        let mut state = self.state();
+        state.is_stopped = false;
+        state.watcher.end_process();
+        drop(state);
         self.shared.released.notify_all();
     }
 
@@ -291,6 +304,7 @@ impl Disk {
     /// a file with data.
     pub fn damage(&self) -> io::Result<Option<String>> {
         self.remount(|state| {
+            state.watcher.has_failed = true;
             state.damage = Damage::inflict(&mut state.files, &mut state.random);
             guest::capture(&Event::SyncedAll(state.node), &[]);
             state.damage.as_ref().map(|damage| damage.what.clone())

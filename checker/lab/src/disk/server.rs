@@ -55,7 +55,8 @@ impl Mount {
             let mut state = self.state()?;
             let call = Call { may_fail: false, ..Call::new(Verb::Sync, "everything") };
             let has_work = state.files.unsynced() > 0;
-            state.note(&call, has_work);
+            let class = state.classes.count(&call);
+            state.check_failpoint(&class, &call, has_work);
             if state.affects(DiskFault::Slow) {
                 let time = state.sync_time;
                 drop(state);
@@ -139,11 +140,25 @@ impl Mount {
         let Some(call) = request.call(&state.files) else { return state.apply(request).map(Some) };
         let is_sync = call.verb == Verb::Sync;
         let has_work = is_sync && state.files.is_unsynced(request.inode);
-        let reply = match state.note(&call, has_work) {
+        let class = state.classes.count(&call);
+        let effect = state.check_failpoint(&class, &call, has_work);
+        if is_sync {
+            state.watch(class.clone(), &call);
+        }
+
+        let reply = match effect {
+            _ if state.watcher.has_stopped => Err(Errno::IO),
             Some(Effect::Fail) => return state.fail(request).map(Some),
-            Some(Effect::Stop) if !is_sync => state.apply(request),
-            _ if state.is_stopped && is_sync => Err(Errno::IO),
-            _ if is_sync && state.affects(DiskFault::Slow) => {
+            _ if !is_sync => {
+                let reply = state.apply(request);
+                state.watch(class, &call);
+                if effect.is_none() && !state.watcher.has_stopped {
+                    return reply.map(Some);
+                }
+                reply
+            }
+            _ if state.is_stopped => Err(Errno::IO),
+            _ if state.affects(DiskFault::Slow) => {
                 if !guest::is_scheduled() {
                     return Ok(None);
                 }
@@ -175,14 +190,13 @@ impl State {
         self.faults.get_mut(&fault).map(|count| *count += 1).is_some()
     }
 
-    /// Counts a call. Returns the effect of the failpoint, if that catches it.
-    fn note(&mut self, call: &Call, has_work: bool) -> Option<Effect> {
-        let class = self.classes.count(call);
+    /// Returns the effect of the failpoint, if that catches the call.
+    fn check_failpoint(&mut self, class: &str, call: &Call, has_work: bool) -> Option<Effect> {
         let failpoint = self.failpoint.take_if(|failpoint| {
             (failpoint.effect == Effect::Stop || call.may_fail)
-                && failpoint.catches(&class, has_work)
+                && failpoint.catches(class, has_work)
         })?;
-        self.caught = Some(Caught { class, call: format!("{} {}", call.verb.name(), call.path) });
+        self.caught = Some(Caught { class: class.to_string(), call: call.to_string() });
         self.is_stopped = failpoint.effect == Effect::Stop;
         Some(failpoint.effect)
     }
@@ -196,6 +210,7 @@ impl State {
         let is_full = self.faults.contains_key(&DiskFault::Full);
         let reply =
             if is_full && request.depends_on_space(&self.files) && self.affects(DiskFault::Full) {
+                self.watcher.has_failed = true;
                 request.without_space(&mut self.files)
             } else {
                 request.apply(&mut self.files)
@@ -206,6 +221,7 @@ impl State {
 
     /// Lets a write or a sync fail.
     fn fail(&mut self, request: &Request<'_>) -> Reply {
+        self.watcher.has_failed = true;
         let (size_bytes, file) = (request.written().len(), self.files.inode_mut(request.inode)?);
         let (error, reply) = if request.is_sync() {
             file.contents.drop_unsynced();

@@ -87,6 +87,9 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         Request::GetHalt => {
             return Ok(Action::Reply(world.real_time.halt.map_or(0, |halt| halt as i64)));
         }
+        Request::GetRealTime => {
+            return Ok(Action::Reply(world.real_time.elapsed().as_nanos() as i64));
+        }
         Request::TakeCount => {
             return Ok(Action::Reply(std::mem::take(&mut world.network.datagrams)));
         }

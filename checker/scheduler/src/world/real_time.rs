@@ -43,6 +43,10 @@ impl RealTime {
         RealTime { stall_max, ..RealTime::default() }
     }
 
+    pub fn elapsed(&self) -> Duration {
+        TICK.mul_f64(self.ticks as f64)
+    }
+
     /// Records that the run is to end soon.
     pub fn start_ending(&mut self) {
         self.spent = Duration::ZERO;

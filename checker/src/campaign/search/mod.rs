@@ -17,10 +17,12 @@ use crate::plan::{Plan, Replay, SearchPlanner, Technique};
 use crate::verdict::Verdict;
 use crate::{output, stdio};
 
+mod copies;
 mod failover;
 mod feedback;
 mod survey;
 
+pub(super) use copies::Copies;
 use feedback::Feedback;
 pub(super) use survey::Survey;
 
@@ -54,6 +56,9 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
         );
     }
 
+    if let Some(why) = jobs.outline.obstacle_to_copies() {
+        stdio::print_error(format_args!("leaving out copies of disks: {why}"));
+    }
     jobs.run()?;
     if let Some(survey) = &jobs.survey {
         survey.check_repetition(jobs, &jobs.options)?;

@@ -107,8 +107,9 @@ struct Reproduction {
 }
 
 impl Reproduction {
+    /// The number of its faults, without a final crash.
     fn faults(&self) -> usize {
-        self.run.load.faults.len()
+        self.run.load.steps.len()
     }
 
     /// The time of its violation in the history.
@@ -194,6 +195,7 @@ impl Shrinker {
 
         if self.is_deterministic() {
             self.remove_late_messages()?;
+            self.remove_final_crash()?;
             self.replay_smallest()
         } else {
             self.count_again()
@@ -359,6 +361,20 @@ impl Shrinker {
                 let kept = kept.iter().rev().copied().collect();
                 self.shows(&smaller::with_late_messages(base.clone(), at, kept), 1)
             })?;
+        }
+        Ok(())
+    }
+
+    /// Shows that the final crash is needed, or else leaves it out.
+    fn remove_final_crash(&mut self) -> Result<(), Error> {
+        let smallest = self.smallest();
+        if smallest.plan.final_crash.is_none() {
+            return Ok(());
+        }
+        let plan = smaller::without_final_crash(smallest.plan.clone());
+        let tries = self.stated_tries.unwrap_or(TRIES);
+        if !self.shows(&plan, tries)? && self.may_start_run() && !self.has_longer_run {
+            self.needed.insert(self.smallest().faults(), tries);
         }
         Ok(())
     }

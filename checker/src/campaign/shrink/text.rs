@@ -9,7 +9,7 @@ use crate::storage::Calls;
 
 /// The size of a plan that is tried.
 pub(super) fn of_plan(shrinker: &Shrinker, plan: &Plan) -> String {
-    let faults = plan.schedule.faults().count();
+    let faults = plan.schedule.faults().count() + usize::from(plan.final_crash.is_some());
     let mut text = match shrinker.smallest {
         Some(_) => format!("{faults} of {}", counted(shrinker.original_faults as u64, "fault")),
         None => counted(faults as u64, "planned fault"),

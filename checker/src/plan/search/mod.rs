@@ -46,6 +46,8 @@ pub enum Technique {
     Triggers,
     /// Seeds that continue from the first pass of an assertion.
     Feedback,
+    /// Tests of copies of the disks.
+    Copies,
 }
 
 /// The settings that the user has given, and that therefore do not vary.
@@ -147,6 +149,7 @@ impl<'a> SearchPlanner<'a> {
                 if self.fixed.time_limit { self.base.time_limit_ms } else { CALM_SEED_MS };
         }
         planner.fit_load_to_faults(&mut plan, style);
+        planner.add_copies(&mut plan);
         planner.complete(plan)
     }
 
@@ -206,6 +209,17 @@ impl<'a> SearchPlanner<'a> {
             base.nemesis.retain(|kind| !system.is_unfair(*kind));
         }
         SearchPlanner { base, ..*self }
+    }
+
+    fn add_copies(&self, plan: &mut Plan) {
+        let crashes = self.base.allowed_crashes(&plan.ids());
+        if !crashes.is_empty()
+            && self.uses(Technique::Copies)
+            && self.base.obstacle_to_copies().is_none()
+        {
+            plan.disk.get_or_insert_default();
+            search_of(plan).copied_crashes = crashes;
+        }
     }
 
     fn complete(&self, plan: Plan) -> Plan {

@@ -21,7 +21,7 @@ use crate::capture::Recorder;
 use crate::described::Source;
 use crate::error::with_remedy;
 use crate::plan::Plan;
-use crate::run::{FailedRun, RunOptions, budgets, local};
+use crate::run::{CopyReport, FailedRun, RunOptions, budgets, copies, local};
 use crate::stdio::{self, located};
 use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy};
 use crate::verdict::CHECKER_FAILED;
@@ -77,6 +77,7 @@ pub(super) struct Seen {
     /// The exit code and the message of the error that has ended the run.
     pub error: Option<(u8, String)>,
     pub system_version: Option<String>,
+    pub copies: Option<CopyReport>,
 }
 
 /// Fails with the cause and the remedy if this machine does not allow deterministic runs.
@@ -149,6 +150,10 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         options.has_dead_peers = plan.has_dead_peers;
         options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
         budgets::create_limited_dirs(&plan, &RunDir::at(inside))?;
+        let request = read_text()?;
+        if !plan.copied_crashes().is_empty() {
+            fs::write(inside.join(copies::REQUEST), request)?;
+        }
         fs::write(inside.join(TEST), plan.for_guest().json().to_string())?;
     }
     let log = File::create(inside.join(LOG))?;
@@ -188,19 +193,22 @@ fn capture(recorder: Rc<RefCell<Option<Recorder>>>, plan: &Plan) -> Capture {
     Capture { sink: Box::new(sink), has_own_disks: plan.has_disks() }
 }
 
-/// The first bytes of the scheduler's input: the length of the plan, and the plan.
-pub(super) fn encode_plan(plan: &Plan) -> Vec<u8> {
-    let text = plan.json().to_string();
-    [&text.len().to_le_bytes(), text.as_bytes()].concat()
+/// The first bytes of the scheduler's input: the plan, and the request for copies, each after its length.
+pub(super) fn encode_input(plan: &Plan, options: &RunOptions) -> Vec<u8> {
+    let texts = [plan.json().to_string(), json!(options.copies).to_string()];
+    texts.map(|text| [&text.len().to_le_bytes(), text.as_bytes()].concat()).concat()
 }
 
 fn read_plan() -> io::Result<Plan> {
+    Ok(serde_json::from_value(serde_json::from_str(&read_text()?)?)?)
+}
+
+fn read_text() -> io::Result<String> {
     // Without a buffer, because any further byte is an interrupt.
     let mut input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     let mut length = [0; size_of::<usize>()];
     input.read_exact(&mut length)?;
-    let text = io::read_to_string(input.take(usize::from_le_bytes(length) as u64))?;
-    Ok(serde_json::from_value(serde_json::from_str(&text)?)?)
+    io::read_to_string(input.take(usize::from_le_bytes(length) as u64))
 }
 
 fn print_byte(byte: u8) {
@@ -229,9 +237,15 @@ pub fn guest() -> Result<(), String> {
 
     let system_version = Plan::read(dir.path()).ok().and_then(|stored| stored.system_version);
     let seen = match &run {
-        Ok((record, _)) => Seen { record: Some(record.clone()), error: None, system_version },
+        Ok((record, cluster)) => Seen {
+            copies: cluster.copies.clone(),
+            record: Some(record.clone()),
+            error: None,
+            system_version,
+        },
         Err(FailedRun { error, record }) => Seen {
             record: record.as_deref().cloned(),
+            copies: None,
             error: Some((error.code(), error.to_string())),
             system_version,
         },

@@ -113,6 +113,7 @@ pub(super) fn perform(
         record.narration.iter().for_each(quorate_terminal::stdio::print_error);
     }
     let system_version = seen.as_ref().and_then(|seen| seen.system_version.clone());
+    let copies = seen.as_mut().and_then(|seen| seen.copies.take());
     let record = record_of(seen, dir);
     if record.as_ref().is_err_and(|failed| failed.record.is_none()) {
         let _ = dir.clone().remove();
@@ -137,6 +138,7 @@ pub(super) fn perform(
         record,
         remarks: lines_of(&calls, cause.as_deref(), plan, options, dir),
         calls: Some(calls),
+        copies,
         cluster: None,
         frozen: frozen.map(super::Frozen::Scheduled),
     })
@@ -212,7 +214,12 @@ fn run(
     let mut command = command(plan, dir, options).map_err(before_run)?;
     let mut scheduler = Scheduler(command.env_clear().envs(variables).spawn().map_err(failed)?);
     // The stored plan lacks its passwords. After an error, the scheduler has ended, which its output shows.
-    let _ = scheduler.0.stdin.as_ref().expect("it is piped").write_all(&inside::encode_plan(plan));
+    let _ = scheduler
+        .0
+        .stdin
+        .as_ref()
+        .expect("it is piped")
+        .write_all(&inside::encode_input(plan, options));
 
     let line = match watchdog::wait(&mut scheduler.0, plan, dir, options).map_err(failed)? {
         Waited::Line(line) => line,

@@ -166,6 +166,7 @@ impl FinalChecks<'_> {
     fn may_restart(&self) -> bool {
         !self.context.has_failure()
             && !self.context.has_seen_violation()
+            && self.context.plan.final_crash.is_none()
             && self.context.nodes.given_up().is_empty()
             && !self.ignores_interrupt
             && !self.context.commands.is_some_and(|commands| commands.forbids_restart())

@@ -1,0 +1,224 @@
+//! After a seed without a failure, starts its nodes one at a time on copies of their disks. A failure there is only a
+//! hint, which the search confirms with a real crash.
+//!
+//! This runs in the sandbox and the virtual time of the seed, but after its record has ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io;
+use std::time::Duration;
+
+use quorate_client::wire::NodeId;
+use quorate_lab::internal::disk::DiskState;
+use quorate_scheduler::guest;
+use serde::{Deserialize, Serialize};
+
+use super::context::RunContext;
+use crate::interrupts::Interrupts;
+use crate::nodes::{self, LoneStart};
+use crate::plan::FinalCrash;
+use crate::storage::RunDir;
+use crate::verdict::record::Fact;
+
+mod candidates;
+mod reads;
+
+use candidates::{Candidate, Candidates};
+use reads::Reads;
+
+/// The file in which the guest finds its [`CopyRequest`], or `null`.
+pub(super) const REQUEST: &str = "copies.json";
+
+/// The longest start, both in virtual and in real time.
+const START_TIME_MAX: Duration = Duration::from_secs(20);
+
+/// What the earlier seeds of a search have tested, and how much real time this one may use.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct CopyRequest {
+    /// The time for crash points that were never tested.
+    pub time_for_new: Duration,
+    /// The time for any crash points, as a share of that of the seed.
+    pub share: f64,
+    /// The number of tests of each crash point, by its [`Hint::point`].
+    pub tests: BTreeMap<String, u64>,
+    pub tested_states: BTreeSet<u64>,
+    /// The symptoms that real crashes have confirmed.
+    pub known_symptoms: BTreeSet<String>,
+    /// The crash points whose hints were false.
+    pub refuted_points: BTreeSet<String>,
+    /// The nodes that had an obstacle.
+    pub omitted_nodes: BTreeSet<u16>,
+}
+
+/// What one seed has tested.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct CopyReport {
+    /// As in [`CopyRequest`].
+    pub tests: BTreeMap<String, u64>,
+    pub tested_states: BTreeSet<u64>,
+    /// The real time of the tests.
+    pub time: Duration,
+    /// The first new failure. It has ended the tests.
+    pub hint: Option<Hint>,
+    /// The nodes whose copies cannot be tested, each with the cause.
+    pub obstacles: BTreeMap<u16, String>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Hint {
+    pub crash: FinalCrash,
+    /// The kind of the crash, the role of its node, and the class of its call.
+    pub point: String,
+    /// The same for all failures of one kind.
+    pub symptom: String,
+}
+
+struct Tester<'a> {
+    context: &'a RunContext<'a>,
+    request: CopyRequest,
+    report: CopyReport,
+    /// Present if a node must return all acknowledged writes on its own.
+    reads: Option<Reads<'a>>,
+    /// The files with which the seed has ended.
+    final_states: BTreeMap<NodeId, DiskState>,
+}
+
+/// Tests copies if the search has asked for that. Ends all nodes, and leaves their files and logs as they were.
+pub(super) fn test(
+    context: &RunContext<'_>,
+    dir: &RunDir,
+    interrupts: &Interrupts,
+) -> io::Result<Option<CopyReport>> {
+    let RunContext { plan, nodes, .. } = context;
+    if plan.copied_crashes().is_empty() || !guest::is_scheduled() {
+        return Ok(None);
+    }
+    guest::end_record();
+    let Some(request) = serde_json::from_slice(&fs::read(dir.path().join(REQUEST))?)? else {
+        return Ok(None);
+    };
+    if nodes.is_frozen() || context.check_aborted() || super::disks::failure_ns(context).is_some() {
+        return Ok(None);
+    }
+
+    nodes.set_listener(Box::new(drop));
+    let mut final_states = BTreeMap::new();
+    let mut logs = Vec::new();
+    for id in nodes.ids() {
+        nodes.discard_process(id);
+        final_states.extend(nodes.disk(id).map(|disk| (id, disk.save())));
+        let log = File::options().write(true).open(nodes::log(&dir.nodes(), id))?;
+        logs.push((log.metadata()?.len(), log));
+    }
+    let restore_logs = || logs.iter().try_for_each(|(size_bytes, log)| log.set_len(*size_bytes));
+
+    let reads = Reads::of(context)?;
+    let mut tester =
+        Tester { context, request, report: CopyReport::default(), reads, final_states };
+    let mut candidates = Candidates::take(context);
+    let seed_time = guest::real_time();
+    while !interrupts.received()
+        && let Some(candidate) = tester.next(&mut candidates, seed_time)
+    {
+        tester.test(candidate)?;
+        restore_logs()?;
+        tester.report.time = guest::real_time() - seed_time;
+    }
+
+    for (id, state) in &tester.final_states {
+        nodes.disk(*id).expect("the state is from it").restore(state)?;
+    }
+    Ok(Some(tester.report))
+}
+
+impl Tester<'_> {
+    /// The most promising candidate, unless the tests are over.
+    fn next(&self, candidates: &mut Candidates, seed_time: Duration) -> Option<Candidate> {
+        let Tester { request, report, .. } = self;
+        if report.hint.is_some() || guest::halt().is_some() {
+            return None;
+        }
+        let candidate = candidates.pop(request)?;
+        let mut time_max = seed_time.mul_f64(request.share);
+        if !request.tests.contains_key(&candidate.point) {
+            time_max += request.time_for_new;
+        }
+        (report.time < time_max).then_some(candidate)
+    }
+
+    fn test(&mut self, candidate: Candidate) -> io::Result<()> {
+        let Some(state) = candidate.state() else { return Ok(()) };
+        let Candidate { crash, point, copy, .. } = candidate;
+        *self.request.tests.entry(point.clone()).or_default() += 1;
+        *self.report.tests.entry(point.clone()).or_default() += 1;
+
+        // The same files may be wrong after further acknowledgements.
+        let acknowledged =
+            self.reads.as_ref().map_or(0, |reads| reads.successes_among(copy.events));
+        let fingerprint = state.fingerprint() ^ acknowledged;
+        if !self.request.tested_states.insert(fingerprint) {
+            return Ok(());
+        }
+
+        let id = crash.node();
+        let started = guest::real_time();
+        let symptom = self.symptom_on(id, &state, Some(copy.events))?;
+        let is_slow = guest::real_time() - started > START_TIME_MAX || guest::halt().is_some();
+        if is_slow {
+            self.omit(id, format!("a start took over {} s of real time", START_TIME_MAX.as_secs()));
+        }
+        if let Some(symptom) = symptom
+            && !self.request.known_symptoms.contains(&symptom)
+        {
+            if !is_slow && let Some(cause) = self.symptom_on(id, &self.final_states[&id], None)? {
+                // A node may refuse the files of a disk that has failed.
+                if !self.has_disk_failure() {
+                    self.omit(
+                        id,
+                        format!("alone, it does not even start on intact files: {cause}"),
+                    );
+                    return Ok(());
+                }
+            }
+            self.report.hint = Some(Hint { crash, point, symptom });
+        }
+        self.report.tested_states.insert(fingerprint);
+        Ok(())
+    }
+
+    /// Starts a node on these files, and returns what goes wrong. `events`: the part of the history that they must fit.
+    fn symptom_on(
+        &self,
+        id: NodeId,
+        state: &DiskState,
+        events: Option<u64>,
+    ) -> io::Result<Option<String>> {
+        let nodes = self.context.nodes;
+        let symptom = match nodes.start_on(id, state, START_TIME_MAX)? {
+            LoneStart::Exited(status) => {
+                let exit = Fact::NodeExited {
+                    node: id.0,
+                    status: status.to_string(),
+                    log_tail: nodes.log_tail(id),
+                };
+                Some(self.context.cause_of(&exit))
+            }
+            LoneStart::Silent => Some(format!("no answer within {} s", START_TIME_MAX.as_secs())),
+            LoneStart::Runs => match self.reads.as_ref().zip(events) {
+                Some((reads, events)) => reads.check(id, events)?.map(String::from),
+                None => None,
+            },
+        };
+        nodes.discard_process(id);
+        Ok(symptom)
+    }
+
+    fn has_disk_failure(&self) -> bool {
+        self.context.facts.any(|fact| matches!(fact, Fact::DiskFailed { .. }))
+    }
+
+    fn omit(&mut self, id: NodeId, cause: String) {
+        self.request.omitted_nodes.insert(id.0);
+        self.report.obstacles.insert(id.0, cause);
+    }
+}
