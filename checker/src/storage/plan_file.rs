@@ -55,9 +55,14 @@ impl Plan {
         let mut json = serde_json::to_value(self).expect("all keys are text");
         let names_node =
             self.requests.iter().any(|request| matches!(request.aim, Some(Aim::Named(_))));
+        let stays = self
+            .schedule
+            .steps
+            .iter()
+            .any(|step| step.trigger.is_some_and(|trigger| trigger.stays));
         json["format"] = match self.workload {
             _ if self.has_written_schedule || names_node || self.has_roles => FORMAT.into(),
-            _ if !self.copied_crashes().is_empty() => FORMAT.into(),
+            _ if stays || !self.copied_crashes().is_empty() => FORMAT.into(),
             _ if self.has_audits() || (self.purpose.is_auxiliary() && self.has_storm()) => 6.into(),
             workload if self.search.is_some() || !workload.has_clients() => 5.into(),
             _ if self.running.is_some() => 4.into(),

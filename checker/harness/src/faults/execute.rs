@@ -45,6 +45,7 @@ pub fn execute(
         stood_ms: 0,
         written: WrittenProgress::default(),
         is_muted: false,
+        previous_node: None,
     };
     let ran = nemesis.run(next);
     ran.and(nemesis.heal_all())
@@ -60,6 +61,8 @@ struct Nemesis<'a> {
     /// For how long the clock of the schedule has stood still, while steps waited for events.
     stood_ms: u64,
     written: WrittenProgress,
+    /// The node that the latest trigger has preferred.
+    previous_node: Option<NodeId>,
     /// Whether events are no longer reported, because of a panic.
     is_muted: bool,
 }
@@ -194,7 +197,11 @@ impl Nemesis<'_> {
         if step.has_effect() && self.is_blocked(step, &*injection) {
             return Ok(false);
         }
-        let preferred = trigger.wait(self.proxy, self.clock);
+        let mut preferred = trigger.wait(self.proxy, self.clock);
+        if trigger.stays {
+            preferred = self.previous_node.or(preferred);
+        }
+        self.previous_node = preferred;
         if !self.clock.wait_until(0) {
             return Ok(false);
         }

@@ -22,6 +22,7 @@ mod request;
 mod roles;
 mod schedule;
 mod script;
+mod sequences;
 mod shapes;
 mod storm;
 mod targets;

@@ -160,6 +160,7 @@ impl Storm<'_> {
             prefers_busiest: self.options.nodes.len() > FAULTS,
             until_writes: Some(1),
             only_waits: false,
+            stays: false,
         };
         let mut schedule = Schedule::default();
         for (turn, fault) in faults.iter().cycle().take(FAULTS).enumerate() {
@@ -391,6 +392,7 @@ impl Storm<'_> {
             prefers_busiest: is_message || self.pace.is_relay() || random.f64() < 0.8,
             until_writes: None,
             only_waits: false,
+            stays: false,
         };
         Step {
             at_ms: *time_ms.start(),
@@ -403,7 +405,7 @@ impl Storm<'_> {
     }
 
     /// Draws a multiple of the failover time. Returns it in milliseconds, and at least one.
-    fn failovers(&self, random: &mut Rng, factors: RangeInclusive<f64>) -> u64 {
+    pub(super) fn failovers(&self, random: &mut Rng, factors: RangeInclusive<f64>) -> u64 {
         ((self.options.interval_ms as f64 * draw_logarithmic(random, factors)) as u64).max(1)
     }
 }

@@ -28,6 +28,9 @@ pub struct Trigger {
     pub timeout_ms: u64,
     /// Whether the fault strikes the node that sends most messages, unless the event names a node.
     pub prefers_busiest: bool,
+    /// Whether it strikes the node of the previous fault instead, if there is one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stays: bool,
     /// Number of successful writes for which the fault then lasts, before its planned duration starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_writes: Option<u16>,
@@ -166,7 +169,9 @@ impl Display for Trigger {
                 write!(f, ", at a node that {}, after {messages}", name_of(event))?;
             }
         }
-        if self.prefers_busiest && !matches!(self.after, Cause::Message { .. }) {
+        if self.stays {
+            f.write_str(", at the same node")?;
+        } else if self.prefers_busiest && !matches!(self.after, Cause::Message { .. }) {
             f.write_str(", at the busiest node")?;
         }
         if let Some(count) = self.until_writes {

@@ -8,6 +8,7 @@ use super::{SearchPlanner, Style, Technique, failover_of, search_of};
 use crate::faults::kinds::bandwidth::BANDWIDTH;
 use crate::faults::kinds::disk::{ERROR, FULL};
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use crate::faults::kinds::links::DELAY;
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
     self, CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm,
@@ -31,6 +32,7 @@ const SHORT_FAULTS: usize = 3;
 const CRASH_ROUNDS: usize = 6;
 const CRASH_ROUNDS_ALONE: usize = 9;
 const LONG_FAULTS: usize = 4;
+const CATCH_UPS: usize = 2;
 
 /// The kinds that strike at crash points, with their weights. A rare call may come only once in a seed, and a
 /// power loss there leaves more different states than a kill.
@@ -52,6 +54,11 @@ impl SearchPlanner<'_> {
             }
             Style::Workload(_) | Style::Outages(_) => true,
             Style::Spaced => !self.spaced_kinds().is_empty(),
+            Style::CatchUp => self.sequence_kinds().contains(&PARTITION),
+            Style::SlowLeader => {
+                self.sequence_kinds().contains(&DELAY) && self.uses(Technique::LateMessages)
+            }
+            Style::Contention => self.has_contention(),
             Style::CrashPoints => !self.crash_kinds().is_empty(),
             Style::LargeData => self.base.workload.has_clients(),
             Style::LongFaults => !self.base.nemesis.is_empty() && !self.fixed.time_limit,
@@ -105,6 +112,10 @@ impl SearchPlanner<'_> {
                 )
             }
             Style::LongFaults => self.draw_long_faults(plan, random),
+            Style::CatchUp | Style::SlowLeader if self.has_faults_for(style) => {
+                self.draw_sequences(plan, style, random)
+            }
+            Style::CatchUp | Style::SlowLeader | Style::Contention => Schedule::default(),
             Style::NarrowLinks => self.draw_narrow_links(plan, random),
         }
     }
@@ -135,6 +146,29 @@ impl SearchPlanner<'_> {
     pub(super) fn options(&self, plan: &Plan, kinds: Vec<Kind>) -> Options {
         let sees_votes = plan.profile().shows_votes;
         Options { kinds, interval_ms: failover_of(plan), sees_votes, ..plan.options(&plan.ids()) }
+    }
+
+    /// The kinds for sequences, which choose their own nodes and times, and need a failover.
+    fn sequence_kinds(&self) -> Vec<Kind> {
+        let base = &self.base;
+        let has_failover =
+            base.nodes > 2 && base.profile().survives_minority && base.workload.has_clients();
+        if !has_failover || self.fixed.time_limit || !self.uses(Technique::Triggers) {
+            return Vec::new();
+        }
+        let mut kinds = self.storm_kinds();
+        kinds.retain(|kind| base.requests_of(*kind).iter().any(|request| request.aim.is_none()));
+        kinds
+    }
+
+    fn draw_sequences(&self, plan: &mut Plan, style: Style, random: &mut Rng) -> Schedule {
+        let options = self.options(plan, self.sequence_kinds());
+        let storm = self.storm(&options, Pace::Events);
+        if style == Style::SlowLeader {
+            return storm.draw_slowdowns(random);
+        }
+        let rounds = (0..CATCH_UPS).map(|_| storm.draw_catch_up(random)).collect();
+        join(plan, rounds, options.interval_ms)
     }
 
     /// Whether the system must survive a kill of each node before it has recovered from that of another.
@@ -202,7 +236,7 @@ impl SearchPlanner<'_> {
     }
 
     /// The default workload gets the kinds that every system meets. The others get some that cost no restart.
-    fn draw_short_storm(&self, plan: &Plan, random: &mut Rng) -> Schedule {
+    fn draw_short_storm(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
         let mut options = self.options(plan, self.storm_kinds());
         if self.fixed.time_limit {
             return self.storm(&options, Pace::Clock).draw(random);
@@ -216,7 +250,11 @@ impl SearchPlanner<'_> {
             kinds.sort_by_key(|kind| kind.restart.is_some());
         }
         kinds.truncate(SHORT_FAULTS);
-        self.storm(&options, Pace::Clock).draw_each(random)
+        let schedule = self.storm(&options, Pace::Clock).draw_each(random);
+        if plan.workload == self.base.workload {
+            super::await_each_recovery(plan, &schedule);
+        }
+        schedule
     }
 
     /// The seed has all kinds of `all_of`, and one of `one_of` if it can.

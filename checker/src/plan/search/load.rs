@@ -23,6 +23,10 @@ const WORKLOAD_STEP: u64 = 0x6a09_e667_f3bc_c909;
 const MANY_OPERATIONS: u64 = 1_500;
 const RATE_MAX: u64 = 200;
 
+/// The operations per second of a seed with contention, and its duration.
+const CONTENTION_RATE: u32 = 300;
+const CONTENTION_MS: u64 = 2_000;
+
 /// About the most keys of a seed that are written once. Each is read at every node.
 const WRITE_ONCE_KEYS: u64 = 60;
 
@@ -75,12 +79,52 @@ impl SearchPlanner<'_> {
             }
         }
         if plan.system.is_none() {
-            draw_limits_of_quorate(plan, random);
+            draw_limits_of_quorate(plan, style, random);
+        }
+        self.fit_load_to_style(plan, style);
+    }
+
+    /// Whether the test allows a seed with [`Style::Contention`].
+    pub(super) fn has_contention(&self) -> bool {
+        let has_cas = self.workloads().contains(&&REGISTER)
+            && self.base.profile().operations.contains(&"cas");
+        has_cas
+            && !self.fixed.keys
+            && !self.fixed.rate
+            && !self.fixed.time_limit
+            && self.uses(Technique::Variety)
+    }
+
+    fn fit_load_to_style(&self, plan: &mut Plan, style: Style) {
+        let per_second =
+            |per_failover: u64| (1000 * per_failover).div_ceil(failover_of(plan)) as u32;
+        let (rate, reader_rate) = match style {
+            Style::CatchUp => (per_second(40), per_second(1)),
+            // Only a read at the deposed leader shows that it has missed a write.
+            Style::SlowLeader => (per_second(5), per_second(20)),
+            Style::Contention => (CONTENTION_RATE, 1),
+            _ => return,
+        };
+        if !self.fixed.rate {
+            plan.rate = rate;
+            search_of(plan).reader_rate = Some(reader_rate);
+        }
+        if !self.fixed.keys && style != Style::CatchUp {
+            plan.keys = 1;
+        }
+        if style == Style::Contention {
+            self.set_nodes(plan, plan.nodes, 4);
+            // A stale read that the system documents must not hide a race of writes.
+            plan.ends_at_violation = false;
         }
     }
 
     /// Sets what depends on the duration of a seed.
     pub(super) fn fit_load_to_faults(&self, plan: &mut Plan, style: Style) {
+        if style == Style::Contention {
+            plan.time_limit_ms = CONTENTION_MS;
+            return;
+        }
         let waits = plan.schedule.steps.iter().filter(|step| step.trigger.is_some()).count() as u64;
         let waits_ms =
             if style.pace() == Some(Pace::Clock) { 0 } else { waits * failover_of(plan) };
@@ -91,7 +135,7 @@ impl SearchPlanner<'_> {
         if needs_many && !self.fixed.rate {
             plan.rate = (1000 * MANY_OPERATIONS / duration_ms).clamp(1, RATE_MAX) as u32;
         }
-        if *plan.workload == REGISTER && !self.fixed.keys {
+        if *plan.workload == REGISTER && !self.fixed.keys && style != Style::SlowLeader {
             // About a third of the operations are plain writes. Every second one must stay for the readers.
             let writes = u64::from(plan.rate) * duration_ms / 3_000;
             let interval = writes.div_ceil(WRITE_ONCE_KEYS).max(2) as usize;
@@ -103,7 +147,8 @@ impl SearchPlanner<'_> {
         let workloads = self.workloads();
         match style {
             Style::Workload(workload) => return workload,
-            Style::Outages(_) => return self.base.workload,
+            Style::Outages(_) | Style::CatchUp | Style::SlowLeader => return self.base.workload,
+            Style::Contention if workloads.contains(&&REGISTER) => return &REGISTER,
             // Only there can large values replace each other.
             Style::LargeData | Style::NarrowLinks if workloads.contains(&&REGISTER) => {
                 return &REGISTER;
@@ -169,8 +214,9 @@ fn padded_bytes_max(plan: &Plan) -> Option<usize> {
 
 /// What the field `vary` is to a description. With the smallest limits, a node that misses a few writes needs
 /// a snapshot.
-fn draw_limits_of_quorate(plan: &mut Plan, random: &mut Rng) {
-    let (snapshot_every, keep) = [(10, 0), (40, 5), (300, 30), (300, 30)][random.usize(..4)];
+fn draw_limits_of_quorate(plan: &mut Plan, style: Style, random: &mut Rng) {
+    let choices = if style == Style::CatchUp { 2 } else { 4 };
+    let (snapshot_every, keep) = [(10, 0), (40, 5), (300, 30), (300, 30)][random.usize(..choices)];
     let limits = [("snapshot_every", snapshot_every), ("keep", keep)];
     search_of(plan).limits = limits.map(|(name, limit)| (name.to_string(), limit)).into();
 }

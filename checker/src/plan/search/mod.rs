@@ -198,6 +198,9 @@ impl<'a> SearchPlanner<'a> {
         let mut base = self.base.clone();
         if let Some(system) = &mut base.system {
             if self.uses(Technique::Variety) {
+                if style == Style::CatchUp {
+                    *system = system.with_smallest_settings();
+                }
                 *system = system.with_varied_settings(seed);
             }
             if !style.aims_at_leader()
@@ -282,6 +285,11 @@ impl<'a> SearchPlanner<'a> {
             plan.concurrency = clients.min(stated.unwrap_or(clients));
         }
     }
+}
+
+/// Lets each fault wait until every node serves again. It could otherwise cure what the previous one has broken.
+fn await_each_recovery(plan: &mut Plan, schedule: &Schedule) {
+    search_of(plan).calms_ms.extend(schedule.steps.iter().skip(1).map(|step| step.at_ms));
 }
 
 fn search_of(plan: &mut Plan) -> &mut SearchSeed {

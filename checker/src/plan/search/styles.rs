@@ -29,6 +29,12 @@ pub(crate) enum Style {
     NarrowLinks,
     /// A long fault of this kind at each role.
     Outages(Kind),
+    /// A node misses so many writes that it needs a snapshot.
+    CatchUp,
+    /// Consecutive faults at the busiest node, with a latency of more than a failover.
+    SlowLeader,
+    /// Many conditional writes of one key, without faults.
+    Contention,
 }
 
 impl Style {
@@ -47,6 +53,9 @@ impl Style {
             Style::LongFaults => "long faults",
             Style::NarrowLinks => "narrow links",
             Style::Outages(_) => "outages of roles",
+            Style::CatchUp => "catch-up",
+            Style::SlowLeader => "slow leader",
+            Style::Contention => "contention",
         }
     }
 
@@ -76,15 +85,24 @@ impl SearchPlanner<'_> {
         use Pace::{Clock, Events, Relay, RestartRelay};
         use Style::{CrashPoints, FiveNodes, LargeData, LongFaults, NarrowLinks, Spaced, Storm};
 
-        let workloads = Vec::from_iter(self.workloads().into_iter().map(Style::Workload));
+        use Style::{CatchUp, Contention, SlowLeader};
+
+        let mut workloads = Vec::from_iter(self.workloads().into_iter().map(Style::Workload));
         let (before, after): (&[Style], &[Style]) = if self.base.nodes == 1 {
             (
-                &[Spaced, LargeData],
+                &[Spaced, LargeData, Contention],
                 &[CrashPoints, Storm(Clock), Spaced, LargeData, Storm(Events), Spaced, LongFaults],
             )
         } else {
             (
-                &[Storm(Relay), Storm(RestartRelay)],
+                &[
+                    workloads.remove(0),
+                    Storm(Relay),
+                    CatchUp,
+                    Storm(RestartRelay),
+                    Contention,
+                    SlowLeader,
+                ],
                 &[
                     Storm(Clock),
                     Storm(Events),
@@ -95,6 +113,7 @@ impl SearchPlanner<'_> {
                     Storm(RestartRelay),
                     Storm(Clock),
                     FiveNodes(Relay),
+                    SlowLeader,
                     Storm(Events),
                     Spaced,
                     LargeData,

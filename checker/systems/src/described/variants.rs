@@ -20,6 +20,21 @@ impl Source {
         if varied == *self || varied.description().is_ok() { varied } else { self.clone() }
     }
 
+    /// Gives each setting of the field `vary` its smallest positive number, unless the user has set it. Most such
+    /// numbers are thresholds for rare work.
+    pub fn with_smallest_settings(&self) -> Source {
+        let mut varied = self.clone();
+        for (setting, values) in &self.checked().vary {
+            let numbers = values
+                .iter()
+                .filter_map(|value| Some((value.parse::<std::num::NonZeroU64>().ok()?, value)));
+            if let Some((_, smallest)) = numbers.min() {
+                varied.set.entry(setting.clone()).or_insert_with(|| smallest.clone());
+            }
+        }
+        if varied.description().is_ok() { varied } else { self.clone() }
+    }
+
     /// `NAME=VALUE` for each value that the seeds of a search take.
     pub fn settings_to_vary(&self) -> Vec<String> {
         let description = self.checked();

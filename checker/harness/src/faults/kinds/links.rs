@@ -48,6 +48,13 @@ const DAMAGE_MAX: u16 = 50;
 const CHOSEN_RESET_MIN: u16 = 10;
 const REPEATED_RESET_MIN: u16 = 50;
 
+/// A fault that delays all packets alike, so that they keep their order.
+pub(in crate::faults) fn fixed_delay(delay_ms: u64) -> Fault {
+    let link_faults =
+        LinkFaults { delay_ms: delay_ms.try_into().unwrap_or(u16::MAX), ..LinkFaults::NONE };
+    Fault::new(DELAY).with(FaultyLinks { kind: DELAY, link_faults })
+}
+
 const fn row(name: &'static str) -> Row {
     Row {
         aims: Aims::revealing(&[All, Leader]),
