@@ -269,49 +269,70 @@ impl<'a> Jobs<'a> {
         if let Some(survey) = &self.survey {
             survey.take_part(self, job, &options)?;
         }
-        while let Some(Taken { number, seed, deadline }) = self.take_seed() {
-            let options = RunOptions { deadline, ..options.clone() };
-            let (mut plan, mut row, mut result) = self.plan_and_run(seed, &options)?;
-            if let Some(survey) = &self.survey {
-                if !survey.await_start() {
-                    row.remove_run();
-                    break;
-                }
-                if !survey.confirm_nodes(self, &plan, &row, &options)? {
-                    row.remove_run();
-                    if options.is_cut_short() {
-                        break;
-                    }
-                    (plan, row, result) = self.plan_and_run(seed, &options)?;
-                }
-            }
-            let frozen = result.frozen.take();
+        while let Some(taken) = self.take_seed()
+            && self.run_and_record(taken, &options)?
+        {}
+        Ok(())
+    }
 
-            let mut shared = lock(&self.shared);
-            if !self.campaign.has_many_seeds() {
-                let mut position = number.to_string();
-                if self.campaign.budget.is_none() {
-                    position += &format!(" of {}", self.seeds.count());
-                }
-                progress::announce(&row, &position, &shared.rows)
-                    .map_err(Error::io("standard output"))?;
-            }
-            let recorded = self.record(&mut shared, &plan, &row, result);
-            self.write_junit(&shared, None)?;
-            recorded?;
-            let has_rotated = shared.queue.has_rotated();
-            drop(shared);
-
-            if let Some(survey) = &self.survey
-                && has_rotated
-            {
-                survey.check_repetition(self, &options)?;
-            }
-            if self.is_in_foreground() {
-                hold(frozen, &self.options.interrupts)?;
-            }
+    /// Runs one seed whose plan does not need the survey, if there is one.
+    pub fn run_seed_before_survey(&self, options: &RunOptions) -> Result<(), Error> {
+        if let Some(taken) = self.take_possible_seed(false) {
+            self.run_and_record(taken, options)?;
         }
         Ok(())
+    }
+
+    /// Whether the time is over, and some seed has started.
+    pub fn is_late(&self) -> bool {
+        lock(&self.shared).queue.started > 0
+            && self.campaign.budget.is_some_and(|time| self.started.elapsed() >= time)
+    }
+
+    /// Returns whether the job may go on.
+    fn run_and_record(&self, taken: Taken, options: &RunOptions) -> Result<bool, Error> {
+        let Taken { number, seed, deadline } = taken;
+        let options = RunOptions { deadline, ..options.clone() };
+        let (mut plan, mut row, mut result) = self.plan_and_run(seed, &options)?;
+        if let Some(survey) = &self.survey {
+            if !survey.await_start() {
+                row.remove_run();
+                return Ok(false);
+            }
+            if !survey.confirm_nodes(self, &plan, &row, &options)? {
+                row.remove_run();
+                if options.is_cut_short() {
+                    return Ok(false);
+                }
+                (plan, row, result) = self.plan_and_run(seed, &options)?;
+            }
+        }
+        let frozen = result.frozen.take();
+
+        let mut shared = lock(&self.shared);
+        if !self.campaign.has_many_seeds() {
+            let mut position = number.to_string();
+            if self.campaign.budget.is_none() {
+                position += &format!(" of {}", self.seeds.count());
+            }
+            progress::announce(&row, &position, &shared.rows)
+                .map_err(Error::io("standard output"))?;
+        }
+        let recorded = self.record(&mut shared, &plan, &row, result);
+        self.write_junit(&shared, None)?;
+        recorded?;
+        let has_rotated = shared.queue.has_rotated();
+        drop(shared);
+
+        if let Some(survey) = &self.survey
+            && has_rotated
+        {
+            survey.check_repetition(self, &options)?;
+        }
+        if self.is_in_foreground() {
+            hold(frozen, &self.options.interrupts)?;
+        }
+        Ok(true)
     }
 
     fn plan_and_run(
@@ -351,10 +372,11 @@ impl<'a> Jobs<'a> {
     }
 
     fn take_possible_seed(&self, has_survey: bool) -> Option<Taken> {
+        let is_late = self.is_late();
         let mut shared = lock(&self.shared);
         let end = self.campaign.budget.map(|time| self.started + time);
-        let is_late = end.is_some_and(|end| Instant::now() >= end);
-        if self.must_stop(&shared) || (shared.queue.started > 0 && is_late) {
+
+        if self.must_stop(&shared) || is_late {
             return None;
         }
 

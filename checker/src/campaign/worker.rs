@@ -80,7 +80,11 @@ pub(super) fn run_here(plan: &Plan, options: &RunOptions) -> SeedResult {
         }
     };
 
-    if is_abandoned(plan, options) && run.was_cut_short && !run.outcome.has_evidence() {
+    if is_abandoned(plan, options)
+        && run.was_cut_short
+        && !run.outcome.has_evidence()
+        && !options.keeps_unfinished
+    {
         Finished::of(&run).remove();
         return Error::from(nodes::Error::Cancelled).into();
     }

@@ -206,6 +206,9 @@ pub struct SearchSeed {
     /// The crashes that it tests on copies of its disks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copied_crashes: Vec<Crash>,
+    /// Whether no further storm starts after a trigger has timed out.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub ends_at_timeout: bool,
 }
 
 impl Determinism {

@@ -28,6 +28,8 @@ pub(crate) struct RunOptions {
     pub turn: usize,
     /// The real time at which the run is abandoned.
     pub deadline: Option<Instant>,
+    /// Whether its files then remain, even without a finding.
+    pub keeps_unfinished: bool,
     /// The time in the history at which to freeze the nodes.
     pub stop_at: Option<Duration>,
     /// The file for the calls in words; an empty path for `calls.txt` in the directory of the run.
@@ -52,6 +54,7 @@ impl RunOptions {
             turn: std::process::id() as usize,
             is_quiet: false,
             deadline: None,
+            keeps_unfinished: false,
             stop_at: None,
             trace: None,
             captures: false,

@@ -229,7 +229,8 @@ impl<'a> Pacing<'a> {
                     return Ok(false);
                 }
                 self.audit();
-                if self.clock.recovery.is_over() {
+                let has_timed_out = self.clock.waits.values().any(|waits| waits.timed_out > 0);
+                if self.clock.recovery.is_over() || (search.ends_at_timeout && has_timed_out) {
                     return Ok(false);
                 }
                 self.clock.set_to(at_ms);

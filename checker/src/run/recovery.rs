@@ -160,7 +160,9 @@ impl<'a> Recovery<'a> {
             self.await_readiness();
         }
         self.await_end_of_outages();
-        !self.is_over() && !self.context.has_seen_violation()
+        let has_shown_enough =
+            self.context.policy.pace.ends_at_violation && self.context.has_seen_violation();
+        !self.is_over() && !has_shown_enough
     }
 
     /// Waits until each present outage has ended, or is recorded as a failure.

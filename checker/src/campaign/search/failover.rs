@@ -41,8 +41,13 @@ struct Stored {
 }
 
 impl Measurement {
-    /// `coverage`: that of the run, if it has a verdict.
-    pub fn of(plan: &Plan, row: &Row, coverage: Option<&SeedCoverage>) -> Measurement {
+    /// `coverage`: that of the run, if it has a verdict. `is_late`: whether its deadline has passed.
+    pub fn of(
+        plan: &Plan,
+        row: &Row,
+        coverage: Option<&SeedCoverage>,
+        is_late: bool,
+    ) -> Measurement {
         let results = row.finished().and_then(|run| Results::read(run.dir.path()).ok());
         let faults = results.map(|results| results.faults).unwrap_or_default();
         let planned = plan.schedule.steps.len();
@@ -58,19 +63,21 @@ impl Measurement {
             return Measurement { failover: Some(Failover { time_ms, events }), line };
         }
 
-        let cause = if faults.len() == planned && row.verdict() == Some(Verdict::Valid) {
+        let cause = if row.verdict() == Some(Verdict::Valid) && !is_late {
             format!(
                 "no write succeeded for {} s while one node was out; if the system needs longer, raise `failover` in its description",
                 timeout_ms / 1000
             )
-        } else if row.has_run() {
+        } else if row.has_evidence() || (row.has_run() && !is_late) {
             format!(
                 "the run that measures it was {}: {}",
                 row.word(),
                 row.reason().unwrap_or_default()
             )
         } else {
-            String::from("the run that measures it did not end in time; raise --for")
+            String::from(
+                "the run that measures it did not end in its share of the time; raise --for",
+            )
         };
         let line = format!("no failover was seen, so faults are not scaled to it: {cause}");
         Measurement { failover: None, line }

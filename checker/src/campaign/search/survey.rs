@@ -3,7 +3,7 @@
 //! | run | when | finds out |
 //! |---|---|---|
 //! | the trial | first, by job 0 | whether the system starts, and which build it is |
-//! | the failover | beside it, by job 1, unless the store has the result | how the system replaces its leader |
+//! | the failover | beside it by job 1, or else after the first seed; not if the store has the result | how the system replaces its leader |
 //! | the trial with five nodes | after a seed of five nodes that was not valid | whether the description is only for three |
 //! | the trial again | after the first rotation of styles | whether the system repeats |
 //!
@@ -11,7 +11,7 @@
 
 use std::path::Path;
 use std::sync::{Mutex, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use quorate_lab::internal::lock::lock;
 
@@ -26,6 +26,10 @@ use crate::run::RunOptions;
 use crate::stdio;
 use crate::storage::Calls;
 use crate::verdict::Verdict;
+
+/// The run that measures the failover is ended after this share of `--for`, but not before this time.
+const FAILOVER_SHARE_MAX: f64 = 0.2;
+const FAILOVER_TIME_MIN: Duration = Duration::from_secs(15);
 
 pub(in crate::campaign) struct Survey {
     trial: Plan,
@@ -89,7 +93,16 @@ impl Survey {
         } else if jobs.campaign.resumes {
             self.await_start();
         }
-        if measures { self.measure_failover(jobs, options) } else { Ok(()) }
+        if !measures {
+            return Ok(());
+        }
+        if jobs.count() == 1
+            && self.failover_run.is_some()
+            && self.stored_measurement(jobs).is_none()
+        {
+            jobs.run_seed_before_survey(options)?;
+        }
+        self.measure_failover(jobs, options)
     }
 
     /// Waits for the trial. Returns whether the system has started in it.
@@ -138,10 +151,10 @@ impl Survey {
         // The end of the time must not discard the finding of the seed.
         let (five, _) = perform(jobs, trial, &RunOptions { deadline: None, ..options.clone() });
         // A crash is the usual end of a node that its description does not expect.
-        if five.verdict() == Some(Verdict::Crashed) {
+        if five.verdict() == Some(Verdict::Valid) || options.interrupts.received() {
             five.remove_run();
-        } else {
-            count_or_remove(jobs, trial, &five)?;
+        } else if five.verdict() != Some(Verdict::Crashed) {
+            count_if_new(jobs, trial, &five)?;
         }
         if options.interrupts.received() {
             return Ok(is_invalid);
@@ -151,9 +164,10 @@ impl Survey {
         self.runs_five_nodes.get_or_init(|| is_valid);
         if !is_valid {
             stdio::print_error(format_args!(
-                "leaving out five nodes: without faults, their run was {}: {}; `checker run` with --nodes 5 shows more",
+                "leaving out five nodes: without faults, their run was {}: {}{}",
                 five.word(),
-                five.reason().unwrap_or_default()
+                five.reason().unwrap_or_default(),
+                location(&five)
             ));
         }
         Ok(is_valid || is_invalid)
@@ -211,21 +225,32 @@ impl Survey {
         Ok(())
     }
 
+    fn stored_measurement(&self, jobs: &Jobs<'_>) -> Option<Measurement> {
+        self.cache.get(self.build.get()?.as_ref()?, &jobs.base)
+    }
+
     fn measure_failover(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
         let Some(plan) = &self.failover_run else { return Ok(()) };
         if !jobs.has_seeds_left() {
             return Ok(());
         }
-        let build = self.build.get().and_then(Option::as_ref);
-        if let Some(stored) = build.and_then(|build| self.cache.get(build, &jobs.base)) {
+        if let Some(stored) = self.stored_measurement(jobs) {
             stdio::print_error(format_args!("as in an earlier search, {}", stored.line));
             self.failover.get_or_init(|| stored.failover);
             return Ok(());
         }
 
-        let options = &RunOptions { deadline: jobs.first_deadline(), ..options.clone() };
+        if jobs.is_late() {
+            return Ok(());
+        }
+        let time_max = jobs
+            .campaign
+            .budget
+            .map(|time| FAILOVER_TIME_MIN.max(time.mul_f64(FAILOVER_SHARE_MAX)));
+        let deadline = time_max.map(|time| Instant::now() + time).min(jobs.first_deadline());
+        let options = &RunOptions { deadline, keeps_unfinished: true, ..options.clone() };
         let (row, coverage) = perform(jobs, plan, options);
-        let measurement = Measurement::of(plan, &row, coverage.as_ref());
+        let measurement = Measurement::of(plan, &row, coverage.as_ref(), options.is_late());
         let Some(build) = self.build.wait() else {
             row.remove_run();
             return Ok(());
@@ -235,10 +260,16 @@ impl Survey {
         {
             self.cache.put(build.clone(), measurement.clone());
         }
-        if !options.interrupts.received() {
-            stdio::print_error(&measurement.line);
+        if options.interrupts.received() {
+            return count_or_remove(jobs, plan, &row);
         }
-        count_or_remove(jobs, plan, &row)?;
+        if measurement.failover.is_some() {
+            stdio::print_error(&measurement.line);
+            count_or_remove(jobs, plan, &row)?;
+        } else {
+            stdio::print_error(format_args!("{}{}", measurement.line, location(&row)));
+            count_if_new(jobs, plan, &row)?;
+        }
         self.failover.get_or_init(|| measurement.failover);
         Ok(())
     }
@@ -254,11 +285,24 @@ fn perform(jobs: &Jobs<'_>, plan: &Plan, options: &RunOptions) -> (Row, Option<S
 
 /// Adds a run to the journal if it has a new finding. Otherwise removes it.
 fn count_or_remove(jobs: &Jobs<'_>, plan: &Plan, row: &Row) -> Result<(), Error> {
+    if !count_if_new(jobs, plan, row)? {
+        row.remove_run();
+    }
+    Ok(())
+}
+
+/// Adds a run to the journal if it has a new finding. Returns whether it has.
+fn count_if_new(jobs: &Jobs<'_>, plan: &Plan, row: &Row) -> Result<bool, Error> {
     jobs.with_journal(|journal| {
         if !row.has_evidence() || journal.results.findings.has_cause_of(row) {
-            row.remove_run();
-            return Ok(());
+            return Ok(false);
         }
-        journal.add_survey(row, jobs.remark_on(plan, row)).map_err(Error::io("the store"))
+        journal.add_survey(row, jobs.remark_on(plan, row)).map_err(Error::io("the store"))?;
+        Ok(true)
     })
+}
+
+/// The end of a line that complains about a run.
+fn location(row: &Row) -> String {
+    row.finished().map_or(String::new(), |run| format!("; see {}", run.dir.path().display()))
 }

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use fastrand::Rng;
 
-use super::{SearchPlanner, Style, failover_of, position, search_of};
+use super::{SearchPlanner, Style, Technique, failover_of, position, search_of};
 use crate::described::Source;
 use crate::faults::{Pace, choose_weighted, draw_logarithmic, draw_weighted};
 use crate::plan::Plan;

@@ -124,6 +124,8 @@ impl<'a> SearchPlanner<'a> {
         if schedule.steps.is_empty() {
             return None;
         }
+        await_each_recovery(&mut plan, &schedule);
+        search_of(&mut plan).ends_at_timeout = true;
         self.set_schedule(&mut plan, schedule);
         plan.time_limit_ms = plan.schedule.end_ms() + USUAL_FAILOVER_MS;
         Some(self.complete(plan))
