@@ -53,8 +53,12 @@ struct Uploading {
 impl Uploading {
     /// Submits large puts while node 1 leads. Their first timeout is 900 ms.
     fn new(sent_max: usize) -> Uploading {
+        Uploading::with_timeout(sent_max, TIMEOUT)
+    }
+
+    fn with_timeout(sent_max: usize, timeout: Duration) -> Uploading {
         let now = Instant::now();
-        let mut requests = requests_to_three(TIMEOUT, now);
+        let mut requests = requests_to_three(timeout, now);
         requests.groups[0].leader = Some(NodeId(1));
         requests.groups[0].latency.add(Duration::from_millis(300));
         requests.groups[0].sessions.opened(SessionId(1));
@@ -174,7 +178,7 @@ fn flood_of_reads_waits_in_the_client_and_each_prompt_reply_releases_two() {
 #[test]
 fn wait_after_an_upload_does_not_count_the_time_at_earlier_nodes() {
     let wait_after = |earlier_s| {
-        let mut uploading = Uploading::new(usize::MAX);
+        let mut uploading = Uploading::with_timeout(usize::MAX, 10 * TIMEOUT);
         uploading.link.now += Duration::from_secs(earlier_s);
         uploading.respond_to_oldest(NodeId(1), ResponseBody::Redirect(Some(NodeId(2))));
         uploading.count_sent(1);
