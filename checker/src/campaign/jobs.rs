@@ -387,6 +387,9 @@ impl<'a> Jobs<'a> {
     }
 
     fn plan_of(&self, seed: u64) -> Result<Plan, Error> {
+        if let Some(confirmation) = self.copies.take_confirmation() {
+            return Ok(confirmation.in_place_of(seed));
+        }
         let mut machine = self.machine.clone();
         if let Some(survey) = &self.survey {
             survey.add_results(&mut machine);

@@ -132,6 +132,12 @@ impl Plan {
         self
     }
 
+    /// Lets the continuation of an earlier seed count as this one.
+    pub(crate) fn in_place_of(mut self, seed: u64) -> Plan {
+        self.search.get_or_insert_default().continued_by = Some(seed);
+        self
+    }
+
     /// Gives a run on a running cluster keys of its own.
     pub(crate) fn with_new_prefix(mut self) -> Plan {
         if let Some(cluster) = &mut self.running {

@@ -45,7 +45,8 @@ pub(crate) struct Pace {
 
 impl Pace {
     pub(super) fn of(plan: &Plan) -> Pace {
-        let call_timeout = if plan.has_written_schedule {
+        // Copies test the rare calls without a wait.
+        let call_timeout = if plan.has_written_schedule || !plan.copied_crashes().is_empty() {
             Duration::ZERO
         } else if plan.nodes == 1 && plan.search.is_some() {
             CALL_TIMEOUT_ALONE_IN_SEARCH

@@ -19,6 +19,7 @@ mod catalogue;
 mod clocks;
 mod conformance;
 mod controls;
+mod copies;
 mod coverage;
 mod deletes;
 mod descriptions;

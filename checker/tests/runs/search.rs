@@ -236,6 +236,8 @@ fn search_goes_on_without_a_failover_and_names_the_cause_once() {
     let said = ran(&["search", RAFT], options, store.path(), 0);
     let cause = "no write succeeded for 12 s while one node was out";
     assert_eq!(said.matches(cause).count(), 1, "{said}");
+    let kept = runs(store.path());
+    assert!(kept.len() == 1 && said.contains(&format!("; see {}", kept[0].display())), "{said}");
 }
 
 #[test]

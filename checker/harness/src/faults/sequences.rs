@@ -18,7 +18,7 @@ use super::trigger::{Cause, Trigger};
 const MISSED_WRITES: u16 = 120;
 
 /// The number of times that a storm slows its busiest node down.
-const SLOWDOWNS: usize = 6;
+const SLOWDOWNS: usize = 9;
 
 impl Storm<'_> {
     /// A node is cut off for many writes. The others restart meanwhile, and so forget the entries that they had kept

@@ -17,8 +17,8 @@ use crate::stdio;
 const SHARE: f64 = 0.3;
 const FIRST_CREDIT: Duration = Duration::from_secs(4);
 
-/// The part of that for crash points that were tested before. The copy of a single node shows more: also lost writes.
-const REPEATED_SHARE: f64 = 0.05;
+/// The part of that for calls that are frequent, or were tested before. The copy of a single node shows more: also lost writes.
+const REPEATED_SHARE: f64 = 0.08;
 const REPEATED_SHARE_ALONE: f64 = 0.2;
 
 /// The most time that is saved for new crash points.
@@ -42,6 +42,8 @@ struct Account {
     credit_s: f64,
     /// Since the latest true hint.
     false_hints: i32,
+    /// The runs for the hints that are still to be confirmed.
+    confirmations: Vec<Plan>,
 }
 
 impl Copies {
@@ -52,6 +54,11 @@ impl Copies {
     /// What the run of a seed is to test; `None` if no time is left.
     pub fn request(&self, plan: &Plan) -> Option<CopyRequest> {
         lock(&self.account).request(plan.nodes)
+    }
+
+    /// A run that takes the place of the next seed. Each seed has one verdict, so it confirms only its first hint itself.
+    pub fn take_confirmation(&self) -> Option<Plan> {
+        lock(&self.account).confirmations.pop()
     }
 
     /// Learns from a seed that took `time`. If a real crash confirms its hint, that run replaces the seed's.
@@ -68,23 +75,16 @@ impl Copies {
             ));
         }
         let mut report = result.copies.take().unwrap_or_default();
-        let hint = report.hint.take();
-        if std::env::var_os("DBG").is_some() {
-            eprintln!(
-                "DBG {} {:?} {time:.1?} copies {:.1?} n={} {:?}",
-                plan.seed,
-                plan.search.as_ref().unwrap().style,
-                report.time,
-                report.tested_states.len(),
-                hint
-            );
-        }
+        let mut hints = std::mem::take(&mut report.hints);
         lock(&self.account).add(report, time);
 
-        let (Some(hint), State::Finished(seed)) = (hint, &result.state) else { return };
-        if seed.verdict.is_accusation() || options.interrupts.received() {
+        let State::Finished(seed) = &result.state else { return };
+        if hints.is_empty() || seed.verdict.is_accusation() || options.interrupts.received() {
             return;
         }
+        let hint = hints.remove(0);
+        lock(&self.account).postpone(plan, hints);
+
         let started = Instant::now();
         let plan = plan.derive(Derived::Confirmation(hint.crash.clone()));
         // The end of the time must not discard a finding.
@@ -112,6 +112,7 @@ impl Account {
             tested: CopyRequest::default(),
             credit_s: FIRST_CREDIT.as_secs_f64(),
             false_hints: 0,
+            confirmations: Vec::new(),
         }
     }
 
@@ -154,15 +155,19 @@ impl Account {
         }
     }
 
+    fn postpone(&mut self, plan: &Plan, hints: Vec<Hint>) {
+        for hint in hints {
+            self.tested.hinted_points.insert(hint.point);
+            self.confirmations.push(plan.derive(Derived::Confirmation(hint.crash)));
+        }
+    }
+
     fn confirm(&mut self, hint: Hint) {
         self.tested.known_symptoms.insert(hint.symptom);
         self.false_hints = 0;
     }
 
     fn refute(&mut self, hint: Hint, time: Duration) {
-        if std::env::var_os("DBG").is_some() {
-            eprintln!("DBG false {hint:?}");
-        }
         self.credit_s -= time.as_secs_f64();
         self.false_hints += 1;
         if self.false_hints == FALSE_HINTS_MAX {
@@ -171,7 +176,7 @@ impl Account {
                 printable(&hint.symptom)
             ));
         }
-        self.tested.refuted_points.insert(hint.point);
+        self.tested.hinted_points.insert(hint.point);
     }
 
     fn reduced(&self, share: f64) -> f64 {

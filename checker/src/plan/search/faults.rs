@@ -32,7 +32,6 @@ const SHORT_FAULTS: usize = 3;
 const CRASH_ROUNDS: usize = 6;
 const CRASH_ROUNDS_ALONE: usize = 9;
 const LONG_FAULTS: usize = 4;
-const CATCH_UPS: usize = 2;
 
 /// The kinds that strike at crash points, with their weights. A rare call may come only once in a seed, and a
 /// power loss there leaves more different states than a kill.
@@ -161,14 +160,14 @@ impl SearchPlanner<'_> {
         kinds
     }
 
-    fn draw_sequences(&self, plan: &mut Plan, style: Style, random: &mut Rng) -> Schedule {
+    fn draw_sequences(&self, plan: &Plan, style: Style, random: &mut Rng) -> Schedule {
         let options = self.options(plan, self.sequence_kinds());
         let storm = self.storm(&options, Pace::Events);
         if style == Style::SlowLeader {
-            return storm.draw_slowdowns(random);
+            storm.draw_slowdowns(random)
+        } else {
+            storm.draw_catch_up(random)
         }
-        let rounds = (0..CATCH_UPS).map(|_| storm.draw_catch_up(random)).collect();
-        join(plan, rounds, options.interval_ms)
     }
 
     /// Whether the system must survive a kill of each node before it has recovered from that of another.

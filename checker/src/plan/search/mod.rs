@@ -217,6 +217,10 @@ impl<'a> SearchPlanner<'a> {
     }
 
     fn add_copies(&self, plan: &mut Plan) {
+        // Simulated disks slow a storm down, so each style gets them only once in a rotation.
+        if plan.nodes > 1 && !plan.has_disks() && self.repeats_style(plan.seed) {
+            return;
+        }
         let crashes = self.base.allowed_crashes(&plan.ids());
         if !crashes.is_empty()
             && self.uses(Technique::Copies)

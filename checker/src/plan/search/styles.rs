@@ -182,6 +182,13 @@ impl SearchPlanner<'_> {
         rotation[SearchPlanner::turn_of(seed, rotation.len())]
     }
 
+    /// Whether an earlier seed of the same rotation has a style of the same name.
+    pub(super) fn repeats_style(&self, seed: u64) -> bool {
+        let rotation = self.rotation();
+        let turn = SearchPlanner::turn_of(seed, rotation.len());
+        rotation[..turn].iter().any(|style| style.name() == rotation[turn].name())
+    }
+
     /// The style, or the one that replaces it because of what the survey has found.
     pub(super) fn possible(&self, style: Style) -> Style {
         let Some(mut pace) = style.pace() else { return style };

@@ -14,6 +14,9 @@ use crate::run::context::RunContext;
 /// The number of power losses that are drawn for a copy before a sync. Each may undo other changes.
 const POWER_LOSSES_AT_SYNC: usize = 3;
 
+/// A class with more calls in one seed is frequent.
+const RARE_CALLS_MAX: u64 = 16;
+
 /// A crash at the call of one copy.
 pub(super) struct Candidate {
     pub crash: FinalCrash,
@@ -22,6 +25,8 @@ pub(super) struct Candidate {
     pub copy: Rc<DiskCopy>,
     /// Whether another candidate is a kill at the same call.
     has_kill: bool,
+    /// Whether its class is neither frequent nor part of a start, so that later seeds may lack it.
+    is_rare: bool,
 }
 
 /// The candidates of each crash point, those of rare calls first. No list is empty.
@@ -50,19 +55,28 @@ impl Candidates {
             let role = policy.roles.suffix(&[id.0]);
             for copy in nodes.disk(id).into_iter().flat_map(|disk| disk.take_copies()).map(Rc::new)
             {
-                let is_sync = classes[&copy.call.class].seen.is_sync;
+                let seen = classes[&copy.call.class].seen;
+                let is_rare = seen.running > seen.starting && seen.running <= RARE_CALLS_MAX;
                 for &crash in crashes.iter().filter(|crash| crash.node == id.0) {
                     let point = format!("{}{role} at {}", crash.kind, copy.call.class);
-                    let count =
-                        if crash.kind == POWER_LOSS && is_sync { POWER_LOSSES_AT_SYNC } else { 1 };
+                    let count = if crash.kind == POWER_LOSS && seen.is_sync {
+                        POWER_LOSSES_AT_SYNC
+                    } else {
+                        1
+                    };
                     for _ in 0..count {
                         let crash = FinalCrash {
                             crash,
                             call: copy.call.clone(),
                             seed: random.u32(..).into(),
                         };
-                        let candidate =
-                            Candidate { crash, point: point.clone(), copy: copy.clone(), has_kill };
+                        let candidate = Candidate {
+                            crash,
+                            point: point.clone(),
+                            copy: copy.clone(),
+                            has_kill,
+                            is_rare,
+                        };
                         by_point.entry(point.clone()).or_default().push(candidate);
                     }
                 }
@@ -74,22 +88,29 @@ impl Candidates {
             random.shuffle(list);
         }
         random.shuffle(&mut lists);
-        // Each restart repeats the calls of a start, so later seeds can test those.
+        // A finding with a kill needs no assumption about the file system.
         lists.sort_by_key(|list| {
-            let class = &classes[&list[0].copy.call.class];
-            (class.seen.starting > class.seen.running, class.calls())
+            let first = &list[0];
+            (
+                !first.is_rare,
+                first.crash.crash.kind != KILL,
+                classes[&first.copy.call.class].calls(),
+            )
         });
         Candidates(lists)
     }
 
-    /// Removes a candidate of the crash point with the fewest tests.
-    pub fn pop(&mut self, request: &CopyRequest) -> Option<Candidate> {
+    /// Removes a candidate of the crash point with the fewest tests. `only_new`: whether it must be rare and untested.
+    pub fn pop(&mut self, request: &CopyRequest, only_new: bool) -> Option<Candidate> {
         loop {
             let list = self.0.iter_mut().min_by_key(|list| request.tests.get(&list[0].point))?;
+            if only_new && (!list[0].is_rare || request.tests.contains_key(&list[0].point)) {
+                return None;
+            }
             let candidate = list.pop().expect("no list is empty");
             self.0.retain(|list| !list.is_empty());
             if !request.omitted_nodes.contains(&candidate.crash.crash.node)
-                && !request.refuted_points.contains(&candidate.point)
+                && !request.hinted_points.contains(&candidate.point)
             {
                 return Some(candidate);
             }

@@ -32,10 +32,13 @@ pub(super) const REQUEST: &str = "copies.json";
 /// The longest start, both in virtual and in real time.
 const START_TIME_MAX: Duration = Duration::from_secs(20);
 
+/// The tests of a seed end after this many hints.
+const HINTS_MAX: usize = 3;
+
 /// What the earlier seeds of a search have tested, and how much real time this one may use.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CopyRequest {
-    /// The time for crash points that were never tested.
+    /// Further time for rare work that was never tested.
     pub time_for_new: Duration,
     /// The time for any crash points, as a share of that of the seed.
     pub share: f64,
@@ -44,8 +47,8 @@ pub(crate) struct CopyRequest {
     pub tested_states: BTreeSet<u64>,
     /// The symptoms that real crashes have confirmed.
     pub known_symptoms: BTreeSet<String>,
-    /// The crash points whose hints were false.
-    pub refuted_points: BTreeSet<String>,
+    /// The crash points that get no further test, because a hint was false or has been postponed.
+    pub hinted_points: BTreeSet<String>,
     /// The nodes that had an obstacle.
     pub omitted_nodes: BTreeSet<u16>,
 }
@@ -58,8 +61,8 @@ pub(crate) struct CopyReport {
     pub tested_states: BTreeSet<u64>,
     /// The real time of the tests.
     pub time: Duration,
-    /// The first new failure. It has ended the tests.
-    pub hint: Option<Hint>,
+    /// The new failures, each with another symptom.
+    pub hints: Vec<Hint>,
     /// The nodes whose copies cannot be tested, each with the cause.
     pub obstacles: BTreeMap<u16, String>,
 }
@@ -135,15 +138,14 @@ impl Tester<'_> {
     /// The most promising candidate, unless the tests are over.
     fn next(&self, candidates: &mut Candidates, seed_time: Duration) -> Option<Candidate> {
         let Tester { request, report, .. } = self;
-        if report.hint.is_some() || guest::halt().is_some() {
+        if report.hints.len() >= HINTS_MAX || guest::halt().is_some() {
             return None;
         }
-        let candidate = candidates.pop(request)?;
-        let mut time_max = seed_time.mul_f64(request.share);
-        if !request.tests.contains_key(&candidate.point) {
-            time_max += request.time_for_new;
+        let usual_time = seed_time.mul_f64(request.share);
+        if report.time >= usual_time + request.time_for_new {
+            return None;
         }
-        (report.time < time_max).then_some(candidate)
+        candidates.pop(request, report.time >= usual_time)
     }
 
     fn test(&mut self, candidate: Candidate) -> io::Result<()> {
@@ -180,7 +182,8 @@ impl Tester<'_> {
                     return Ok(());
                 }
             }
-            self.report.hint = Some(Hint { crash, point, symptom });
+            self.request.known_symptoms.insert(symptom.clone());
+            self.report.hints.push(Hint { crash, point, symptom });
         }
         self.report.tested_states.insert(fingerprint);
         Ok(())

@@ -1,0 +1,70 @@
+//! A search tests copies of the disks, and accuses only after a real crash.
+
+use super::descriptions::Project;
+use super::search::store;
+
+const COMPACT: &str = r#"faults.compact.run = '''exec bash -c 'exec 3<>/dev/tcp/{{ip}}/6379 && printf "*1\n\nCOMPACT\n" >&3 && read -r line <&3' '''"#;
+
+/// Searches one seed of the compacting store. Asserts the exit code and these parts of the output.
+fn search(habit: &str, options: &str, code: i32, parts: &[&str]) {
+    let (Some(_), Some(project)) = (store(), Project::new()) else { return };
+    project.write("store.py", include_str!("descriptions/compacting_store.py"));
+    project.describe(&[
+        &format!("run = 'exec PYTHON -S {{{{here | quote}}}}/store.py {habit}'"),
+        "client = 'redis'\noperations = ['read', 'write']\nworkloads = ['register']",
+        "nodes = 1\nfailover = 1\nstart_timeout = 90",
+        COMPACT,
+    ]);
+    let (found, said) =
+        project.checker(&format!("search db.toml --seed 1 --seeds 1 --rate 10 {options}"));
+    assert_eq!(found, code, "{said}");
+    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn kill_during_a_command_is_confirmed_and_shrunk() {
+    let options = "--nemesis kill,compact --disk strict";
+    search("removes-first", options, 1, &["kill one: n1, at: remove log", "repeats exactly"]);
+    search("removes-first", &format!("{options} --without copies"), 0, &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn power_loss_is_tested_only_if_the_system_must_survive_it() {
+    search(
+        "skips-sync",
+        "--nemesis power-loss,compact --no-shrink",
+        1,
+        &["power-loss one: n1, at: "],
+    );
+    search("skips-sync", "--nemesis kill,compact --disk strict", 0, &[" tested\n"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn correct_store_gives_no_hint() {
+    search("none", "--nemesis kill,power-loss,compact", 0, &[" tested\n"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn false_hint_accuses_nobody() {
+    search(
+        "half-elsewhere",
+        "--nemesis kill --disk strict",
+        0,
+        &["1 failed, but not after a real crash"],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn obstacle_is_named_and_the_search_goes_on() {
+    let options = "--nemesis kill --time-limit 2";
+    search("none", options, 0, &["leaving out copies of disks: the disks are not simulated"]);
+
+    let options = &format!("{options} --disk strict");
+    search("elsewhere", options, 0, &["no node has changed its working directory"]);
+    search("starts-slowly", options, 0, &["leaving out copies of disks at n1", "within 20 s"]);
+}
