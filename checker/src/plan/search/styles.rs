@@ -191,6 +191,9 @@ impl SearchPlanner<'_> {
 
     /// The style, or the one that replaces it because of what the survey has found.
     pub(super) fn possible(&self, style: Style) -> Style {
+        if matches!(style, Style::CatchUp | Style::SlowLeader) && self.machine.failover.is_none() {
+            return self.possible(Style::Storm(Pace::Clock));
+        }
         let Some(mut pace) = style.pace() else { return style };
         let options = self.options(&self.base, self.storm_kinds());
         if !self.uses(Technique::Triggers) || !self.storm(&options, pace).is_possible() {

@@ -156,9 +156,9 @@ fn system_that_need_not_survive_the_loss_of_all_nodes_gets_no_quick_kills() {
     assert!(with_kills.iter().all(|seed| !seed.has_storm() && seed.nemesis_interval_ms >= 5_000));
 }
 
-/// The runs of the first 30 seeds, which are a whole rotation of each system.
+/// The runs of the first 34 seeds, which are a whole rotation of each system.
 fn rotation(options: &str, failover: Option<Failover>) -> Vec<Plan> {
-    plans(options, failover, 1, 30)
+    plans(options, failover, 1, 34)
 }
 
 fn style(seed: &Plan) -> String {
@@ -175,7 +175,9 @@ fn triggers(seeds: &[Plan]) -> Vec<Trigger> {
 fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly() {
     let seeds = rotation("etcd", Some(failover(1_500)));
     let styles = [
+        "catch-up",
         "clock storms",
+        "contention",
         "crash points",
         "event storms",
         "five nodes",
@@ -185,6 +187,7 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         "relay",
         "relay with restarts",
         "short",
+        "slow leader",
         "spaced faults",
     ];
     assert_eq!(Vec::from_iter(distinct(&seeds, style)), styles);
@@ -202,7 +205,10 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         assert!(!is_large_data || seed.nemesis.contains(&ERROR) || seed.nemesis.contains(&FULL));
         let has_write_once_keys =
             seed.search.as_ref().is_some_and(|it| it.write_once_interval.is_some());
-        assert_eq!(has_write_once_keys, seed.workload.name == "register");
+        let needs_one_key = ["contention", "slow leader"].contains(&style(seed).as_str());
+        assert_eq!(has_write_once_keys, seed.workload.name == "register" && !needs_one_key);
+        assert!(!needs_one_key || seed.keys == 1);
+        assert!(style(seed) != "catch-up" || setting(seed).as_deref() == Some("10"));
     }
     let kinds =
         BTreeSet::from_iter(seeds.iter().flat_map(|seed| &seed.nemesis).map(|kind| kind.name));
@@ -305,4 +311,34 @@ fn first_seeds_have_an_orderly_stop_and_a_stall_unless_nodes_may_forget() {
     for options in ["--nemesis kill", "--nemesis all,-kill", "tests/plans/memory.toml"] {
         assert!(!faults(options).contains("terminate"), "{options}");
     }
+}
+
+#[test]
+fn each_style_tests_copies_for_the_crashes_that_the_test_allows() {
+    let mut seeds = rotation("", Some(failover(300)));
+    let styles = distinct(&seeds, style);
+    seeds.retain(|seed| {
+        seed.has_disks() && seed.copied_crashes().len() == 2 * usize::from(seed.nodes)
+    });
+    assert_eq!(distinct(&seeds, style), styles);
+
+    let crashes = |options| plans(options, None, 1, 1)[0].copied_crashes().to_vec();
+    assert_eq!(
+        crashes("--nemesis kill:n2 --disk strict"),
+        [crate::plan::Crash { node: 2, kind: KILL }]
+    );
+    assert_eq!(crashes("--nemesis partition --disk strict"), []);
+    assert_eq!(crashes("tests/plans/memory.toml"), []);
+}
+
+#[test]
+fn slow_leader_gets_consecutive_faults() {
+    let mut seeds = plans("", Some(failover(300)), 1, 6);
+    seeds.retain(|seed| style(seed) == "slow leader");
+    let mut pauses = seeds[0].schedule.steps.clone();
+    pauses.retain(|step| step.fault.kind().name == "pause");
+    assert!(!pauses.is_empty());
+    assert!(
+        pauses.iter().all(|step| step.trigger.unwrap().stays && step.heal_ms > step.at_ms + 300)
+    );
 }

@@ -100,7 +100,8 @@ pub(super) fn test(
     let Some(request) = serde_json::from_slice(&fs::read(dir.path().join(REQUEST))?)? else {
         return Ok(None);
     };
-    if nodes.is_frozen() || context.check_aborted() || super::disks::failure_ns(context).is_some() {
+    let can_start = !nodes.is_frozen() && nodes.given_up().is_empty();
+    if !can_start || context.check_aborted() || super::disks::failure_ns(context).is_some() {
         return Ok(None);
     }
 
