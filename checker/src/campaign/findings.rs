@@ -66,14 +66,16 @@ impl Findings {
         }
     }
 
-    /// Adds the finding of a survey. That is not a seed, so it is not counted.
+    /// Adds the finding of a survey, or of a further run of a seed. That is not counted as a seed.
     pub fn add_survey(&mut self, row: &Row, remark: Option<String>) {
         for row in row.by_cause() {
             let cause = self.causes.entry(self.key(&row)).or_default();
             if cause.rows.is_empty() {
-                cause.remarks.push(String::from(
-                    "the seed 0 stands for the survey, which runs before the first seed",
-                ));
+                if row.seed == 0 {
+                    cause.remarks.push(String::from(
+                        "the seed 0 stands for the survey, which runs before the first seed",
+                    ));
+                }
                 cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
                 cause.rows.push(row);
             }
@@ -190,7 +192,11 @@ impl Cause {
 
     /// The number of its seeds in words.
     pub fn seeds(&self) -> String {
-        if self.count == 0 { String::from("the first run") } else { counted(self.count, "seed") }
+        match self.count {
+            0 if self.rows[0].seed == 0 => String::from("the first run"),
+            0 => String::from("a further run"),
+            count => counted(count, "seed"),
+        }
     }
 
     /// The shrunk run, or else the first seed.

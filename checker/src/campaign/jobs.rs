@@ -15,7 +15,7 @@ use super::junit::{Junit, Suite};
 use super::merge::StoredJournal;
 use super::queue::Queue;
 use super::row::{Row, State};
-use super::search::{Copies, Search, Survey};
+use super::search::{Copies, Search, Survey, count_or_remove};
 use super::single::{hold, print_start};
 use super::worker::SeedResult;
 use super::{Campaign, Seeds, named_files, progress, resume, worker};
@@ -132,7 +132,7 @@ impl<'a> Jobs<'a> {
             started,
             junit,
             survey,
-            copies: Copies::new(),
+            copies: Copies::new(test.stop_at_first),
             shared,
         };
         jobs.write_junit(&lock(&jobs.shared), None)?;
@@ -344,7 +344,13 @@ impl<'a> Jobs<'a> {
         let started = Instant::now();
         let mut result = self
             .run_seed(&plan, RunOptions { copies: self.copies.request(&plan), ..options.clone() });
-        self.copies.conclude(&plan, &mut result, started.elapsed(), options);
+        for run in self.copies.conclude(&plan, &mut result, started.elapsed(), options) {
+            count_or_remove(
+                self,
+                &plan,
+                &Row { state: State::Finished(run), ..self.planned_row(seed) },
+            )?;
+        }
         let row =
             Row { took: started.elapsed(), state: result.state.clone(), ..self.planned_row(seed) };
         Ok((plan, row, result))
@@ -387,9 +393,6 @@ impl<'a> Jobs<'a> {
     }
 
     fn plan_of(&self, seed: u64) -> Result<Plan, Error> {
-        if let Some(confirmation) = self.copies.take_confirmation() {
-            return Ok(confirmation.in_place_of(seed));
-        }
         let mut machine = self.machine.clone();
         if let Some(survey) = &self.survey {
             survey.add_results(&mut machine);
@@ -401,7 +404,10 @@ impl<'a> Jobs<'a> {
         {
             return Ok(continuation);
         }
-        let plan = plan::plan(&self.campaign.test, &machine, seed)?.plan;
+        let mut plan = plan::plan(&self.campaign.test, &machine, seed)?.plan;
+        if plan.is_new() && self.copies.have_ended(&plan) {
+            plan = plan.without_copies();
+        }
         Ok(plan.after_seeds(&shared.crash_points).in_campaign(&self.id))
     }
 

@@ -70,7 +70,7 @@ pub(crate) struct Header {
 #[derive(Serialize, Deserialize)]
 pub(super) struct SeedEntry {
     pub seed: u64,
-    /// Whether it is a run of the survey. That has the seed 0.
+    /// Whether it is a run of the survey, which has the seed 0, or a further run of a seed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_survey: bool,
     /// The time of day, in milliseconds since 1970.

@@ -58,6 +58,14 @@ impl Output<'_> {
 
         if self.outcome.verdict.is_accusation() {
             reasons.extend(self.plan.unfairness().map(String::from));
+            if self.plan.final_crash.is_some()
+                && let Some(crash) = self.record.load.faults.get(self.record.load.steps.len())
+            {
+                reasons.push(format!(
+                    "the load ended with this crash, and its node was then started again: {}",
+                    crash.record
+                ));
+            }
             reasons.extend(self.half_open_connections());
             let node = self.outcome.causes().first().and_then(|finding| finding.node());
             reasons.extend(disks::likely_causes(&self.record.disks, self.plan, node));

@@ -206,7 +206,7 @@ impl Output<'_> {
         {
             writeln!(
                 out,
-                "  no final crash: {} did not make call {} of the class {:?}",
+                "  no final crash: {} did not make call {} of the class {:?}; to test its other calls, search again",
                 last.node(),
                 last.call.number,
                 last.call.class

@@ -45,8 +45,11 @@ impl Plan {
 
     /// Of the outline of a search: why its seeds test no copies, although it has faults that crash nodes.
     pub(crate) fn obstacle_to_copies(&self) -> Option<&'static str> {
-        if self.allowed_crashes(&self.ids()).is_empty() {
+        let has_crashes = [KILL, POWER_LOSS].iter().any(|kind| self.nemesis.contains(kind));
+        if !has_crashes || self.workload.is_of_maelstrom() {
             None
+        } else if self.allowed_crashes(&self.ids()).is_empty() {
+            Some("crashes are aimed only at a leader or a follower")
         } else if self.deterministic.is_none() {
             Some("only a deterministic run can confirm them")
         } else if !self.has_disks() {
@@ -70,7 +73,8 @@ impl Plan {
             for &id in ids {
                 let is_allowed = self.requests_of(kind).iter().any(|request| match request.aim {
                     Some(Aim::Named(named)) => named.all().contains(&NodeName::Id(id)),
-                    _ => true,
+                    // A copy does not know who has led at its moment.
+                    _ => ids.len() == 1 || !request.names_leader(),
                 });
                 if is_allowed {
                     crashes.push(Crash { node: id.0, kind });

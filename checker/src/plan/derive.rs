@@ -108,11 +108,13 @@ impl Plan {
             mode.order = mode.order.wrapping_add(order);
             self.original.repeats = None;
         }
-        // Another order has other calls, and perhaps fewer of that class.
-        if let Some(crash) = &mut self.final_crash
-            && order % 2 == 1
-        {
-            crash.call.number = 1;
+        // Another order may have fewer calls of that class, and another build other calls before them.
+        if let Some(crash) = &mut self.final_crash {
+            match order % 3 {
+                0 => {}
+                1 => crash.call.number = 1,
+                _ => crash.call = crash.call.without_context(),
+            }
         }
     }
 }
@@ -132,9 +134,11 @@ impl Plan {
         self
     }
 
-    /// Lets the continuation of an earlier seed count as this one.
-    pub(crate) fn in_place_of(mut self, seed: u64) -> Plan {
-        self.search.get_or_insert_default().continued_by = Some(seed);
+    /// Lets the faults of a seed wait for rare calls, because no copies test these.
+    pub(crate) fn without_copies(mut self) -> Plan {
+        if let Some(search) = &mut self.search {
+            search.copied_crashes.clear();
+        }
         self
     }
 

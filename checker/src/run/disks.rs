@@ -30,7 +30,15 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
         && let Some((failed_ns, seen_ns)) = failure_ns(context)
     {
         for NodeId(node) in plan.ids() {
-            let Some(index) = likeliest_cause(&power_losses, node, seen_ns, failed_ns) else {
+            // The same run without its final crash has not failed.
+            let cause = match &plan.final_crash {
+                Some(last) if last.crash.node == node && last.power_loss_seed().is_some() => {
+                    power_losses.iter().rposition(|loss| loss.node == node)
+                }
+                Some(_) => None,
+                None => likeliest_cause(&power_losses, node, seen_ns, failed_ns),
+            };
+            let Some(index) = cause else {
                 continue;
             };
             let path = format!("nodes/{node}/after-power-loss");

@@ -49,7 +49,7 @@ impl<'a> DiskWatch<'a> {
             let role = policy.roles.suffix(&[crash.node]);
             let what = format!("{} one: {}{role}, at: {call}", crash.kind, last.node());
             let number = recorder.start_fault(crash.kind, what, false);
-            nodes.start_crash(last.node(), last.power_loss_seed().is_some());
+            nodes.start_crash(last.node(), last.power_loss_seed());
             number
         });
         true
@@ -65,7 +65,7 @@ impl<'a> DiskWatch<'a> {
         let Some((last, &number)) = plan.final_crash.as_ref().zip(self.number.get()) else {
             return Ok(None);
         };
-        nodes.finish_crash(last.node(), last.power_loss_seed())?;
+        nodes.finish_crash(last.node())?;
         recorder.fault_healed(number, 1, true);
 
         let request = FaultRequest { kind: last.crash.kind, aim: Some(Target::One.into()) };

@@ -3,7 +3,7 @@
 use super::descriptions::Project;
 use super::search::store;
 
-const COMPACT: &str = r#"faults.compact.run = '''exec bash -c 'exec 3<>/dev/tcp/{{ip}}/6379 && printf "*1\n\nCOMPACT\n" >&3 && read -r line <&3' '''"#;
+const COMPACT: &str = r#"'''exec bash -c 'exec 3<>/dev/tcp/{{ip}}/6379 && printf "*1\n\nCOMPACT\n" >&3 && read -r line <&3' '''"#;
 
 /// Searches one seed of the compacting store. Asserts the exit code and these parts of the output.
 fn search(habit: &str, options: &str, code: i32, parts: &[&str]) {
@@ -13,7 +13,15 @@ fn search(habit: &str, options: &str, code: i32, parts: &[&str]) {
         &format!("run = 'exec PYTHON -S {{{{here | quote}}}}/store.py {habit}'"),
         "client = 'redis'\noperations = ['read', 'write']\nworkloads = ['register']",
         "nodes = 1\nfailover = 1\nstart_timeout = 90",
-        COMPACT,
+        &format!("faults.compact.run = {COMPACT}"),
+        &format!(
+            "faults.upgrade = {{ run = 'true', heal = {} }}",
+            COMPACT.replace("exec bash", "sleep 2; bash")
+        ),
+        &format!(
+            "faults.rejoin = {{ run = 'true', restart = true, heal = {} }}",
+            COMPACT.replace("exec bash", "sleep 2; bash")
+        ),
     ]);
     let (found, said) =
         project.checker(&format!("search db.toml --seed 1 --seeds 1 --rate 10 {options}"));
@@ -36,7 +44,11 @@ fn power_loss_is_tested_only_if_the_system_must_survive_it() {
         "skips-sync",
         "--nemesis power-loss,compact --no-shrink",
         1,
-        &["power-loss one: n1, at: "],
+        &[
+            "power-loss one: n1, at: ",
+            "the load ended with this crash",
+            "has replaced another file",
+        ],
     );
     search("skips-sync", "--nemesis kill,compact --disk strict", 0, &[" tested\n"]);
 }
@@ -54,7 +66,7 @@ fn false_hint_accuses_nobody() {
         "half-elsewhere",
         "--nemesis kill --disk strict",
         0,
-        &["1 failed, but not after a real crash"],
+        &[" failed, but not after a real crash"],
     );
 }
 
@@ -65,6 +77,18 @@ fn obstacle_is_named_and_the_search_goes_on() {
     search("none", options, 0, &["leaving out copies of disks: the disks are not simulated"]);
 
     let options = &format!("{options} --disk strict");
-    search("elsewhere", options, 0, &["no node has changed its working directory"]);
+    search("elsewhere", options, 0, &["no node has written to its working directory"]);
     search("starts-slowly", options, 0, &["leaving out copies of disks at n1", "within 20 s"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn crash_falls_into_a_heal_unless_its_fault_is_exclusive() {
+    search(
+        "removes-first",
+        "--nemesis kill,upgrade --disk strict --no-shrink",
+        1,
+        &["at: remove log"],
+    );
+    search("removes-first", "--nemesis kill,rejoin --disk strict", 0, &[" tested\n"]);
 }

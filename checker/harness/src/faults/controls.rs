@@ -59,6 +59,9 @@ pub trait Controls {
     fn damage(&self, node: NodeId) -> io::Result<bool>;
     /// Whether the node must be down while the first command of this kind runs.
     fn needs_restart(&self, kind: Kind) -> bool;
+    /// Notes whether a fault is active that no crash may interrupt.
+    fn set_exclusive(&self, is_exclusive: bool);
+
     /// Runs a command of a fault on the host of a node. Returns whether it has succeeded. Fails if the system
     /// may be left broken.
     fn run_command(&self, kind: Kind, command: Command, node: NodeId) -> io::Result<bool>;

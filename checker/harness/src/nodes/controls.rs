@@ -86,15 +86,30 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         self.system.fault_needs_restart(kind)
     }
 
+    fn set_exclusive(&self, is_exclusive: bool) {
+        self.suspend_watches(is_exclusive);
+    }
+
     fn run_command(&self, kind: Kind, command: Command, node: NodeId) -> io::Result<bool> {
         if self.is_frozen() {
             return Ok(false);
         }
-        if command == Command::Run && self.needs_restart(kind) {
-            self.expect_join(node);
-        }
         let started = Instant::now();
-        let Err(why) = self.system.run_fault(kind, command, node) else { return Ok(true) };
+        let had_crashed = self.crashed_node().is_some();
+        let mut result = self.system.run_fault(kind, command, node);
+        if result.is_err()
+            && command == Command::Heal
+            && let Some(crashed) = self.crashed_node()
+        {
+            // The command may need that node.
+            if self.restart_after_crash(crashed)? {
+                result = self.system.run_fault(kind, command, node);
+            } else if had_crashed {
+                // The final checks report its exit.
+                return Ok(false);
+            }
+        }
+        let Err(why) = result else { return Ok(true) };
         self.note(why.clone());
         if command == Command::Heal || self.needs_restart(kind) || self.system.is_already_running()
         {

@@ -9,12 +9,18 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::{DiskState, Watch};
 
+use quorate_scheduler::guest;
+
 use super::{Node, Nodes, System};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How long a node is watched after it has opened its port. Many read their files only then.
 const SETTLING_TIME: Duration = Duration::from_millis(400);
+
+/// A node with peers is watched for this much longer, as far as a quarter of the real time of its start allows.
+const SETTLING_TIME_MAX: Duration = Duration::from_secs(5);
+const REAL_SETTLING_TIME_MIN: Duration = Duration::from_millis(20);
 
 /// The result of the start of a node without its peers.
 pub enum LoneStart {
@@ -24,6 +30,13 @@ pub enum LoneStart {
     Exited(ExitStatus),
     /// It has not opened its port in time, or has no peers and does not serve.
     Silent,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct PendingCrash {
+    /// `None` for a kill.
+    power_loss_seed: Option<u64>,
+    has_process_ended: bool,
 }
 
 #[doc(hidden)]
@@ -39,21 +52,28 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     /// Kills a node, which then stays down until [`Nodes::finish_crash`]. Any thread may call it.
-    pub fn start_crash(&self, id: NodeId, is_power_loss: bool) {
-        self.with_node(id, |node| node.is_held = true);
-        if is_power_loss {
+    pub fn start_crash(&self, id: NodeId, power_loss_seed: Option<u64>) {
+        let crash = PendingCrash { power_loss_seed, has_process_ended: false };
+        self.with_node(id, |node| node.crash = Some(crash));
+        if power_loss_seed.is_some() {
             self.set_power(id, false);
         }
         self.kill(id);
+        self.with_node(id, |node| {
+            node.crash = Some(PendingCrash { has_process_ended: true, ..crash })
+        });
     }
 
-    /// Undoes unsynced changes if the crash has the seed of a power loss, and lets the node start again.
-    pub fn finish_crash(&self, id: NodeId, power_loss_seed: Option<u64>) -> io::Result<()> {
-        if let Some((seed, disk)) = power_loss_seed.zip(self.disk(id)) {
+    /// Undoes the unsynced changes after a power loss, and lets the node start again. Call it from the main thread.
+    pub fn finish_crash(&self, id: NodeId) -> io::Result<()> {
+        while self.with_node(id, |node| node.crash.is_some_and(|crash| !crash.has_process_ended)) {
+            thread::sleep(POLL_INTERVAL);
+        }
+        let seed = self.with_node(id, |node| node.crash.take()?.power_loss_seed);
+        if let Some((seed, disk)) = seed.zip(self.disk(id)) {
             disk.seed_power_loss(seed);
             self.cut_power(id, disk, true)?;
         }
-        self.with_node(id, |node| node.is_held = false);
         Ok(())
     }
 
@@ -75,6 +95,7 @@ impl<S: System + ?Sized> Nodes<S> {
         self.start(id).map_err(|error| io::Error::other(error.to_string()))?;
 
         let started = Instant::now();
+        let real_start = guest::real_time();
         let mut is_up = false;
         while !is_up && self.is_alive(id) && started.elapsed() < timeout {
             thread::sleep(POLL_INTERVAL.max(started.elapsed() / 4));
@@ -83,6 +104,17 @@ impl<S: System + ?Sized> Nodes<S> {
         }
         if is_up {
             thread::sleep(SETTLING_TIME);
+            // An idle node costs little real time.
+            let real_end = guest::real_time()
+                + REAL_SETTLING_TIME_MIN.max((guest::real_time() - real_start) / 4);
+            let end = Instant::now() + SETTLING_TIME_MAX;
+            while self.ids().len() > 1
+                && self.is_alive(id)
+                && Instant::now() < end
+                && guest::real_time() < real_end
+            {
+                thread::sleep(SETTLING_TIME);
+            }
         }
 
         Ok(match self.with_node(id, Node::exit_status) {
@@ -92,12 +124,28 @@ impl<S: System + ?Sized> Nodes<S> {
         })
     }
 
+    /// The node whose crash has started, and is not finished.
+    pub(super) fn crashed_node(&self) -> Option<NodeId> {
+        self.ids().into_iter().find(|id| self.with_node(*id, |node| node.crash.is_some()))
+    }
+
+    /// Starts that node, and gives it time to serve. Returns whether it still runs.
+    pub(super) fn restart_after_crash(&self, id: NodeId) -> io::Result<bool> {
+        self.finish_crash(id)?;
+        self.start(id).map_err(|error| io::Error::other(error.to_string()))?;
+        let deadline = Instant::now() + self.start_timeout();
+        while self.is_alive(id) && !self.is_ready(id) && Instant::now() < deadline {
+            thread::sleep(SETTLING_TIME);
+        }
+        Ok(self.is_alive(id))
+    }
+
     /// Without watches it makes no call, so that stored runs repeat.
-    pub(super) fn expect_join(&self, id: NodeId) {
-        if self.has_watches.load(Ordering::Relaxed)
-            && let Some(disk) = self.disk(id)
-        {
-            disk.expect_join();
+    pub(super) fn suspend_watches(&self, is_suspended: bool) {
+        if self.has_watches.load(Ordering::Relaxed) {
+            for disk in self.disks(&self.ids()) {
+                disk.suspend_watch(is_suspended);
+            }
         }
     }
 }

@@ -116,8 +116,8 @@ struct Node {
     clock: Option<Clock>,
     /// Number of its starts.
     starts: u64,
-    /// Whether it must not start, because its final crash is not over.
-    is_held: bool,
+    /// Present while it must not start, because its final crash is not over.
+    crash: Option<copies::PendingCrash>,
     /// The files for the assertions of its latest start.
     assertion_files: AssertionFiles,
 }
@@ -233,7 +233,8 @@ impl<S: System + ?Sized> Nodes<S> {
                     self.end(child);
                 }
             }
-            if node.state.phase() != state::Phase::Down || node.is_held || self.is_frozen() {
+            if node.state.phase() != state::Phase::Down || node.crash.is_some() || self.is_frozen()
+            {
                 return Ok(());
             }
 

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 /// After this many different files, further ones count as one. Some programs draw their names.
 const FILES_MAX: usize = 48;
 
+/// Separates the call of a class from the one before it.
+pub(super) const AFTER: &str = " after ";
+
 /// Separates the name of a class from the earlier call that is its further context.
 pub(super) const SINCE: &str = ", since ";
 
@@ -121,7 +124,7 @@ impl Classes {
             None => String::from("the start"),
         };
         let in_place = if call.can_tear { ", in place" } else { "" };
-        let mut class = format!("{} {file} after {before}{in_place}", call.verb.name());
+        let mut class = format!("{} {file}{AFTER}{before}{in_place}", call.verb.name());
         if call.syncs_growth {
             class += GROWN;
         }

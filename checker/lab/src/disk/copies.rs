@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock};
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};
 
-use super::calls::Call;
+use super::calls::{AFTER, Call};
 use super::failpoint::Caught;
 use super::files::Files;
 use super::{Disk, State};
@@ -31,7 +31,7 @@ const TABLE_PARTS: u64 = 128;
 /// A call to a disk, as a run that repeats finds it again.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CallId {
-    /// Its class.
+    /// Its class, perhaps [without its context](CallId::without_context).
     pub class: String,
     /// Its number among the watched calls of that class, from 1.
     pub number: u64,
@@ -44,6 +44,8 @@ pub struct DiskCopy {
     pub call: CallId,
     /// The number of the events of the history before it.
     pub events: u64,
+    /// Whether the node was starting.
+    pub is_of_start: bool,
     /// The files.
     pub state: DiskState,
     /// The memory that it does not share with the previous copy.
@@ -65,17 +67,26 @@ pub enum Watch {
 #[derive(Default)]
 pub(super) struct Watcher {
     watch: Option<Watch>,
+    is_suspended: bool,
     counts: BTreeMap<String, u64>,
     /// Oldest first.
     copies: Vec<DiskCopy>,
     /// Without a process of the node, calls are those of an operator.
     pub has_process: bool,
-    /// Whether an operator has prepared the files for a start that is not over. That start need not survive a crash.
+    /// Whether the first start on an erased disk is not over. It need not survive a crash.
     pub is_joining: bool,
     /// Whether the disk has failed, after which its node may refuse to start.
     pub has_failed: bool,
     /// Whether the disk has stopped at the watched call, and its node still runs.
     pub has_stopped: bool,
+}
+
+impl CallId {
+    /// The first call of this kind and file, whatever precedes it.
+    pub fn without_context(&self) -> CallId {
+        let call = self.class.split_once(AFTER).map_or(&*self.class, |(call, _)| call);
+        CallId { class: call.to_string(), number: 1 }
+    }
 }
 
 impl DiskState {
@@ -108,9 +119,9 @@ impl Disk {
         self.state().watcher.watch = watch;
     }
 
-    /// Leaves the calls unwatched until the next start of the node is over.
-    pub fn expect_join(&self) {
-        self.state().watcher.is_joining = true;
+    /// Leaves all calls unwatched, or ends that.
+    pub fn suspend_watch(&self, is_suspended: bool) {
+        self.state().watcher.is_suspended = is_suspended;
     }
 
     /// Removes and returns the copies, the oldest first.
@@ -142,7 +153,8 @@ impl State {
     pub(super) fn watch(&mut self, class: String, call: &Call) {
         let watcher = &mut self.watcher;
         let Some(watch) = &watcher.watch else { return };
-        if !watcher.has_process || watcher.is_joining || watcher.has_failed {
+        if watcher.is_suspended || !watcher.has_process || watcher.is_joining || watcher.has_failed
+        {
             return;
         }
         let count = watcher.counts.entry(class.clone()).or_default();
@@ -153,11 +165,18 @@ impl State {
             Watch::Copies(events) if id.number <= FIRST_CALLS || id.number.is_power_of_two() => {
                 let events = events.load(Ordering::Relaxed);
                 let state = DiskState(self.files.clone());
-                watcher.add(DiskCopy { call: id, events, state, own_bytes: 0 });
+                watcher.add(DiskCopy {
+                    call: id,
+                    events,
+                    is_of_start: self.classes.is_starting,
+                    state,
+                    own_bytes: 0,
+                });
             }
-            Watch::StopAt(wanted, words) if *wanted == id => {
+            Watch::StopAt(wanted, words) if *wanted == id || *wanted == id.without_context() => {
                 words.get_or_init(|| call.to_string());
                 watcher.has_stopped = true;
+                watcher.watch = None;
                 self.caught = Some(Caught { class: id.class, call: call.to_string() });
                 self.is_stopped = true;
             }
@@ -235,6 +254,7 @@ mod tests {
             watcher.add(DiskCopy {
                 call,
                 events: 0,
+                is_of_start: false,
                 state: state_with(&vec![1; 32 << 20]),
                 own_bytes: 0,
             });

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
-use crate::campaign::row::State;
+use crate::campaign::row::{Finished, State};
 use crate::campaign::worker::{self, SeedResult};
 use crate::plan::{Derived, Plan};
 use crate::run::{CopyReport, CopyRequest, Hint, RunOptions};
 use crate::stdio;
+use crate::verdict::Verdict;
 
 /// The most time of all tests, as a share of that of the seeds, beyond a first credit. False hints count against it.
 const SHARE: f64 = 0.3;
@@ -33,6 +34,7 @@ const STATES_MAX: usize = 20_000;
 /// The tests of copies in one search.
 pub(in crate::campaign) struct Copies {
     account: Mutex<Account>,
+    stops_at_first: bool,
     warning_of_unused_disks: Once,
 }
 
@@ -42,13 +44,15 @@ struct Account {
     credit_s: f64,
     /// Since the latest true hint.
     false_hints: i32,
-    /// The runs for the hints that are still to be confirmed.
-    confirmations: Vec<Plan>,
 }
 
 impl Copies {
-    pub fn new() -> Copies {
-        Copies { account: Mutex::new(Account::new()), warning_of_unused_disks: Once::new() }
+    pub fn new(stops_at_first: bool) -> Copies {
+        Copies {
+            stops_at_first,
+            account: Mutex::new(Account::new()),
+            warning_of_unused_disks: Once::new(),
+        }
     }
 
     /// What the run of a seed is to test; `None` if no time is left.
@@ -56,54 +60,89 @@ impl Copies {
         lock(&self.account).request(plan.nodes)
     }
 
-    /// A run that takes the place of the next seed. Each seed has one verdict, so it confirms only its first hint itself.
-    pub fn take_confirmation(&self) -> Option<Plan> {
-        lock(&self.account).confirmations.pop()
+    /// Whether a seed can test none of its copies.
+    pub fn have_ended(&self, plan: &Plan) -> bool {
+        let account = lock(&self.account);
+        account.false_hints >= FALSE_HINTS_MAX
+            || plan
+                .copied_crashes()
+                .iter()
+                .all(|crash| account.tested.omitted_nodes.contains(&crash.node))
     }
 
-    /// Learns from a seed that took `time`. If a real crash confirms its hint, that run replaces the seed's.
+    /// Learns from a seed that took `time`, and confirms its hints. The first run that accuses replaces that of the seed.
+    /// Returns the further ones.
     pub fn conclude(
         &self,
         plan: &Plan,
         result: &mut SeedResult,
         time: Duration,
         options: &RunOptions,
-    ) {
+    ) -> Vec<Finished> {
         if result.copies.is_some() && result.crash_points.is_empty() {
             self.warning_of_unused_disks.call_once(|| stdio::print_error(
-                "no copies of disks to test: no node has changed its working directory; let the nodes keep their files there",
-            ));
+            "no copies of disks to test: no node has written to its working directory; let the nodes keep their files there",
+        ));
         }
         let mut report = result.copies.take().unwrap_or_default();
-        let mut hints = std::mem::take(&mut report.hints);
+        let hints = std::mem::take(&mut report.hints);
         lock(&self.account).add(report, time);
 
-        let State::Finished(seed) = &result.state else { return };
-        if hints.is_empty() || seed.verdict.is_accusation() || options.interrupts.received() {
-            return;
-        }
-        let hint = hints.remove(0);
-        lock(&self.account).postpone(plan, hints);
-
-        let started = Instant::now();
-        let plan = plan.derive(Derived::Confirmation(hint.crash.clone()));
-        // The end of the time must not discard a finding.
-        let options = RunOptions { deadline: None, is_quiet: true, ..options.clone() };
-        match worker::run_here(&plan, &options).state {
-            State::Finished(run) if run.verdict.is_accusation() => {
-                seed.remove();
-                result.state = State::Finished(run);
-                return lock(&self.account).confirm(hint);
+        let mut findings = Vec::new();
+        let (State::Finished(seed), Some(coverage)) = (&mut result.state, &mut result.coverage)
+        else {
+            return findings;
+        };
+        for hint in hints {
+            let has_enough = seed.verdict.is_accusation()
+                && !seed.is_accepted
+                && (self.stops_at_first || options.is_late());
+            if has_enough || options.interrupts.received() || self.have_ended(plan) {
+                break;
             }
-            State::Finished(run) => run.remove(),
-            State::NotRun => return,
-            State::Failed { .. } => {}
+            if lock(&self.account).tested.is_known(&hint) {
+                continue;
+            }
+
+            let started = Instant::now();
+            let Some(run) = confirm(plan, &hint, options) else {
+                coverage.false_hints += 1;
+                lock(&self.account).refute(hint, started.elapsed());
+                continue;
+            };
+            lock(&self.account).confirm(hint);
+            if seed.verdict.is_accusation() {
+                findings.push(run);
+            } else {
+                std::mem::replace(seed, run).remove();
+            }
         }
-        if let Some(coverage) = &mut result.coverage {
-            coverage.false_hints += 1;
-        }
-        lock(&self.account).refute(hint, started.elapsed());
+        findings
     }
+}
+
+/// Repeats a seed with a real crash. Returns that run if it accuses.
+fn confirm(plan: &Plan, hint: &Hint, options: &RunOptions) -> Option<Finished> {
+    let plan = plan.derive(Derived::Confirmation(hint.crash.clone()));
+    // The end of the time must not discard a finding.
+    let options = RunOptions { deadline: None, is_quiet: true, ..options.clone() };
+    let cause = match worker::run_here(&plan, &options).state {
+        State::Finished(run) if run.verdict.is_accusation() => return Some(run),
+        State::Finished(run) if run.verdict == Verdict::Valid || run.lacks_only_coverage => {
+            run.remove();
+            return None;
+        }
+        State::Finished(run) => {
+            format!("was {}; see {}", run.verdict.name(), run.dir.path().display())
+        }
+        State::Failed { error, .. } => format!("failed: {error}"),
+        State::NotRun => return None,
+    };
+    stdio::print_error(printable(&format!(
+        "seed {}: a copy of a disk showed \"{}\", and the run with a real crash {cause}",
+        plan.seed, hint.symptom
+    )));
+    None
 }
 
 impl Account {
@@ -112,7 +151,6 @@ impl Account {
             tested: CopyRequest::default(),
             credit_s: FIRST_CREDIT.as_secs_f64(),
             false_hints: 0,
-            confirmations: Vec::new(),
         }
     }
 
@@ -121,7 +159,8 @@ impl Account {
             return None;
         }
         Some(CopyRequest {
-            time_for_new: Duration::from_secs_f64(self.credit_s),
+            share_for_new: self.reduced(SHARE),
+            credit: Duration::from_secs_f64(self.credit_s),
             share: self.reduced(if nodes == 1 { REPEATED_SHARE_ALONE } else { REPEATED_SHARE }),
             ..self.tested.clone()
         })
@@ -155,15 +194,8 @@ impl Account {
         }
     }
 
-    fn postpone(&mut self, plan: &Plan, hints: Vec<Hint>) {
-        for hint in hints {
-            self.tested.hinted_points.insert(hint.point);
-            self.confirmations.push(plan.derive(Derived::Confirmation(hint.crash)));
-        }
-    }
-
     fn confirm(&mut self, hint: Hint) {
-        self.tested.known_symptoms.insert(hint.symptom);
+        self.tested.known_symptoms.insert((hint.crash.crash.kind, hint.symptom));
         self.false_hints = 0;
     }
 
@@ -176,7 +208,7 @@ impl Account {
                 printable(&hint.symptom)
             ));
         }
-        self.tested.hinted_points.insert(hint.point);
+        self.tested.failed_points.insert(hint.point);
     }
 
     fn reduced(&self, share: f64) -> f64 {

@@ -24,7 +24,7 @@ mod survey;
 
 pub(super) use copies::Copies;
 use feedback::Feedback;
-pub(super) use survey::Survey;
+pub(super) use survey::{Survey, count_or_remove};
 
 /// A seed may hang if it has run this many times as long as any other.
 const HANG_FACTOR: u32 = 4;

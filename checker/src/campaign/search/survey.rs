@@ -284,7 +284,11 @@ fn perform(jobs: &Jobs<'_>, plan: &Plan, options: &RunOptions) -> (Row, Option<S
 }
 
 /// Adds a run to the journal if it has a new finding. Otherwise removes it.
-fn count_or_remove(jobs: &Jobs<'_>, plan: &Plan, row: &Row) -> Result<(), Error> {
+pub(in crate::campaign) fn count_or_remove(
+    jobs: &Jobs<'_>,
+    plan: &Plan,
+    row: &Row,
+) -> Result<(), Error> {
     if !count_if_new(jobs, plan, row)? {
         row.remove_run();
     }

@@ -25,7 +25,7 @@ pub(super) struct Candidate {
     pub copy: Rc<DiskCopy>,
     /// Whether another candidate is a kill at the same call.
     has_kill: bool,
-    /// Whether its class is neither frequent nor part of a start, so that later seeds may lack it.
+    /// Whether its call is neither frequent nor part of a start, so that later seeds may lack it.
     is_rare: bool,
 }
 
@@ -56,9 +56,10 @@ impl Candidates {
             for copy in nodes.disk(id).into_iter().flat_map(|disk| disk.take_copies()).map(Rc::new)
             {
                 let seen = classes[&copy.call.class].seen;
-                let is_rare = seen.running > seen.starting && seen.running <= RARE_CALLS_MAX;
+                let is_rare = !copy.is_of_start && seen.running <= RARE_CALLS_MAX;
                 for &crash in crashes.iter().filter(|crash| crash.node == id.0) {
-                    let point = format!("{}{role} at {}", crash.kind, copy.call.class);
+                    let phase = if copy.is_of_start { " in a start" } else { "" };
+                    let point = format!("{}{role}{phase} at {}", crash.kind, copy.call.class);
                     let count = if crash.kind == POWER_LOSS && seen.is_sync {
                         POWER_LOSSES_AT_SYNC
                     } else {
@@ -110,7 +111,7 @@ impl Candidates {
             let candidate = list.pop().expect("no list is empty");
             self.0.retain(|list| !list.is_empty());
             if !request.omitted_nodes.contains(&candidate.crash.crash.node)
-                && !request.hinted_points.contains(&candidate.point)
+                && !request.failed_points.contains(&candidate.point)
             {
                 return Some(candidate);
             }

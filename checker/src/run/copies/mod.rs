@@ -14,6 +14,8 @@ use quorate_scheduler::guest;
 use serde::{Deserialize, Serialize};
 
 use super::context::RunContext;
+use crate::faults::Kind;
+use crate::faults::kinds::kill::KILL;
 use crate::interrupts::Interrupts;
 use crate::nodes::{self, LoneStart};
 use crate::plan::FinalCrash;
@@ -33,22 +35,23 @@ pub(super) const REQUEST: &str = "copies.json";
 const START_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// The tests of a seed end after this many hints.
-const HINTS_MAX: usize = 3;
+const HINTS_MAX: usize = 6;
 
 /// What the earlier seeds of a search have tested, and how much real time this one may use.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CopyRequest {
-    /// Further time for rare work that was never tested.
-    pub time_for_new: Duration,
+    /// The time for rare calls that were never tested: this much, and this share of that of the seed.
+    pub credit: Duration,
+    pub share_for_new: f64,
     /// The time for any crash points, as a share of that of the seed.
     pub share: f64,
     /// The number of tests of each crash point, by its [`Hint::point`].
     pub tests: BTreeMap<String, u64>,
     pub tested_states: BTreeSet<u64>,
     /// The symptoms that real crashes have confirmed.
-    pub known_symptoms: BTreeSet<String>,
-    /// The crash points that get no further test, because a hint was false or has been postponed.
-    pub hinted_points: BTreeSet<String>,
+    pub known_symptoms: BTreeSet<(Kind, String)>,
+    /// The crash points that have given a hint, and get no further test.
+    pub failed_points: BTreeSet<String>,
     /// The nodes that had an obstacle.
     pub omitted_nodes: BTreeSet<u16>,
 }
@@ -61,7 +64,7 @@ pub(crate) struct CopyReport {
     pub tested_states: BTreeSet<u64>,
     /// The real time of the tests.
     pub time: Duration,
-    /// The new failures, each with another symptom.
+    /// The new failures, each at another crash point.
     pub hints: Vec<Hint>,
     /// The nodes whose copies cannot be tested, each with the cause.
     pub obstacles: BTreeMap<u16, String>,
@@ -74,6 +77,15 @@ pub(crate) struct Hint {
     pub point: String,
     /// The same for all failures of one kind.
     pub symptom: String,
+}
+
+impl CopyRequest {
+    /// Whether a real crash has shown the same. A system may be allowed after a power loss what it is not after a kill.
+    pub fn is_known(&self, hint: &Hint) -> bool {
+        [KILL, hint.crash.crash.kind]
+            .iter()
+            .any(|kind| self.known_symptoms.contains(&(*kind, hint.symptom.clone())))
+    }
 }
 
 struct Tester<'a> {
@@ -124,7 +136,11 @@ pub(super) fn test(
     while !interrupts.received()
         && let Some(candidate) = tester.next(&mut candidates, seed_time)
     {
-        tester.test(candidate)?;
+        let id = candidate.crash.node();
+        if let Err(error) = tester.test(candidate) {
+            nodes.discard_process(id);
+            tester.omit(id, error.to_string());
+        }
         restore_logs()?;
         tester.report.time = guest::real_time() - seed_time;
     }
@@ -143,7 +159,7 @@ impl Tester<'_> {
             return None;
         }
         let usual_time = seed_time.mul_f64(request.share);
-        if report.time >= usual_time + request.time_for_new {
+        if report.time >= request.credit + seed_time.mul_f64(request.share_for_new) {
             return None;
         }
         candidates.pop(request, report.time >= usual_time)
@@ -170,21 +186,21 @@ impl Tester<'_> {
         if is_slow {
             self.omit(id, format!("a start took over {} s of real time", START_TIME_MAX.as_secs()));
         }
-        if let Some(symptom) = symptom
-            && !self.request.known_symptoms.contains(&symptom)
+        if let Some(hint) = symptom.map(|symptom| Hint { crash, point, symptom })
+            && !self.request.is_known(&hint)
         {
             if !is_slow && let Some(cause) = self.symptom_on(id, &self.final_states[&id], None)? {
                 // A node may refuse the files of a disk that has failed.
                 if !self.has_disk_failure() {
                     self.omit(
                         id,
-                        format!("alone, it does not even start on intact files: {cause}"),
+                        format!("even on intact files, a start without peers gives: {cause}"),
                     );
                     return Ok(());
                 }
             }
-            self.request.known_symptoms.insert(symptom.clone());
-            self.report.hints.push(Hint { crash, point, symptom });
+            self.request.failed_points.insert(hint.point.clone());
+            self.report.hints.push(hint);
         }
         self.report.tested_states.insert(fingerprint);
         Ok(())

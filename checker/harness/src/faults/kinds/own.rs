@@ -91,6 +91,7 @@ impl Injection for Own {
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         let node = scene.own.nodes[0];
         if scene.controls()?.needs_restart(self.kind) {
+            scene.controls()?.set_exclusive(true);
             self.is_down = reached(scene.cluster.kill(node))?;
             if !self.is_down {
                 return Ok(());
@@ -117,6 +118,11 @@ impl Injection for Own {
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        self.end(scene)
+        self.end(scene)?;
+        let controls = scene.controls()?;
+        if controls.needs_restart(self.kind) {
+            controls.set_exclusive(false);
+        }
+        Ok(())
     }
 }
