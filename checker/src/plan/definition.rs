@@ -209,6 +209,9 @@ pub struct SearchSeed {
     /// Whether no further storm starts after a trigger has timed out.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ends_at_timeout: bool,
+    /// Whether each audit starts its own client programs. Before 0.6, it first tried those of the previous one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub renews_audit_clients: bool,
 }
 
 impl Determinism {

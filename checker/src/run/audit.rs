@@ -38,7 +38,7 @@ pub(super) struct Auditor<'a> {
 struct Reader {
     node: NodeId,
     is_pinned: bool,
-    /// It is kept, because a client program takes long to start.
+
     client: Option<Box<dyn Client>>,
     /// Number of its processes so far.
     processes: u64,
@@ -128,7 +128,10 @@ impl Reader {
                 }
             }
         }
-        if let Some(process) = process {
+        if plan.search.as_ref().is_some_and(|search| search.renews_audit_clients) {
+            // A client program ends with the thread that has started it.
+            self.client = None;
+        } else if let Some(process) = process {
             self.client = Some(process.into_client());
         }
     }

@@ -368,3 +368,16 @@ fn search_that_spares_a_role_is_vacuous() {
     let said = ran(&["search", APPLICATION], options, store.path(), 3);
     assert!(said.contains("no fault of the role "), "{said}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn later_audits_do_not_use_client_programs_that_have_ended() {
+    let (Some(_), Some(project)) = (store(), Project::new()) else { return };
+    project.write("application.py", include_str!("../../../scripts/calibration/application.py"));
+    let text = fs::read_to_string(APPLICATION).expect("it is in the repository");
+    project.write("db.toml", &text.replace("client = [", "client = ['env', "));
+
+    let options = "--seed 1 --seeds 1 --rate 4 --nemesis pause:app,delay,disk-slow:db --set switches=needs-speed --no-shrink";
+    let (code, said) = project.checker(&format!("search db.toml {options}"));
+    assert!(code == 4 && !said.contains("client mistake"), "{said}");
+}

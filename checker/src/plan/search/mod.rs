@@ -263,7 +263,15 @@ impl<'a> SearchPlanner<'a> {
         Plan {
             seed,
             command: self.test.command.with_seed(seed),
-            search: Some(SearchSeed { failover_ms, ..SearchSeed::default() }),
+            search: Some(SearchSeed {
+                failover_ms,
+                renews_audit_clients: self
+                    .base
+                    .system
+                    .as_ref()
+                    .is_some_and(Source::has_client_program),
+                ..SearchSeed::default()
+            }),
             phases: Phases::default(),
             background_bytes_max: None,
             is_all: false,
