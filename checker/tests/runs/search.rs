@@ -292,7 +292,7 @@ fn coverage_counts_deletes() {
 #[ignore = "slow"]
 fn every_node_reads_the_keys_and_gives_its_digest_after_a_storm() {
     let Some(store) = store() else { return };
-    let options = "--seed 2 --seeds 1 --nemesis partition --workload register --no-shrink";
+    let options = "--seed 1 --seeds 1 --nemesis partition,pause --workload register --no-shrink";
     let equal = changed_raft(store.path(), |text| {
         format!("digest = 'echo 17 same; echo a warning of {{{{node}}}} >&2'\n{text}")
     });
@@ -304,7 +304,7 @@ fn every_node_reads_the_keys_and_gives_its_digest_after_a_storm() {
     let said = ran(&["search", &different], options, &results, 1);
     assert!(said.contains("nodes 1 and 2 are at 17 and differ: digests n1 and n2"), "{said}");
 
-    let is_seed = |run: &PathBuf| read_json(&run.join("test.json"))["seed"] == 2;
+    let is_seed = |run: &PathBuf| read_json(&run.join("test.json"))["seed"] == 1;
     let seed = runs(&results).into_iter().find(is_seed).expect("it is a finding");
     let planned = read_json(&seed.join("test.json"))["schedule"]["steps"].as_array().map(Vec::len);
     let started = read_json(&seed.join("results.json"))["faults"].as_array().map(Vec::len);
