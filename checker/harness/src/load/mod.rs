@@ -22,18 +22,19 @@ mod background;
 mod outages;
 mod recorder;
 mod stalls;
+mod tally;
 mod values;
 
 pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use stalls::WriteStall;
+pub use tally::{Tally, Totals};
 pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{
-    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord,
-    Recorder, Tally, Totals,
+    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder,
 };
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.
