@@ -29,7 +29,7 @@ pub(crate) enum Style {
     NarrowLinks,
     /// A long fault of this kind at each role.
     Outages(Kind),
-    /// A node misses so many writes that it needs a snapshot.
+    /// A node misses enough writes to need a snapshot.
     CatchUp,
     /// Consecutive faults at the busiest node, with a latency of more than a failover.
     SlowLeader,
