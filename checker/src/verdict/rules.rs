@@ -46,7 +46,7 @@ rules! {
     NODE_SILENT, "node-silent", Crashed,
         "a node did not serve, or was not ready, for the recovery time without a fault";
     WRITES_STALLED, "writes-stalled", Crashed,
-        "writes had worked, but none succeeded for the recovery time without a fault, or a late element did not show in twice that time";
+        "writes had worked, but none succeeded for the recovery time without a fault, or a late element did not show in three times that time";
     NO_FAILOVER, "no-failover", Crashed,
         "no write succeeded for the recovery time while a minority was down, which the system \
          claims to survive";
