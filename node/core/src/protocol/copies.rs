@@ -33,7 +33,8 @@ const PATIENCE_TICKS: u64 = 400;
 /// The largest number of times that [`PATIENCE_TICKS`] is doubled.
 const DOUBLINGS_MAX: u32 = 6;
 /// The number of ticks for which a copy has no effect while the log is short. Most end earlier: each
-/// change of leader starts some.
+/// change of leader starts some. The ticks for which its peer has lagged count too, or each copy could
+/// lose its snapshot in this time.
 const BRIEF_TICKS: u64 = 16;
 /// A log is short below this fraction of its limit: by default, 8 MiB.
 const SHORT_FRACTION: u64 = 64;
@@ -55,6 +56,8 @@ pub(super) struct Copies {
     relayed: BTreeMap<NodeId, (Index, u64)>,
     /// For each peer that has not named its snapshot yet: the one that it got pieces of, and the ticks since.
     offered: BTreeMap<NodeId, (Index, u64)>,
+    /// For each peer that lacks much of the log: the ticks since its heartbeats first showed that.
+    lag_ticks: BTreeMap<NodeId, u64>,
     /// Whether the log was not short at the last tick.
     is_log_long: bool,
     /// Whether the peers were requested to keep entries at the last tick.
@@ -120,7 +123,7 @@ impl Copies {
     /// Records that the first pieces of the snapshot at `index` were sent to `peer`. They may never
     /// arrive, so this is no progress, and the next offer replaces it.
     pub fn snapshot_offered(&mut self, peer: NodeId, index: Index) {
-        if self.is_log_long {
+        if self.is_log_long || self.has_lagged_long(peer) {
             self.offered.insert(peer, (index, 0));
         }
     }
@@ -139,6 +142,12 @@ impl Copies {
     /// Handles a heartbeat of `peer`, whose log is complete up to `complete`. `lags`: whether it still
     /// lacks much of the log.
     pub fn heartbeat(&mut self, peer: NodeId, complete: Index, lags: bool) {
+        if lags {
+            self.lag_ticks.entry(peer).or_default();
+        } else {
+            self.lag_ticks.remove(&peer);
+        }
+
         let Some(copy) = self.pulled.get_mut(&peer) else { return };
         copy.silent_ticks = 0;
         if complete >= copy.from && !lags {
@@ -166,6 +175,7 @@ impl Copies {
                 *ticks < RELAYED_TICKS
             });
         }
+        self.lag_ticks.values_mut().for_each(|ticks| *ticks += 1);
         self.is_log_long = !is_short(config, log);
         let all_bytes = u128::from(ceiling_bytes(config) - config.log_bytes_max / 2).max(1);
         let room_bytes = u128::from(ceiling_bytes(config).saturating_sub(log.size_bytes()));
@@ -226,9 +236,15 @@ impl Copies {
     }
 
     fn counted_starts(&self, is_log_long: bool) -> impl Iterator<Item = Index> {
-        let counts = move |copy: &&Copy| copy.age_ticks >= BRIEF_TICKS || is_log_long;
-        let copies = self.pulled.values().filter(|copy| !copy.is_given_up(self.given_up));
-        copies.filter(counts).map(|copy| copy.from)
+        let counts = move |(peer, copy): &(&NodeId, &Copy)| {
+            copy.age_ticks >= BRIEF_TICKS || is_log_long || self.has_lagged_long(**peer)
+        };
+        let copies = self.pulled.iter().filter(counts).map(|(_, copy)| copy);
+        copies.filter(|copy| !copy.is_given_up(self.given_up)).map(|copy| copy.from)
+    }
+
+    fn has_lagged_long(&self, peer: NodeId) -> bool {
+        self.lag_ticks.get(&peer).is_some_and(|ticks| *ticks >= BRIEF_TICKS)
     }
 }
 
@@ -253,6 +269,23 @@ mod tests {
     use super::super::ballot::{GroupId, Members};
     use super::super::entries::Entries;
     use super::*;
+
+    #[test]
+    fn copy_from_a_short_log_counts_at_once_if_its_peer_has_lagged_for_long() {
+        let config = Config::new(GroupId(0), NodeId(1), Members::new([1, 2].map(NodeId)));
+        let log = Log::default();
+        for lags in [true, false] {
+            let mut copies = Copies::default();
+            copies.heartbeat(NodeId(2), Index::ZERO, true);
+            (0..BRIEF_TICKS).for_each(|_| copies.tick(&config, &log));
+            copies.heartbeat(NodeId(2), Index::ZERO, lags);
+
+            copies.snapshot_offered(NodeId(2), Index::ZERO);
+            assert_eq!(copies.starts(&config, &log).count(), usize::from(lags));
+            copies.snapshot_pulled(NodeId(2), (Index::ZERO, 1), 2);
+            assert_eq!(copies.starts(&config, &log).count(), usize::from(lags));
+        }
+    }
 
     #[test]
     fn small_write_does_not_wait_behind_large_ones() {
