@@ -33,6 +33,7 @@ pub struct Search {
     tried: Vec<NodeId>,
     /// Whether a chain of redirects was too long.
     has_circled: bool,
+    late_redirect: LateRedirect,
     until: Instant,
     deadline: Instant,
     wait: Duration,
@@ -45,6 +46,15 @@ pub struct Search {
     /// The node that timed out last and has not replied since, and when it may get another copy of
     /// the request. Followers redirect to a dead leader until they have elected another.
     unresponsive: Option<(NodeId, Instant)>,
+}
+
+/// A redirect that has arrived after its timeout, as all do at first for a distant client. It may be outdated, so a
+/// search follows only one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LateRedirect {
+    None,
+    To(NodeId),
+    Followed,
 }
 
 /// The event for which the search waits.
@@ -89,6 +99,7 @@ impl Search {
             next: first,
             tried: Vec::new(),
             has_circled: false,
+            late_redirect: LateRedirect::None,
             until: now,
             deadline,
             wait: (latency * 3).max(WAIT).min(half),
@@ -183,13 +194,19 @@ impl Search {
             self.unresponsive = Some((self.target, now));
             self.next = self.after(self.target);
             self.wait = grown(self.wait);
+            if let LateRedirect::To(leader) = self.late_redirect {
+                self.late_redirect = LateRedirect::Followed;
+                if leader != self.target {
+                    self.next = leader;
+                }
+            }
         }
         (self.origin, self.hops) = (self.next, 0);
         self.is_guess |= self.next != self.target;
         self.attempt(self.next, now);
     }
 
-    /// Handles a response. Redirects and refusals count only if they come from the current target.
+    /// Handles a response. Redirects and refusals end the wait only if they come from the current target.
     pub fn handle(
         &mut self,
         from: NodeId,
@@ -209,11 +226,25 @@ impl Search {
             ResponseBody::Busy | ResponseBody::Reply(Reply::Overfull) if is_current => {
                 self.pause_before(self.target, now)
             }
-            ResponseBody::Redirect(_)
+            ResponseBody::Redirect(Some(leader)) => {
+                self.note_late_redirect(*leader);
+                Step::Wait
+            }
+            ResponseBody::Redirect(None)
             | ResponseBody::Joined { .. }
             | ResponseBody::Busy
             | ResponseBody::Reply(Reply::Overfull) => Step::Wait,
             _ => Step::Done,
+        }
+    }
+
+    fn note_late_redirect(&mut self, leader: NodeId) {
+        let is_unresponsive = self.unresponsive.is_some_and(|(node, _)| node == leader);
+        if self.late_redirect != LateRedirect::Followed
+            && self.nodes.contains(&leader)
+            && !is_unresponsive
+        {
+            self.late_redirect = LateRedirect::To(leader);
         }
     }
 
@@ -347,6 +378,20 @@ mod tests {
         assert_eq!(waits[0], WAIT);
         assert!(waits[..8].is_sorted() && waits.iter().all(|wait| *wait <= WAIT_MAX));
         assert!(waits[19].is_zero(), "nothing is left at the deadline");
+    }
+
+    #[test]
+    fn one_late_redirect_selects_the_node_after_the_next_timeout() {
+        let now = Instant::now();
+        let nodes = [1, 2, 3, 4, 5].map(NodeId);
+        let mut search = Search::new(nodes.into(), N1, Duration::ZERO, now, now + 5 * WAIT_MAX);
+        let targets = [(); 5].map(|()| {
+            let late = search.target();
+            search.time_out(now);
+            search.handle(late, &ResponseBody::Redirect(Some(NodeId(5))), false, now);
+            search.target().0
+        });
+        assert_eq!(targets, [2, 5, 3, 4, 5]);
     }
 
     #[test]
