@@ -8,6 +8,9 @@
 //! which are many round trips long. On a long path, a large write misses its deadline. So, as in BBR, a low share of
 //! losses does not shrink a small window, unless the delay shows a queue.
 //!
+//! Several small windows of NewReno overflow a short queue in almost every round trip. So while losses are frequent and
+//! the delay shows a queue, the window does not grow, and may shrink to one datagram.
+//!
 //! A reduction is undone if all packets that seemed lost in its round trip arrive after all.
 
 use super::queueing::{Part, Queueing};
@@ -26,6 +29,8 @@ const FAST_ROUND_TRIP: Duration = Duration::from_millis(2);
 const LONG_PATH_DATAGRAMS: usize = 128;
 /// From this share of lost segments on, losses shrink any window. A policer drops without adding delay.
 const TOLERATED_LOSS: f64 = 0.2;
+/// From this share on, losses behind a queue count as its overflow. BBR 2 has the same threshold.
+const OVERFLOW_LOSS: f64 = 0.02;
 /// The weight of each segment in that share.
 const LOSS_WEIGHT: f64 = 1.0 / 64.0;
 /// The longest burst, as a time at the pacing rate. Timers are no finer than 1 ms.
@@ -95,7 +100,7 @@ impl Congestion {
 
     /// Grows the window for acknowledged bytes of `packet`. Call it only while the window limits the sender.
     pub fn grow(&mut self, size_bytes: usize, packet: u64) {
-        if packet < self.recovery_end || !self.queueing.allows_growth() {
+        if packet < self.recovery_end || !self.queueing.allows_growth() || self.is_overflowing() {
             return;
         }
         if self.is_in_slow_start() {
@@ -221,12 +226,19 @@ impl Congestion {
         ((TOLERANT_DATAGRAMS * self.datagram_bytes) as f64 * share) as usize
     }
 
+    fn is_overflowing(&self) -> bool {
+        self.loss_share > OVERFLOW_LOSS && self.queueing.shows_queue()
+    }
+
     fn is_in_slow_start(&self) -> bool {
         self.window_bytes < self.threshold_bytes
     }
 
     /// On a fast path, the smallest window is one whose acknowledgement is not delayed.
     fn minimum_bytes(&self) -> usize {
+        if self.is_overflowing() {
+            return self.datagram_bytes;
+        }
         let is_fast = self.queueing.latest_delay() <= FAST_ROUND_TRIP + ACK_DELAY_MAX;
         let datagrams = if is_fast { UNACKNOWLEDGED_MAX } else { MINIMUM_DATAGRAMS };
         datagrams * self.datagram_bytes
@@ -283,6 +295,21 @@ mod tests {
             lose_regularly(&mut congestion, lost_every, round_trip);
             assert_eq!(congestion.window_bytes(), expected_bytes);
         }
+    }
+
+    #[test]
+    fn frequent_losses_behind_a_queue_hold_the_window_at_one_datagram_until_they_end() {
+        let round_trip = Duration::from_millis(16);
+        let mut congestion = Congestion::new(1_000);
+        congestion.note_delay(Duration::from_millis(1), 0, 1);
+        congestion.note_delay(round_trip, 1, 2);
+        lose_regularly(&mut congestion, 3, round_trip);
+        congestion.grow(1_000, 300);
+        assert_eq!(congestion.window_bytes(), 1_000);
+
+        (0..200).for_each(|_| congestion.note_arrival(1_000, Instant::now()));
+        congestion.grow(1_000, 500);
+        assert_eq!(congestion.window_bytes(), 2_000);
     }
 
     #[test]

@@ -119,6 +119,12 @@ impl Queueing {
         delay > noise && delay.saturating_sub(self.base_delay) <= noise
     }
 
+    /// Whether the latest sample is longer than the usual jitter of the path and of this host explains.
+    pub fn shows_queue(&self) -> bool {
+        let jitter = (HARMLESS_DELAY / 2).max(self.base_delay / 3) + 2 * self.wake_delay;
+        self.latest_delay.saturating_sub(self.base_delay) >= jitter
+    }
+
     /// Whether the sender must use its smallest window in this round trip.
     pub fn is_draining(&self) -> bool {
         self.undrained_delay.is_some()
