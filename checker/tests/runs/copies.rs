@@ -92,3 +92,18 @@ fn crash_falls_into_a_heal_unless_its_fault_is_exclusive() {
     );
     search("removes-first", "--nemesis kill,rejoin --disk strict", 0, &[" tested\n"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn store_that_needs_its_peers_is_tested_and_not_accused() {
+    let (Some(_), Some(project)) = (store(), Project::new()) else { return };
+    project.write("store.py", include_str!("descriptions/store_with_peers.py"));
+    project.describe(&[
+        "store = ['PYTHON', '-S', 'store.py']\nnodes = 3\nfailover = 1",
+        "operations = ['read', 'write']\nworkloads = ['register']",
+    ]);
+    let (code, said) =
+        project.checker("search db.toml --seed 1 --seeds 1 --rate 30 --nemesis kill --disk strict");
+    assert_eq!(code, 0, "{said}");
+    assert!(said.contains(" tested\n") && !said.contains("leaving out copies"), "{said}");
+}

@@ -314,6 +314,10 @@ impl System for Described {
     }
 
     fn is_listening(&self, id: NodeId) -> Option<bool> {
+        // The relay of a store opens its port only after a read, for which the store may need its peers.
+        if self.config.description.has_store() {
+            return None;
+        }
         let address = self.config.address(id);
         (address.port() != 0 && self.config.description.serves(id.0)).then_some(())?;
         match TcpStream::connect_timeout(&address, STATUS_TIMEOUT) {
