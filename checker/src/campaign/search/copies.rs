@@ -55,15 +55,18 @@ impl Copies {
         }
     }
 
-    /// What the run of a seed is to test; `None` if no time is left.
+    /// What the run of a seed is to test; `None` if it has no copies, or no time is left.
     pub fn request(&self, plan: &Plan) -> Option<CopyRequest> {
+        if plan.copied_crashes().is_empty() {
+            return None;
+        }
         lock(&self.account).request(plan.nodes)
     }
 
     /// Whether a seed can test none of its copies.
     pub fn have_ended(&self, plan: &Plan) -> bool {
         let account = lock(&self.account);
-        account.false_hints >= FALSE_HINTS_MAX
+        account.has_too_many_false_hints()
             || plan
                 .copied_crashes()
                 .iter()
@@ -97,7 +100,10 @@ impl Copies {
             let has_enough = seed.verdict.is_accusation()
                 && !seed.is_accepted
                 && (self.stops_at_first || options.is_late());
-            if has_enough || options.interrupts.received() || self.have_ended(plan) {
+            if has_enough
+                || options.interrupts.received()
+                || lock(&self.account).has_too_many_false_hints()
+            {
                 break;
             }
             if lock(&self.account).tested.is_known(&hint) {
@@ -155,7 +161,7 @@ impl Account {
     }
 
     fn request(&self, nodes: u16) -> Option<CopyRequest> {
-        if self.credit_s < 0.0 || self.false_hints >= FALSE_HINTS_MAX {
+        if self.credit_s < 0.0 || self.has_too_many_false_hints() {
             return None;
         }
         Some(CopyRequest {
@@ -209,6 +215,10 @@ impl Account {
             ));
         }
         self.tested.failed_points.insert(hint.point);
+    }
+
+    fn has_too_many_false_hints(&self) -> bool {
+        self.false_hints >= FALSE_HINTS_MAX
     }
 
     fn reduced(&self, share: f64) -> f64 {

@@ -96,6 +96,8 @@ struct Tester<'a> {
     reads: Option<Reads<'a>>,
     /// The files with which the seed has ended.
     final_states: BTreeMap<NodeId, DiskState>,
+    /// The nodes that were started on those files, as a control.
+    controlled_nodes: BTreeSet<NodeId>,
 }
 
 /// Tests copies if the search has asked for that. Ends all nodes, and leaves their files and logs as they were.
@@ -129,8 +131,14 @@ pub(super) fn test(
     let restore_logs = || logs.iter().try_for_each(|(size_bytes, log)| log.set_len(*size_bytes));
 
     let reads = Reads::of(context)?;
-    let mut tester =
-        Tester { context, request, report: CopyReport::default(), reads, final_states };
+    let mut tester = Tester {
+        context,
+        request,
+        report: CopyReport::default(),
+        reads,
+        final_states,
+        controlled_nodes: BTreeSet::new(),
+    };
     let mut candidates = Candidates::take(context);
     let seed_time = guest::real_time();
     while !interrupts.received()
@@ -189,7 +197,10 @@ impl Tester<'_> {
         if let Some(hint) = symptom.map(|symptom| Hint { crash, point, symptom })
             && !self.request.is_known(&hint)
         {
-            if !is_slow && let Some(cause) = self.symptom_on(id, &self.final_states[&id], None)? {
+            if !is_slow
+                && self.controlled_nodes.insert(id)
+                && let Some(cause) = self.symptom_on(id, &self.final_states[&id], None)?
+            {
                 // A node may refuse the files of a disk that has failed.
                 if !self.has_disk_failure() {
                     self.omit(
