@@ -95,14 +95,7 @@ impl SearchPlanner<'_> {
             )
         } else {
             (
-                &[
-                    workloads.remove(0),
-                    Storm(Relay),
-                    CatchUp,
-                    Storm(RestartRelay),
-                    Contention,
-                    SlowLeader,
-                ],
+                &[workloads.remove(0), Storm(Relay), CatchUp, Storm(RestartRelay), Contention],
                 &[
                     Storm(Clock),
                     Storm(Events),
@@ -129,6 +122,12 @@ impl SearchPlanner<'_> {
             )
         };
         let outages = Vec::from_iter(self.base.outage_kinds().into_iter().map(Style::Outages));
+        if self.base.nodes > 1 {
+            // The relays have drawn from the workloads with weights. The others have had no seed yet.
+            let is_drawn = |style: &Style| matches!(style, Style::Workload(workload) if workload.hooks.search_weights.is_some());
+            workloads.sort_by_key(is_drawn);
+            workloads.insert(workloads.partition_point(|style| !is_drawn(style)), SlowLeader);
+        }
         let mut styles = [&outages, before, &workloads, after].concat();
         styles.retain(|style| self.has_faults_for(*style));
         styles
