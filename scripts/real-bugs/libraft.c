@@ -199,6 +199,10 @@ int main(int count, char **arguments) {
     check(raft_uv_init(&io, loop, "raft", &transport), "disk");
     check(raft_init(&raft, &io, &fsm, number, addresses[number]), "init");
     raft_uv_set_segment_size(&io, 64 << 10);
+#ifdef RAFT_VERSION_MAJOR
+    // With such small segments, later releases would take the disk for full.
+    raft_set_capacity_threshold(&raft, 0);
+#endif
     raft_set_snapshot_threshold(&raft, entries);
     raft_set_snapshot_trailing(&raft, 2 * entries);
     raft_set_install_snapshot_timeout(&raft, 5000);
