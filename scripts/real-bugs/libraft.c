@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { WORD = 24, KEYS = 4096, MAX_NODES = 32 };
+enum { WORD = 24, KEYS = 4096, MAX_NODES = 32, REPLIES = 4096 };
 
 struct pair {
     char key[WORD], value[WORD];
@@ -51,7 +51,11 @@ static void check(int code, const char *what) {
 
 // Applies a committed command. The lines that this and `restore` print only tell the bugs apart.
 static int apply(struct raft_fsm *fsm, const struct raft_buffer *buffer, void **result) {
-    static char reply[2 * WORD];
+    // Later releases of the library apply several commands before they pass on the first result.
+    static char replies[REPLIES][2 * WORD];
+    static size_t applied_count;
+    char *reply = replies[applied_count++ % REPLIES];
+
     const struct command *command = buffer->base;
     map.index = raft_last_applied(&raft) + 1;
     if (command->index != map.index)
