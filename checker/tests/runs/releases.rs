@@ -276,6 +276,9 @@ fn runs_keep_their_verdicts_and_get_reports() {
         // Only capture.pcapng has the writes to disks.
         ("0.5/captured", 0, "QUORWAL"),
         ("2fa2947/shrunk", 1, "QUORWAL"),
+        ("0.6/written", 3, "line 14 had no effect"),
+        ("0.6/roles", 4, "Exits that a supervisor has handled"),
+        ("0.6/shrunk", 1, "lost by a power loss after"),
     ] {
         let store = store_of(sample);
         let run = store.path().join("run");
@@ -374,5 +377,105 @@ fn search_of_2fa2947_is_summarised_from_its_journal() {
     assert_eq!(output.status.code(), Some(1), "{said}");
     for part in ["first in 2: key k0: stale read", "triggers: 1 of 12 timed out", "1 valid"] {
         assert!(said.contains(part), "{part}: {said}");
+    }
+}
+
+/// Asserts the exit code and these parts of the output. Returns the output.
+fn assert_says(command: &mut Command, code: i32, parts: &[&str]) -> String {
+    let output = command.output().expect("it runs");
+    let said = text(&output);
+    assert_eq!(output.status.code(), Some(code), "{command:?}: {said}");
+    for part in parts {
+        assert!(said.contains(part), "{part}: {said}");
+    }
+    said
+}
+
+#[test]
+fn summary_of_0_6_names_the_schedule_and_its_overlapping_faults() {
+    let store = store_of("0.6/written");
+    let parts = ["schedule=schedule.txt", "partition n1 | n2 n3", "1 beside other faults"];
+    assert_says(checker("summary").arg(store.path().join("run")), 3, &parts);
+}
+
+#[test]
+fn search_of_0_6_is_summarised_from_its_journal() {
+    let store = store_of("0.6/search");
+    let parts = [
+        "known bug: the new log is synced too late",
+        "this seed has --set size=1",
+        "copies of disks: 4 states tested",
+        "settings not reached: size=2",
+        "this one never shows",
+    ];
+    assert_says(checker("summary").arg(store.path().join("run")), 1, &parts);
+}
+
+#[test]
+fn accepted_seed_of_0_6_stays_accepted() {
+    let store = store_of("0.6/accepted");
+    let parts = ["known and accepted: an orderly stop erases the log", "1 seed: 1 accepted"];
+    // The search is vacuous, because its only seed has no `restart-all`.
+    assert_says(checker("summary").arg(store.path().join("run")), 3, &parts);
+}
+
+#[test]
+#[ignore = "slow"]
+fn schedule_file_of_0_6_gives_the_same_steps() {
+    let Some(store) = crate::search::store() else { return };
+    let mut command = run(store.path());
+    command.args("--deterministic --seed 1 --concurrency 2 --rate 8 --keys 1".split(' '));
+    command.arg("--schedule").arg(pinned("0.6", "schedule.txt"));
+    assert_says(&mut command, 3, &["line 14 had no effect"]);
+
+    let now = read_json(&store.path().join("latest/test.json"));
+    let then = read_json(&pinned("0.6", "written/test.json"));
+    assert_eq!(now["schedule"], then["schedule"]);
+}
+
+/// Compares the plans, because a field that is no longer read causes no error.
+fn assert_replay_keeps_the_plan(sample: &str, code: i32, parts: &[&str]) {
+    let store = store_of(sample);
+    let dir = store.path().join("run");
+    let then = read_json(&dir.join("test.json"));
+    let mut replay = checker("run --store");
+    replay.arg(store.path()).arg("--replay").arg(&dir);
+    if then["system"].is_null() {
+        replay.arg("--node-bin").arg(node());
+    }
+    let said = assert_says(&mut replay, code, parts);
+
+    let named = said.lines().find_map(|line| line.split_once("history, results and logs: "));
+    let now = read_json(&Path::new(named.expect("it names its directory").1).join("test.json"));
+    let mut gone = &keys(&then, "") - &keys(&now, "");
+    // A replay belongs to no campaign.
+    gone.remove("/campaign");
+    assert!(gone.is_empty(), "{sample}: {gone:?} are gone");
+    for key in ["schedule", "requests", "final_crash"] {
+        assert_eq!(now[key], then[key], "{sample}: {key}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn described_runs_of_0_6_are_replayed_with_the_same_plans() {
+    if crate::search::store().is_none() || crate::systems::python(Path::new(".")).is_none() {
+        return;
+    }
+    let crash = ["power-loss one: n1, at: sync log", "known bug: the new log"];
+    assert_replay_keeps_the_plan("0.6/shrunk", 1, &crash);
+    let hang = ["n2 waits for n1", "its supervisor restarted it"];
+    assert_replay_keeps_the_plan("0.6/roles", 4, &hang);
+    assert_replay_keeps_the_plan("0.6/plans/outages", 0, &["known and accepted"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn storms_of_0_6_are_replayed_with_the_same_plans() {
+    if crate::search::store().is_none() {
+        return;
+    }
+    for sample in ["0.6/plans/slow-leader", "0.6/plans/stall", "0.6/plans/survey"] {
+        assert_replay_keeps_the_plan(sample, 0, &[]);
     }
 }
