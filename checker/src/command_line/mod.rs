@@ -109,7 +109,7 @@ pub enum Command {
 
     /// Test a description: start the system, use it, kill its leader
     ///
-    /// Runs one operation of each kind, kills and restarts the leader, and reports each step.
+    /// Runs one operation of each kind, kills and restarts the leader and a node of each role, and reports each step.
     /// Exits with 1 if a step fails.
     Try(TryLine),
 

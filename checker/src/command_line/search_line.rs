@@ -25,7 +25,7 @@ const OTHER: &str = "Other options of `checker run`";
 ///
 /// Runs deterministic seeds on all cores, for five minutes. Each seed has its own nodes, load and faults. The
 /// faults are short, follow elections and writes, and make messages late. The first finding of each cause is
-/// replayed and shrunk. Of the other seeds, only counts remain. Needs no option.
+/// replayed and shrunk. Only three seeds of each cause keep their files. Needs no option.
 #[derive(Args)]
 #[command(after_long_help = [manual::SEARCH, manual::CODES].concat())]
 pub struct SearchLine {
