@@ -2,12 +2,12 @@
 
 use super::samples::{Sample, all};
 use super::{Any, AnyRequest, GROUP, N1, N2, NAMES, keys, packer, sealed};
-use quorate_client::internal::Stream;
+use quorate_client::internal::{INQUIRY, Stream, WriteState, flip_number};
 use quorate_client::wire::{
     CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, Introduction, NodeId, Packet, PacketKind,
     Reassembly, Relay, ResponseBody, Tokens, challenge,
 };
-use quorate_client::wire::{Known, Response, Version};
+use quorate_client::wire::{Known, Request, RequestBody, Response, Version};
 use quorate_core::protocol::DiskId;
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -176,6 +176,27 @@ fn packet_of_several_frames_equals_its_golden_file() {
 }
 
 #[test]
+fn inquiry_and_the_states_of_a_write_equal_their_golden_files() {
+    let client = NAMES.0;
+    let number = flip_number(7);
+    let mut of_client = packer(PacketKind::Request, DATAGRAM_BYTES);
+    let inquiry = Request { client, number, group: GROUP, body: RequestBody::Write(INQUIRY) };
+    of_client.request(&inquiry).expect("it is small enough");
+    let layout = format!("{HEADER}, {TOKEN}, {FRAME}, client 8, number 8, entry *");
+    golden("Request: the state of write 7", "inquiry", &sealed(&mut of_client), &[layout]);
+
+    let mut of_node = packer(PacketKind::Response, DATAGRAM_BYTES);
+    let mut datagrams = Vec::new();
+    for state in [WriteState::Pending, WriteState::Refused, WriteState::Unknown] {
+        let response = Response { client, number, group: GROUP, body: state.encode() };
+        of_node.response(&response).expect("it is small enough");
+        datagrams.extend(sealed(&mut of_node));
+    }
+    let layouts = vec![format!("{HEADER}, {FRAME}, client 8, number 8, body *"); 3];
+    golden("Response: write 7 is pending, refused, unknown", "write-states", &datagrams, &layouts);
+}
+
+#[test]
 fn challenge_equals_its_golden_file() {
     let address = "192.0.2.1:7000".parse().expect("an address");
     let token = Tokens::new([7; 32]).token(address, 1);
@@ -222,6 +243,7 @@ fn every_golden_file_belongs_to_a_test() {
         .iter()
         .map(|s| s.file)
         .chain(["fragment", "batch", "challenge", "introduction", "segment", "ack"])
+        .chain(["inquiry", "write-states"])
         .map(path)
         .collect();
     let dir = path("").with_file_name("");
