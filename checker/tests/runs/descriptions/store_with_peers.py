@@ -24,7 +24,7 @@ while not any(is_running(node) for node in ["n1", "n2", "n3"] if node != NODE):
 for line in sys.stdin:
     request = json.loads(line)
     key, value = request["value"]
-    shared = Path("..", key)
+    shared = Path("../..", key)
     if request["f"] == "write":
         Path("latest").write_text(value)
         new = shared.with_suffix(f".{NODE}")
