@@ -385,6 +385,22 @@ fn large_values_fill_a_link_of_limited_rate_without_an_election() {
     }
 }
 
+/// Which datagrams a full queue drops depends on their phase, so a single latency may pass by chance.
+#[test]
+#[ignore = "slow"]
+fn short_queue_rarely_causes_an_election() {
+    let mut failed_latencies_us = Vec::new();
+    for latency_us in (8_000..12_000).step_by(130) {
+        let path = Path { mbit_per_s: 2, queue_us: 20_000, latency_us, ..LOCAL };
+        let (used, _, elections) = use_of_link(path);
+        if used <= 0.7 || elections > 1 {
+            failed_latencies_us.push(latency_us);
+        }
+    }
+    println!("elections or a low rate at {failed_latencies_us:?}");
+    assert!(failed_latencies_us.len() <= 2);
+}
+
 /// The same check fails for the fragments of release 0.4, so it can fail.
 #[test]
 #[ignore = "slow"]

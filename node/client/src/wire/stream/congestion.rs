@@ -51,6 +51,10 @@ pub struct Congestion {
     round_end: u64,
     /// The share of recent segments that were lost.
     loss_share: f64,
+    /// Whether the present slow start has met a queue. That may be empty again when its overflow is noticed.
+    has_start_met_queue: bool,
+    /// Whether a segment was lost behind a queue. That queue may be short, and would drop heartbeats if it filled again.
+    has_overflowed: bool,
     /// When all bytes so far would have been sent at the pacing rate.
     paced_until: Option<Instant>,
     /// None unless a loss has caused the last reduction.
@@ -78,6 +82,8 @@ impl Congestion {
             queueing: Queueing::default(),
             round_end: 0,
             loss_share: 0.0,
+            has_start_met_queue: false,
+            has_overflowed: false,
             paced_until: None,
             undo: None,
         }
@@ -105,7 +111,7 @@ impl Congestion {
         }
         if self.is_in_slow_start() {
             self.window_bytes += size_bytes;
-        } else {
+        } else if !(self.has_overflowed && self.queueing.builds_own_queue()) {
             self.window_bytes += (self.datagram_bytes * size_bytes).div_ceil(self.window_bytes);
         }
         self.window_bytes = self.window_bytes.min(SPAN_BYTES_MAX as usize);
@@ -115,6 +121,7 @@ impl Congestion {
     pub fn note_loss(&mut self, packet: u64, next_packet: u64, round_trip: Option<Duration>) {
         let Congestion { window_bytes, threshold_bytes, recovery_end, loss_share, .. } = *self;
         self.loss_share += (1.0 - self.loss_share) * LOSS_WEIGHT;
+        self.has_overflowed |= self.has_start_met_queue || self.queueing.shows_queue();
         let tolerant_bytes = round_trip.map_or(0, |round_trip| self.tolerant_bytes(round_trip));
         if packet >= self.recovery_end && self.window_bytes > tolerant_bytes {
             self.reduce(tolerant_bytes.max(self.window_bytes / 2), next_packet);
@@ -166,6 +173,7 @@ impl Congestion {
     /// Adds the round-trip time of `packet`.
     pub fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
         self.queueing.add_sample(sample);
+        self.has_start_met_queue |= self.is_in_slow_start() && self.queueing.shows_queue();
         self.window_bytes = self.window_bytes.max(self.minimum_bytes());
         if packet < self.round_end {
             return;
@@ -211,6 +219,7 @@ impl Congestion {
         self.window_bytes = window_bytes.max(self.minimum_bytes());
         self.threshold_bytes = self.window_bytes;
         self.recovery_end = next_packet;
+        self.has_start_met_queue = false;
         self.undo = None;
     }
 
@@ -219,7 +228,7 @@ impl Congestion {
         if self.loss_share >= TOLERATED_LOSS {
             return 0;
         }
-        if self.queueing.is_long_empty_path(round_trip) {
+        if self.queueing.is_long_empty_path(round_trip) && !self.has_start_met_queue {
             return LONG_PATH_DATAGRAMS * self.datagram_bytes;
         }
         let share = FAST_ROUND_TRIP.div_duration_f64(round_trip.max(FAST_ROUND_TRIP));
@@ -308,7 +317,7 @@ mod tests {
         assert_eq!(congestion.window_bytes(), 1_000);
 
         (0..200).for_each(|_| congestion.note_arrival(1_000, Instant::now()));
-        congestion.grow(1_000, 500);
+        congestion.note_delay(round_trip, 500, 501);
         assert_eq!(congestion.window_bytes(), 2_000);
     }
 

@@ -125,6 +125,12 @@ impl Queueing {
         self.latest_delay.saturating_sub(self.base_delay) >= jitter
     }
 
+    /// Whether the stream is alone on its path, and the latest sample shows the start of a queue.
+    pub fn builds_own_queue(&self) -> bool {
+        let added_max = HARMLESS_DELAY.max(self.shared_delay) / 4 + 2 * self.wake_delay;
+        !self.is_shared && self.latest_delay.saturating_sub(self.shared_delay) > added_max
+    }
+
     /// Whether the sender must use its smallest window in this round trip.
     pub fn is_draining(&self) -> bool {
         self.undrained_delay.is_some()
