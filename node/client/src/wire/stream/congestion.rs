@@ -68,6 +68,7 @@ struct Undo {
     threshold_bytes: usize,
     recovery_end: u64,
     loss_share: f64,
+    has_overflowed: bool,
     /// The packets from before the reduction that still count as lost. Never empty.
     lost_packets: BTreeSet<u64>,
 }
@@ -119,7 +120,14 @@ impl Congestion {
 
     /// Halves the window for a lost packet, at most once in a round trip. `next_packet`: the next to be sent.
     pub fn note_loss(&mut self, packet: u64, next_packet: u64, round_trip: Option<Duration>) {
-        let Congestion { window_bytes, threshold_bytes, recovery_end, loss_share, .. } = *self;
+        let Congestion {
+            window_bytes,
+            threshold_bytes,
+            recovery_end,
+            loss_share,
+            has_overflowed,
+            ..
+        } = *self;
         self.loss_share += (1.0 - self.loss_share) * LOSS_WEIGHT;
         self.has_overflowed |= self.has_start_met_queue || self.queueing.shows_queue();
         let tolerant_bytes = round_trip.map_or(0, |round_trip| self.tolerant_bytes(round_trip));
@@ -131,6 +139,7 @@ impl Congestion {
                 threshold_bytes,
                 recovery_end,
                 loss_share,
+                has_overflowed,
                 lost_packets,
             });
         } else if let Some(undo) = &mut self.undo
@@ -149,6 +158,7 @@ impl Congestion {
             self.threshold_bytes = self.threshold_bytes.max(undo.threshold_bytes);
             self.recovery_end = undo.recovery_end;
             self.loss_share = self.loss_share.min(undo.loss_share);
+            self.has_overflowed = undo.has_overflowed;
             self.undo = None;
         }
     }
@@ -319,6 +329,18 @@ mod tests {
         (0..200).for_each(|_| congestion.note_arrival(1_000, Instant::now()));
         congestion.note_delay(round_trip, 500, 501);
         assert_eq!(congestion.window_bytes(), 2_000);
+    }
+
+    #[test]
+    fn false_loss_behind_a_queue_is_no_overflow() {
+        let round_trip = Duration::from_millis(16);
+        let mut congestion = Congestion::new(1_000);
+        congestion.note_delay(Duration::from_millis(1), 0, 1);
+        congestion.note_delay(round_trip, 1, 2);
+        congestion.note_loss(2, 10, Some(round_trip));
+        assert!(congestion.has_overflowed);
+        congestion.note_late(2);
+        assert!(!congestion.has_overflowed);
     }
 
     #[test]
