@@ -197,18 +197,17 @@ impl Tester<'_> {
         if let Some(hint) = symptom.map(|symptom| Hint { crash, point, symptom })
             && !self.request.is_known(&hint)
         {
+            // A node may refuse the final files of a disk that has failed.
             if !is_slow
+                && !self.has_disk_failure()
                 && self.controlled_nodes.insert(id)
                 && let Some(cause) = self.symptom_on(id, &self.final_states[&id], None)?
             {
-                // A node may refuse the files of a disk that has failed.
-                if !self.has_disk_failure() {
-                    self.omit(
-                        id,
-                        format!("even on intact files, a start without peers gives: {cause}"),
-                    );
-                    return Ok(());
-                }
+                self.omit(
+                    id,
+                    format!("even on intact files, a start without peers gives: {cause}"),
+                );
+                return Ok(());
             }
             self.request.failed_points.insert(hint.point.clone());
             self.report.hints.push(hint);
