@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Measures how many real, since-fixed bugs of other projects a search finds in a given processor time.
 
-Each case of scripts/real-bugs/cases.tsv gets one search on one core. The case is found if an accusation, with the
-logs of its nodes, matches the column `sign`. Other accusations are counted, and the search goes on. Do not tune the
-search on the set held-out.
+Each case of scripts/real-bugs/cases.tsv gets a search on one core; cases with the same system and packages share it.
+A case is found if an accusation, with the logs of its nodes, matches the column `sign`. Other accusations are counted,
+and the search goes on. Do not tune the search on the set held-out.
 
 Installs the packages of the cases without root. Needs Debian 12, pip, cargo, cc, micromamba and curl. Exits with 1 if
 the sign of a bug shows in its fixed version, and with 2 if it cannot measure.
@@ -56,8 +56,9 @@ Case = dict[str, str]
 
 @dataclass
 class Score:
-    """The runs of one search so far."""
+    """The runs of a search until it has found one case."""
 
+    case: Case
     seconds: float = 0
     is_found: bool = False
     verdicts: list[str] = field(default_factory=list)
@@ -147,34 +148,41 @@ def finished_runs(store: Path) -> list[dict[str, Any]]:
     return runs
 
 
-def add_new_runs(score: Score, store: Path, sign: str) -> None:
+def add_new_runs(score: Score, store: Path) -> None:
     for run in finished_runs(store)[len(score.verdicts) :]:
         score.verdicts.append(run["verdict"])
         if run["verdict"] not in ACCUSATIONS:
             continue
         logs = [log.read_text(errors="replace") for log in (store / run["dir"]).glob("nodes/*/node.log")]
         text = "\n".join([f"verdict {run['verdict']}", run.get("reason", ""), run.get("text", ""), *logs])
-        if re.search(sign, text):
+        if re.search(score.case["sign"], text):
             score.is_found = True
         else:
             score.other_accusations += 1
 
 
-def measure(options: argparse.Namespace, case: Case, packages: str, work: Path) -> Score:
+def measure(options: argparse.Namespace, cases: list[Case], packages: str, work: Path) -> list[Score]:
+    """Runs one search for cases of the same system."""
+    case = cases[0]
     store = Path(tempfile.mkdtemp(prefix=f"{case['case']}-", dir=work))
     output = store / "output.txt"
     command = [str(options.bin.resolve() / "checker"), "search", *shlex.split(case["system"])]
     command += ["--no-shrink", "--for", "10h", "--jobs", "1", "--seed", str(options.seed), "--store", str(store)]
     variables = {"PATH": install(packages, options.cache)}
 
-    score = Score()
+    scores = [Score(each) for each in cases]
+    missing = scores
+    seconds = 0.0
     with open(output, "w", encoding="utf-8") as file:
         search = subprocess.Popen(command, cwd=CASES, env=variables, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     try:
-        while search.poll() is None and score.seconds < options.seconds and not score.is_found:
+        while search.poll() is None and seconds < options.seconds and missing:
             time.sleep(0.5)
-            score.seconds = max(score.seconds, processor_seconds(search.pid))
-            add_new_runs(score, store, case["sign"])
+            seconds = max(seconds, processor_seconds(search.pid))
+            for score in missing:
+                score.seconds = seconds
+                add_new_runs(score, store)
+            missing = [score for score in missing if not score.is_found]
     finally:
         search.send_signal(signal.SIGINT)
         try:
@@ -183,16 +191,20 @@ def measure(options: argparse.Namespace, case: Case, packages: str, work: Path) 
             search.kill()
 
     # The interrupted seed counts if it had already failed.
-    add_new_runs(score, store, case["sign"])
-    if search.wait() == BAD_ARGUMENTS or (score.seconds < options.seconds and not score.verdicts):
+    for score in missing:
+        add_new_runs(score, store)
+    if search.wait() == BAD_ARGUMENTS or (seconds < options.seconds and not scores[0].verdicts):
         raise ValueError(f"{case['case']}: {output.read_text()}")
-    return score
+    return scores
 
 
 def main() -> int:
     options = parse_arguments()
     version = "fixed" if options.fixed else "buggy"
     cases = [case for case in read_cases(options.cases) if case[version] != NO_PACKAGE]
+    searches: dict[tuple[str, str], list[Case]] = {}
+    for case in cases:
+        searches.setdefault((case["system"], case[version]), []).append(case)
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
 
     print(f"first seed {options.seed}, {options.seconds:g} processor seconds for each case")
@@ -201,12 +213,12 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as temporary:
         work = (options.keep or Path(temporary)).resolve()
         work.mkdir(parents=True, exist_ok=True)
-        for case in cases:
-            score = measure(options, case, case[version], work)
-            found += score.is_found
-            result = "found" if score.is_found else "-"
-            counts = f"{score.seconds:8.1f}{len(score.verdicts):6}{score.other_accusations:19}"
-            print(f"{case['case']:24}{result:8}{counts}", flush=True)
+        for (_, packages), sharing in searches.items():
+            for score in measure(options, sharing, packages, work):
+                found += score.is_found
+                result = "found" if score.is_found else "-"
+                counts = f"{score.seconds:8.1f}{len(score.verdicts):6}{score.other_accusations:19}"
+                print(f"{score.case['case']:24}{result:8}{counts}", flush=True)
 
     print(f"found {found} of {len(cases)}")
     return int(options.fixed and found > 0)
