@@ -89,8 +89,7 @@ impl Relay<'_> {
         let failover_ms = options.interval_ms;
         // Replies that are still on their way must not count as writes of the next leader.
         let gap_ms = GAP_MS_MIN.max(failover_ms / 6);
-        // Nodes whose votes the checker can read all talk to each other, so their leader is not the busiest.
-        let leader = if options.sees_votes { Target::Leader } else { Target::One };
+        let leader = self.storm.leader();
         let shape = if options.sees_votes && options.nodes.len() < 5 {
             Shape::Leader
         } else {

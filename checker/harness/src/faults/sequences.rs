@@ -5,6 +5,7 @@ use quorate_lab::internal::{Late, Lateness};
 
 use super::aim::{Shape, Target};
 use super::fault::Fault;
+use super::kinds::disk::{ERROR, SLOW, stalling};
 use super::kinds::kill::KILL;
 use super::kinds::late;
 use super::kinds::links::fixed_delay;
@@ -19,6 +20,9 @@ const MISSED_WRITES: u16 = 120;
 
 /// The number of times that a storm slows its busiest node down.
 const SLOWDOWNS: usize = 9;
+
+/// The longest sync around a failed call. The failure waits only briefly for the next call.
+const SYNC_MS_MAX: u64 = 150;
 
 impl Storm<'_> {
     /// A node is cut off for many writes. The others restart meanwhile, and so forget the entries that they had kept
@@ -75,6 +79,25 @@ impl Storm<'_> {
         );
         schedule.steps.insert(0, latency);
         schedule
+    }
+
+    /// A write or sync of the leader fails. All syncs are slow meanwhile, so that the followers have several entries
+    /// that are not yet committed.
+    pub fn draw_failed_call(&self, random: &mut Rng) -> Schedule {
+        let heal_ms = GAP_MS_MIN + self.failovers(random, 0.2..=0.5);
+        let mut steps = Vec::new();
+        if self.options.kinds.contains(&SLOW) {
+            let sync_ms = self.failovers(random, 0.01..=0.08).min(SYNC_MS_MAX);
+            let slow = stalling(Fault::new(SLOW).at(Target::All), sync_ms as u16);
+            steps.push(self.step(1..=heal_ms, slow, Cause::Writes(1), random));
+        }
+
+        let writes = Cause::Writes(random.u16(1..=3));
+        let error = Fault::new(ERROR).at(self.leader());
+        let mut failure = self.step(GAP_MS_MIN..=heal_ms, error, writes, random);
+        trigger_of(&mut failure).prefers_busiest = true;
+        steps.push(failure);
+        Schedule { steps }
     }
 
     fn draw_slowdown(&self, random: &mut Rng) -> Schedule {

@@ -375,6 +375,12 @@ impl Storm<'_> {
         step
     }
 
+    /// The target at which a step that prefers the busiest node strikes the leader.
+    pub(super) fn leader(&self) -> Target {
+        // Nodes whose votes the checker can read all talk to each other, so their leader is not the busiest.
+        if self.options.sees_votes { Target::Leader } else { Target::One }
+    }
+
     pub(super) fn step(
         &self,
         time_ms: RangeInclusive<u64>,

@@ -32,6 +32,7 @@ const SHORT_FAULTS: usize = 3;
 const CRASH_ROUNDS: usize = 6;
 const CRASH_ROUNDS_ALONE: usize = 9;
 const LONG_FAULTS: usize = 4;
+const FAILED_CALLS: usize = 5;
 
 /// The kinds that strike at crash points, with their weights. A rare call may come only once in a seed, and a
 /// power loss there leaves more different states than a kill.
@@ -57,6 +58,7 @@ impl SearchPlanner<'_> {
             Style::SlowLeader => {
                 self.sequence_kinds().contains(&DELAY) && self.uses(Technique::LateMessages)
             }
+            Style::FailingDisks => self.sequence_kinds().contains(&ERROR),
             Style::Contention => self.has_contention(),
             Style::CrashPoints => !self.crash_kinds().is_empty(),
             Style::LargeData => self.base.workload.has_clients(),
@@ -111,10 +113,14 @@ impl SearchPlanner<'_> {
                 )
             }
             Style::LongFaults => self.draw_long_faults(plan, random),
-            Style::CatchUp | Style::SlowLeader if self.has_faults_for(style) => {
+            Style::CatchUp | Style::SlowLeader | Style::FailingDisks
+                if self.has_faults_for(style) =>
+            {
                 self.draw_sequences(plan, style, random)
             }
-            Style::CatchUp | Style::SlowLeader | Style::Contention => Schedule::default(),
+            Style::CatchUp | Style::SlowLeader | Style::FailingDisks | Style::Contention => {
+                Schedule::default()
+            }
             Style::NarrowLinks => self.draw_narrow_links(plan, random),
         }
     }
@@ -156,17 +162,24 @@ impl SearchPlanner<'_> {
             return Vec::new();
         }
         let mut kinds = self.storm_kinds();
+        if self.survives_quick_kills() {
+            kinds.extend(self.allowed(base, &[ERROR]));
+        }
         kinds.retain(|kind| base.requests_of(*kind).iter().any(|request| request.aim.is_none()));
         kinds
     }
 
-    fn draw_sequences(&self, plan: &Plan, style: Style, random: &mut Rng) -> Schedule {
+    fn draw_sequences(&self, plan: &mut Plan, style: Style, random: &mut Rng) -> Schedule {
         let options = self.options(plan, self.sequence_kinds());
         let storm = self.storm(&options, Pace::Events);
-        if style == Style::SlowLeader {
-            storm.draw_slowdowns(random)
-        } else {
-            storm.draw_catch_up(random)
+        match style {
+            Style::SlowLeader => storm.draw_slowdowns(random),
+            Style::FailingDisks => {
+                let rounds =
+                    Vec::from_iter((0..FAILED_CALLS).map(|_| storm.draw_failed_call(random)));
+                join(plan, rounds, options.interval_ms / 4)
+            }
+            _ => storm.draw_catch_up(random),
         }
     }
 

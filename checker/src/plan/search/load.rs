@@ -100,6 +100,7 @@ impl SearchPlanner<'_> {
             |per_failover: u64| (1000 * per_failover).div_ceil(failover_of(plan)) as u32;
         let (rate, reader_rate) = match style {
             Style::CatchUp => (per_second(40), per_second(1)),
+            Style::FailingDisks => (per_second(60), per_second(1)),
             // Only a read at the deposed leader shows that it has missed a write.
             Style::SlowLeader => (per_second(5), per_second(20)),
             Style::Contention => (CONTENTION_RATE, 1),
@@ -109,11 +110,13 @@ impl SearchPlanner<'_> {
             plan.rate = rate;
             search_of(plan).reader_rate = Some(reader_rate);
         }
-        if !self.fixed.keys && style != Style::CatchUp {
+        if !self.fixed.keys && matches!(style, Style::SlowLeader | Style::Contention) {
             plan.keys = 1;
         }
-        if style == Style::Contention {
+        if matches!(style, Style::FailingDisks | Style::Contention) {
             self.set_nodes(plan, plan.nodes, 4);
+        }
+        if style == Style::Contention {
             // A stale read that the system documents must not hide a race of writes.
             plan.ends_at_violation = false;
         }
@@ -147,7 +150,9 @@ impl SearchPlanner<'_> {
         let workloads = self.workloads();
         match style {
             Style::Workload(workload) => return workload,
-            Style::Outages(_) | Style::CatchUp | Style::SlowLeader => return self.base.workload,
+            Style::Outages(_) | Style::CatchUp | Style::SlowLeader | Style::FailingDisks => {
+                return self.base.workload;
+            }
             Style::Contention if workloads.contains(&&REGISTER) => return &REGISTER,
             // Only there can large values replace each other.
             Style::LargeData | Style::NarrowLinks if workloads.contains(&&REGISTER) => {

@@ -33,6 +33,8 @@ pub(crate) enum Style {
     CatchUp,
     /// Consecutive faults at the busiest node, with a latency of more than a failover.
     SlowLeader,
+    /// Writes and syncs of the leader fail while several requests wait for them.
+    FailingDisks,
     /// Many conditional writes of one key, without faults.
     Contention,
 }
@@ -55,6 +57,7 @@ impl Style {
             Style::Outages(_) => "outages of roles",
             Style::CatchUp => "catch-up",
             Style::SlowLeader => "slow leader",
+            Style::FailingDisks => "failing disks",
             Style::Contention => "contention",
         }
     }
@@ -83,9 +86,10 @@ impl SearchPlanner<'_> {
     /// The styles of the seeds from 1 on, the cheap ones first; at least one. They do not depend on the survey.
     pub fn rotation(&self) -> Vec<Style> {
         use Pace::{Clock, Events, Relay, RestartRelay};
-        use Style::{CrashPoints, FiveNodes, LargeData, LongFaults, NarrowLinks, Spaced, Storm};
-
-        use Style::{CatchUp, Contention, SlowLeader};
+        use Style::{
+            CatchUp, Contention, CrashPoints, FailingDisks, FiveNodes, LargeData, LongFaults,
+            NarrowLinks, SlowLeader, Spaced, Storm,
+        };
 
         let mut workloads = Vec::from_iter(self.workloads().into_iter().map(Style::Workload));
         let (before, after): (&[Style], &[Style]) = if self.base.nodes == 1 {
@@ -95,7 +99,7 @@ impl SearchPlanner<'_> {
             )
         } else {
             (
-                &[workloads.remove(0), Storm(Relay), CatchUp, Storm(RestartRelay), Contention],
+                &[workloads.remove(0), Contention, Storm(Relay), CatchUp, Storm(RestartRelay)],
                 &[
                     Storm(Clock),
                     Storm(Events),
@@ -126,7 +130,8 @@ impl SearchPlanner<'_> {
             // The relays have drawn from the workloads with weights. The others have had no seed yet.
             let is_drawn = |style: &Style| matches!(style, Style::Workload(workload) if workload.hooks.search_weights.is_some());
             workloads.sort_by_key(is_drawn);
-            workloads.insert(workloads.partition_point(|style| !is_drawn(style)), SlowLeader);
+            let first_drawn = workloads.partition_point(|style| !is_drawn(style));
+            workloads.splice(first_drawn..first_drawn, [SlowLeader, FailingDisks]);
         }
         let mut styles = [&outages, before, &workloads, after].concat();
         styles.retain(|style| self.has_faults_for(*style));
@@ -190,7 +195,9 @@ impl SearchPlanner<'_> {
 
     /// The style, or the one that replaces it because of what the survey has found.
     pub(super) fn possible(&self, style: Style) -> Style {
-        if matches!(style, Style::CatchUp | Style::SlowLeader) && self.machine.failover.is_none() {
+        if matches!(style, Style::CatchUp | Style::SlowLeader | Style::FailingDisks)
+            && self.machine.failover.is_none()
+        {
             return self.possible(Style::Storm(Pace::Clock));
         }
         let Some(mut pace) = style.pace() else { return style };

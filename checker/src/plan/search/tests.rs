@@ -156,9 +156,9 @@ fn system_that_need_not_survive_the_loss_of_all_nodes_gets_no_quick_kills() {
     assert!(with_kills.iter().all(|seed| !seed.has_storm() && seed.nemesis_interval_ms >= 5_000));
 }
 
-/// The runs of the first 34 seeds, which are a whole rotation of each system.
+/// The runs of the first 35 seeds, which are a whole rotation of each system.
 fn rotation(options: &str, failover: Option<Failover>) -> Vec<Plan> {
-    plans(options, failover, 1, 34)
+    plans(options, failover, 1, 35)
 }
 
 fn style(seed: &Plan) -> String {
@@ -180,6 +180,7 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         "contention",
         "crash points",
         "event storms",
+        "failing disks",
         "five nodes",
         "large data",
         "long faults",
@@ -329,6 +330,26 @@ fn each_style_tests_copies_for_the_crashes_that_the_test_allows() {
     );
     assert_eq!(crashes("--nemesis partition --disk strict"), []);
     assert_eq!(crashes("tests/plans/memory.toml"), []);
+}
+
+#[test]
+fn disk_fails_during_slow_syncs_if_the_test_leaves_the_aim_open() {
+    let failing = |options| {
+        let mut seeds = plans(options, Some(failover(300)), 1, 8).into_iter();
+        seeds.find(|seed| style(seed) == "failing disks")
+    };
+    let seed = failing("").expect("it has an early turn");
+    let [slow, error, next, ..] = &seed.schedule.steps[..] else { panic!("{:?}", seed.schedule) };
+    assert_eq!([slow, error].map(|step| step.fault.kind().name), ["disk-slow", "disk-error"]);
+    assert!(slow.at_ms < error.at_ms && error.at_ms < slow.heal_ms);
+    assert!(seed.search.as_ref().unwrap().calms_ms[0] <= next.at_ms, "the node recovers first");
+
+    assert_eq!(failing("--nemesis disk-error").unwrap().nemesis, [ERROR]);
+    for options in
+        ["--nemesis disk-error:n2", "--nemesis all,-disk-error", "tests/plans/memory.toml"]
+    {
+        assert!(failing(options).is_none(), "{options}");
+    }
 }
 
 #[test]

@@ -32,7 +32,7 @@ impl SearchPlanner<'_> {
             let kind = step.fault.kind();
             if replaces_kills && [KILL, RESTART_ALL].contains(&kind) && !named.contains(&kind) {
                 step.fault = terminate::in_place_of(&step.fault);
-            } else if kind == SLOW && random.u8(..3) == 0 {
+            } else if kind == SLOW && style != Style::FailingDisks && random.u8(..3) == 0 {
                 stall(plan, step, random);
             }
         }
