@@ -206,6 +206,8 @@ int main(int count, char **arguments) {
 #ifdef RAFT_VERSION_MAJOR
     // With such small segments, later releases would take the disk for full.
     raft_set_capacity_threshold(&raft, 0);
+    // Their own seed comes from the clocks alone, so nodes that start together would split every vote.
+    raft_seed(&raft, uv_hrtime() + number);
 #endif
     raft_set_snapshot_threshold(&raft, entries);
     raft_set_snapshot_trailing(&raft, 2 * entries);
