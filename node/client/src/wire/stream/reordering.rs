@@ -28,7 +28,7 @@ impl Reordering {
     pub fn note_late(&mut self, age: Duration, round_trip: Option<Duration>) {
         let round_trip = round_trip.unwrap_or(age);
         let lateness = age.saturating_sub(round_trip);
-        let margin = (lateness * 3 / 2).min(round_trip.max(SHORT_PATH_MARGIN_MAX));
+        let margin = (lateness * 3 / 2).min(margin_max(round_trip));
         self.margin = self.margin.max(Some(margin));
         self.period_margin = self.period_margin.max(Some(margin));
     }
@@ -47,7 +47,27 @@ impl Reordering {
     }
 
     /// Returns how much longer an overtaken packet may take; none if the path keeps the order.
-    pub fn margin(&self) -> Option<Duration> {
-        self.margin
+    pub fn margin(&self, round_trip: Option<Duration>) -> Option<Duration> {
+        // The path may have become much shorter since the late packet.
+        Some(self.margin?.min(margin_max(round_trip.unwrap_or_default())))
+    }
+}
+
+fn margin_max(round_trip: Duration) -> Duration {
+    round_trip.max(SHORT_PATH_MARGIN_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn margin_shrinks_with_the_round_trip() {
+        let ms = Duration::from_millis;
+        let mut reordering = Reordering::default();
+        reordering.note_late(ms(1_200), Some(ms(800)));
+        assert_eq!(reordering.margin(Some(ms(800))), Some(ms(600)));
+        assert_eq!(reordering.margin(Some(ms(200))), Some(ms(200)));
+        assert_eq!(reordering.margin(Some(ms(2))), Some(ms(50)));
     }
 }

@@ -375,7 +375,7 @@ impl<Label> Sender<Label> {
             }
             segment.note_overtaken();
 
-            let margin = self.reordering.margin();
+            let margin = self.reordering.margin(self.round_trip.smoothed());
             let due = segment.time + self.round_trip.loss_delay() + margin.unwrap_or_default();
             let may_be_late = margin.is_some() || segment.packet + REORDERING_MAX > packet;
             if may_be_late && now < due {
