@@ -81,11 +81,14 @@ impl Redis {
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 let mut redis = Redis::open(node, timeout)?;
                 // A master that has just restarted may have been replaced, which only a Sentinel knows.
-                let is_single = !HAS_SEEN_SENTINEL.load(Ordering::Relaxed) && redis.is_master()?;
-                return if is_single {
+                return if HAS_SEEN_SENTINEL.load(Ordering::Relaxed) {
+                    Err(io::Error::other(format!("Sentinel: {error}")))
+                } else if redis.is_master()? {
                     Ok(redis)
                 } else {
-                    Err(io::Error::other(format!("Sentinel: {error}")))
+                    Err(io::Error::other(format!(
+                        "{node} is not a master, and has no Sentinel: {error}"
+                    )))
                 };
             }
             sentinel => sentinel?,
