@@ -57,13 +57,18 @@ impl Output<'_> {
                     Some(message) => format!("its log says: {message:.QUOTED_CHARS_MAX$}"),
                     None => String::from("see its log"),
                 };
+                let signal = crash_signal(status)
+                    .map(|name| format!(", probably {name}"))
+                    .unwrap_or_default();
                 let role = self.policy.roles.suffix(&[*node]);
                 if self.record.has(&Fact::SupervisedExit { node: *node, status: status.clone() }) {
                     return format!(
-                        "node {node}{role} is in a crash loop: it still exits after {timeout_s} s without a fault: {status}; {why}"
+                        "node {node}{role} is in a crash loop: it still exits after {timeout_s} s without a fault: {status}{signal}; {why}"
                     );
                 }
-                format!("node {node}{role} ended unexpectedly {when} the load: {status}; {why}")
+                format!(
+                    "node {node}{role} ended unexpectedly {when} the load: {status}{signal}; {why}"
+                )
             }
             Fact::NodeUnresponsive { node } => format!("node {node} did not serve"),
             Fact::NodeSilent { node, since_ns, error, .. } if self.policy.has_outside_faults => {
@@ -352,4 +357,28 @@ fn of_missing_failover(fault: &InjectedFault, has_roles: bool) -> String {
         seconds(fault.record.started),
         fault.record.what
     )
+}
+
+/// The signal of a crash, which shells and the sandbox report as the exit code 128 plus its number.
+fn crash_signal(status: &str) -> Option<&'static str> {
+    use signal_hook::consts::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
+
+    let code: u8 = status.strip_prefix("exit status: ")?.parse().ok()?;
+    let signal = i32::from(code) - 128;
+    let is_crash = [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV].contains(&signal);
+    signal_hook::low_level::signal_name(signal).filter(|_| is_crash)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_exit_codes_of_crashes_get_a_signal() {
+        assert_eq!(crash_signal("exit status: 139"), Some("SIGSEGV"));
+        assert_eq!(crash_signal("exit status: 134"), Some("SIGABRT"));
+        for status in ["exit status: 11", "exit status: 130", "signal: 11 (SIGSEGV)"] {
+            assert_eq!(crash_signal(status), None);
+        }
+    }
 }
