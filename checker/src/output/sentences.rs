@@ -366,7 +366,7 @@ fn crash_signal(status: &str) -> Option<&'static str> {
     let code: u8 = status.strip_prefix("exit status: ")?.parse().ok()?;
     let signal = i32::from(code) - 128;
     let is_crash = [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV].contains(&signal);
-    signal_hook::low_level::signal_name(signal).filter(|_| is_crash)
+    if is_crash { signal_hook::low_level::signal_name(signal) } else { None }
 }
 
 #[cfg(test)]
