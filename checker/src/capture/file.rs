@@ -89,7 +89,16 @@ fn read_frames(file: File, capture: &mut Capture) -> Option<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::capture::{FATES, WriteTarget};
+    use crate::capture::{FATES, Fate, WriteTarget};
+
+    #[test]
+    fn fates_of_0_6_keep_their_meanings() {
+        let comments = include_str!("../../tests/releases/0.6/fates.txt");
+        let fates = Vec::from_iter(comments.lines().map(|comment| {
+            Frame::with_comment(0, Vec::new(), comment).map(|frame| (frame.fate, frame.delay_us))
+        }));
+        assert_eq!(fates, [Some((Fate::Replaced, 0)), Some((Fate::RenameUndone, 12_345))]);
+    }
 
     #[test]
     fn each_fate_is_read_as_it_was_written_and_damage_is_named() {

@@ -412,6 +412,13 @@ fn search_of_0_6_is_summarised_from_its_journal() {
 }
 
 #[test]
+fn false_hints_of_0_6_are_counted() {
+    let store = store_of("0.6/false-hints");
+    let parts = ["4 states tested; 4 failed, but not after a real crash"];
+    assert_says(checker("summary").arg(store.path().join("run")), 0, &parts);
+}
+
+#[test]
 fn accepted_seed_of_0_6_stays_accepted() {
     let store = store_of("0.6/accepted");
     let parts = ["known and accepted: an orderly stop erases the log", "1 seed: 1 accepted"];
@@ -464,6 +471,7 @@ fn described_runs_of_0_6_are_replayed_with_the_same_plans() {
     }
     let crash = ["power-loss one: n1, at: sync log", "known bug: the new log"];
     assert_replay_keeps_the_plan("0.6/shrunk", 1, &crash);
+    assert_replay_keeps_the_plan("0.6/plans/regression", 1, &crash);
     let hang = ["n2 waits for n1", "its supervisor restarted it"];
     assert_replay_keeps_the_plan("0.6/roles", 4, &hang);
     assert_replay_keeps_the_plan("0.6/plans/outages", 0, &["known and accepted"]);

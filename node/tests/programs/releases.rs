@@ -34,6 +34,9 @@ mod terminal_of_6e8fbaa;
 #[path = "../releases/7925483/quorate_terminal.rs"]
 mod terminal_of_7925483;
 
+use node::internal::status::Replica;
+use node::kv::mvcc::{LeaseId, TimerQuery};
+use node::protocol::Index;
 use sample::{Sample, pinned, text};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -204,4 +207,26 @@ fn assert_backup_is_restored(release: &str) {
     let output = sample.kv("restore keys.backup").output().expect("it runs");
     assert!(output.status.success(), "{}", text(&output));
     sample.assert_serves_all_keys();
+}
+
+#[test]
+fn overload_in_a_status_of_0_6_is_read_and_written() {
+    let then: Value = serde_json::from_str(&pinned("0.6", "overload.json")).expect("JSON");
+    let replica: Replica = serde_json::from_value(then.clone()).expect("a replica");
+    assert!(replica.overloaded);
+    assert_eq!(replica.undecided_ms, Some(120));
+
+    let now = serde_json::to_value(replica).expect("JSON");
+    assert!(keys(&then, "").is_subset(&keys(&now, "")), "{now}");
+}
+
+#[test]
+fn query_of_0_6_for_queued_renewals_keeps_its_bytes() {
+    let then = include_bytes!("../releases/0.6/queue-query.bin");
+    let query = TimerQuery { lease: LeaseId::NONE, renewed_at: Index::ZERO };
+    assert_eq!(TimerQuery::decode(then), Ok(query));
+
+    let mut now = Vec::new();
+    query.encode(&mut now);
+    assert_eq!(now, then);
 }
