@@ -153,7 +153,11 @@ def add_new_runs(score: Score, store: Path) -> None:
         score.verdicts.append(run["verdict"])
         if run["verdict"] not in ACCUSATIONS:
             continue
-        logs = [log.read_text(errors="replace") for log in (store / run["dir"]).glob("nodes/*/node.log")]
+        # A search removes most runs of a repeated cause. A sign that excludes words of the logs must require a heading.
+        logs = [
+            f"log of node {log.parent.name}\n{log.read_text(errors='replace')}"
+            for log in (store / run["dir"]).glob("nodes/*/node.log")
+        ]
         text = "\n".join([f"verdict {run['verdict']}", run.get("reason", ""), run.get("text", ""), *logs])
         if re.search(score.case["sign"], text):
             score.is_found = True
