@@ -94,6 +94,17 @@ impl Narrator {
         state.pending.push(Event { time_ns, topic: Topic::Leader(node), text });
     }
 
+    /// Notes the leader that a step at `time_ns` has found. It may be gone before the next poll of its status.
+    pub fn add_leader_of_step(&self, time_ns: u64, node: NodeId) {
+        let is_known = lock(&self.state)
+            .leaders
+            .values()
+            .any(|leaders| leaders.last().is_some_and(|(latest, _)| *latest == node));
+        if !is_known && !self.has_groups {
+            self.add_leader(time_ns.saturating_sub(1), node, 0, "");
+        }
+    }
+
     /// Returns the lines to print now. Call it often during the load.
     pub fn poll(&self, recorder: &Recorder) -> Vec<String> {
         self.advance(recorder, DELAY_NS)
@@ -189,6 +200,24 @@ mod tests {
     use super::*;
 
     const MS: u64 = 1_000_000;
+
+    #[test]
+    fn leader_that_only_a_step_has_seen_is_named_before_that_step() {
+        let narrator = Narrator::new(true, false, true);
+        narrator.add_leader(0, NodeId(2), 0, "b1");
+        narrator.add_leader_of_step(500 * MS, NodeId(2));
+        narrator.add_leader_of_step(1_000 * MS, NodeId(1));
+        narrator.add_step(1_000 * MS, String::from("kill leader: n1"));
+
+        assert_eq!(
+            lock(&narrator.state).take_until(u64::MAX),
+            [
+                "  0.00 s    n2 leads, with ballot b1",
+                "  1.00 s    n1 leads",
+                "  1.00 s  kill leader: n1"
+            ]
+        );
+    }
 
     #[test]
     fn causes_come_before_their_effects_and_no_line_repeats() {
