@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how many real, since-fixed bugs of other projects a search finds in a given processor time.
+"""Measures how many real bugs of other projects a search finds in a given processor time.
 
 Each case of scripts/real-bugs/cases.tsv gets a search on one core; cases with the same system and packages share it.
 A case is found if an accusation, with the logs of its nodes, matches the column `sign`. Other accusations are counted,

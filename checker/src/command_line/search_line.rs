@@ -24,8 +24,9 @@ const OTHER: &str = "Other options of `checker run`";
 /// Hunt for bugs, with many short tests that all differ
 ///
 /// Runs deterministic seeds on all cores, for five minutes. Each seed has its own nodes, load and faults. The
-/// faults are short, follow elections and writes, and make messages late. The first finding of each cause is
-/// replayed and shrunk. Only three seeds of each cause keep their files. Needs no option.
+/// faults are short, follow elections and writes, and make messages late. Nodes also start on copies of their disks,
+/// as a crash would leave them. The first finding of each cause is replayed and shrunk. Only three seeds of each cause
+/// keep their files. Needs no option.
 #[derive(Args)]
 #[command(after_long_help = [manual::SEARCH, manual::CODES].concat())]
 pub struct SearchLine {
