@@ -30,7 +30,7 @@ pub(super) fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJ
     for file in files {
         match StoredJournal::read(&file) {
             Ok(journal) if journal.header.test == test => journals.push(journal),
-            Ok(journal) => has_other_test |= journal.header.name == name,
+            Ok(journal) => has_other_test |= system_in(&journal.header.name) == system_in(name),
             Err(why) => stdio::print_error(format_args!("checker: {why}")),
         }
     }
@@ -41,6 +41,11 @@ pub(super) fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJ
         );
     }
     journals
+}
+
+/// The first part of the name of a test. Its workload and its faults follow.
+fn system_in(name: &str) -> &str {
+    name.split_once(" · ").map_or(name, |(system, _)| system)
 }
 
 /// The journals whose results count for the present build. Prints why others do not, and adds the

@@ -208,7 +208,12 @@ impl Account {
     fn refute(&mut self, hint: Hint, time: Duration) {
         self.credit_s -= time.as_secs_f64();
         self.false_hints += 1;
-        if self.false_hints == FALSE_HINTS_MAX {
+        if self.false_hints == 1 {
+            stdio::print_error(format_args!(
+                "copies of disks get less time: one showed \"{}\", but a real crash did not",
+                printable(&hint.symptom)
+            ));
+        } else if self.false_hints == FALSE_HINTS_MAX {
             stdio::print_error(format_args!(
                 "leaving out copies of disks: real crashes did not confirm {FALSE_HINTS_MAX} of their failures, such as \"{}\"; the system may keep data elsewhere, or not repeat",
                 printable(&hint.symptom)

@@ -64,7 +64,8 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
     let mut gaps = Vec::new();
     if let Some(file) = runs.changed_file {
         let reason = format!(
-            "{file} has changed while the seeds ran; run them again, and leave it alone meanwhile"
+            "{file} has changed while the seeds ran; run them again, and leave it alone meanwhile. If a node writes \
+             it, move it into that node's data directory"
         );
         gaps.push((rules::BUILD_CHANGED, reason));
     }
