@@ -166,7 +166,8 @@ impl SeedCoverage {
     pub(super) fn of(run: &FinishedRun, plan: &Plan) -> SeedCoverage {
         let mut faults = BTreeMap::new();
         for fault in &run.results.faults {
-            if fault.affected > 0 || fault.kind.idle == Idle::Lossless {
+            let may_be_idle = fault.kind.idle == Idle::Lossless && !run.load.are_disks_unused;
+            if fault.affected > 0 || may_be_idle {
                 *faults.entry(fault.kind).or_default() += 1;
             }
         }

@@ -38,6 +38,11 @@ impl FinalCrash {
 }
 
 impl Plan {
+    /// Whether the system must keep its data when all nodes end at once.
+    pub(crate) fn survives_restart_all(&self) -> bool {
+        self.subject().refusal(RESTART_ALL, self.workload, self.nodes).is_none()
+    }
+
     /// The crashes for which the run copies its disks.
     pub(crate) fn copied_crashes(&self) -> &[Crash] {
         self.search.as_ref().map_or(&[], |search| &search.copied_crashes)
@@ -56,7 +61,7 @@ impl Plan {
             Some("the disks are not simulated; add --disk strict, if `checker doctor` allows it")
         } else if self.command_lanes() > 0 {
             Some("test commands may not expect a crash at any moment")
-        } else if self.subject().refusal(RESTART_ALL, self.workload, self.nodes).is_some() {
+        } else if !self.survives_restart_all() {
             Some("the system need not survive restart-all")
         } else {
             None

@@ -48,7 +48,7 @@ impl Plan {
         // A named `kill` takes only a minority, and a role without disks needs one node that remembers.
         let may_end_all =
             (self.has_default_faults || self.nemesis.contains(&RESTART_ALL) || kind == POWER_LOSS)
-                && self.subject().refusal(RESTART_ALL, self.workload, self.nodes).is_none();
+                && self.survives_restart_all();
         let client_nodes = self.profile().client_nodes.unwrap_or_default();
         let mut roles = self.roles().all().to_vec();
         roles.sort_by_key(|role| (role.count_among(&client_nodes) > 0, role.spare_count > 0));

@@ -51,6 +51,16 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
     Disks { crash_points, hits, power_losses }
 }
 
+/// See [`LoadRecord::are_disks_unused`](crate::verdict::record::LoadRecord::are_disks_unused).
+pub(super) fn are_unused(context: &RunContext<'_>) -> bool {
+    let RunContext { plan, nodes, .. } = context;
+    if !plan.has_disks() {
+        return false;
+    }
+    let (crash_points, _) = nodes.crash_points();
+    crash_points.0.values().all(|point| point.seen.running == 0) && plan.survives_restart_all()
+}
+
 /// When the first failure of the run showed, and when the data that it lacks was last seen.
 pub(super) fn failure_ns(context: &RunContext<'_>) -> Option<(u64, Option<u64>)> {
     let of_history = early::failure_ns(&context.plan.checking(), context.history);

@@ -129,6 +129,7 @@ impl<'a> Pacing<'a> {
             availability: recorder.availability(),
             unwritten_keys: recorder.keys_to_write(plan.keys),
             are_links_unused: proxy.counters().values().all(|counts| counts.received == 0),
+            are_disks_unused: super::disks::are_unused(self.context),
             faults: self.faults.injected(recorder),
             written_bytes: recorder.written_bytes() + sizes.total_bytes(),
             waits: self.clock.waits.clone(),

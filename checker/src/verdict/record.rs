@@ -352,6 +352,10 @@ pub(crate) struct LoadRecord {
     pub unwritten_keys: Vec<usize>,
     /// Whether no node has sent anything to another.
     pub are_links_unused: bool,
+    /// Whether the system claims to be durable, but no node has changed its simulated disk after its start. A power
+    /// loss then cannot reach the data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub are_disks_unused: bool,
     /// In the order of their starts.
     pub faults: Vec<InjectedFault>,
     /// The size of the values that clients have written.

@@ -7,7 +7,15 @@ const COMPACT: &str = r#"'''exec bash -c 'exec 3<>/dev/tcp/{{ip}}/6379 && printf
 
 /// Searches one seed of the compacting store. Asserts the exit code and these parts of the output.
 fn search(habit: &str, options: &str, code: i32, parts: &[&str]) {
-    let (Some(_), Some(project)) = (store(), Project::new()) else { return };
+    let Some(project) = compacting_store(habit) else { return };
+    let (found, said) =
+        project.checker(&format!("search db.toml --seed 1 --seeds 1 --rate 10 {options}"));
+    assert_eq!(found, code, "{said}");
+    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+}
+
+fn compacting_store(habit: &str) -> Option<Project> {
+    let project = store().and_then(|_| Project::new())?;
     project.write("store.py", include_str!("descriptions/compacting_store.py"));
     project.describe(&[
         &format!("run = 'exec PYTHON -S {{{{here | quote}}}}/store.py {habit}'"),
@@ -23,10 +31,7 @@ fn search(habit: &str, options: &str, code: i32, parts: &[&str]) {
             COMPACT.replace("exec bash", "sleep 2; bash")
         ),
     ]);
-    let (found, said) =
-        project.checker(&format!("search db.toml --seed 1 --seeds 1 --rate 10 {options}"));
-    assert_eq!(found, code, "{said}");
-    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+    Some(project)
 }
 
 #[test]
@@ -66,7 +71,7 @@ fn false_hint_accuses_nobody() {
         "half-elsewhere",
         "--nemesis kill --disk strict",
         0,
-        &[" failed, but not after a real crash"],
+        &[" failed, but not after a real crash", "get less time: one showed \"reads contradict"],
     );
 }
 
@@ -79,6 +84,36 @@ fn obstacle_is_named_and_the_search_goes_on() {
     let options = &format!("{options} --disk strict");
     search("elsewhere", options, 0, &["no node has written to its working directory"]);
     search("starts-slowly", options, 0, &["leaving out copies of disks at n1", "within 20 s"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn power_loss_that_cannot_reach_the_data_is_vacuous() {
+    let parts = ["no power-loss fault had an effect", "only files in the data directories"];
+    search("elsewhere", "--nemesis power-loss --time-limit 4", 3, &parts);
+
+    for (habit, code) in [("elsewhere", 3), ("none", 0)] {
+        let Some(project) = compacting_store(habit) else { return };
+        project.write("steps.txt", "power-loss n1\nwait 1s\nheal\n");
+        let (found, said) =
+            project.checker("run db.toml --deterministic --seed 1 --rate 30 --schedule steps.txt");
+        assert_eq!(found, code, "{said}");
+        assert_eq!(said.contains("line 1 could undo no write"), code == 3, "{said}");
+
+        let record = project.read("store/latest/record.json");
+        assert_eq!(record.contains(r#""are_disks_unused": true"#), code == 3, "{record}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn search_with_other_faults_says_that_it_resumes_nothing() {
+    let Some(project) = compacting_store("none") else { return };
+    for (kind, has_earlier_search) in [("kill", false), ("pause", true)] {
+        let options = format!("--seed 1 --seeds 1 --rate 10 --time-limit 1 --nemesis {kind}");
+        let (_, said) = project.checker(&format!("search db.toml --resume {options}"));
+        assert_eq!(said.contains("nothing to resume"), has_earlier_search, "{said}");
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use super::{SearchPlanner, Style, Technique, failover_of, search_of};
 use crate::faults::kinds::bandwidth::BANDWIDTH;
 use crate::faults::kinds::disk::{ERROR, FULL};
-use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::kinds::links::DELAY;
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
@@ -185,8 +185,7 @@ impl SearchPlanner<'_> {
 
     /// Whether the system must survive a kill of each node before it has recovered from that of another.
     fn survives_quick_kills(&self) -> bool {
-        let Plan { workload, nodes, .. } = self.base;
-        self.base.subject().refusal(RESTART_ALL, workload, nodes).is_none()
+        self.base.survives_restart_all()
     }
 
     /// The kinds that gain from the spaced style, with their weights.

@@ -13,6 +13,10 @@ use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
 /// [`Idle::Unused`]. If no fault of that kind had an effect, it is left out.
 const IDLE_MAX: usize = 3;
 
+/// The end of the reason for a power loss that [misses the data](misses_the_data).
+pub(super) const UNUSED_DISKS: &str =
+    "; no running node has written to its data directory, so let the nodes keep their files there";
+
 /// `has_successes`: whether the whole load has enough successes of each function.
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> Vec<Gap> {
     let mut gaps = Vec::new();
@@ -23,7 +27,8 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> V
 
     let left_out = left_out(policy, load);
     let is_required = |kind: Kind| {
-        let may_be_idle = policy.load.may_lose_nothing && kind.idle == Idle::Lossless;
+        let may_be_idle =
+            policy.load.may_lose_nothing && kind.idle == Idle::Lossless && !load.are_disks_unused;
         let has_started = of_kind(kind, load).next().is_some();
         !(may_be_idle && has_started) && left_out.iter().all(|(other, _)| *other != kind)
     };
@@ -50,7 +55,10 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> V
     }
 
     for injected in idle {
-        let reason = format!("a fault had no effect: {}", injected.record.what);
+        let mut reason = format!("a fault had no effect: {}", injected.record.what);
+        if misses_the_data(injected, load) {
+            reason += UNUSED_DISKS;
+        }
         gaps.push(Gap {
             rule: FAULT_MISSING,
             reason,
@@ -61,6 +69,11 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> V
         gaps.extend(missed_leader(policy, load));
     }
     gaps
+}
+
+/// Whether a power loss has undone nothing because the data is not on the simulated disks.
+pub(super) fn misses_the_data(injected: &InjectedFault, load: &LoadRecord) -> bool {
+    load.are_disks_unused && injected.fault.kind().idle == Idle::Lossless && !has_effect(injected)
 }
 
 /// Returns the kinds that are left out because they cannot affect the system, with the reasons.

@@ -1,6 +1,7 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated, and none needs successes unless it leaves a majority and time for them.
 
+use super::kinds::{UNUSED_DISKS, misses_the_data};
 use super::{Gap, Remedy, absent_function, aims, left_out};
 use crate::faults::Idle;
 use crate::plan::Policy;
@@ -36,6 +37,8 @@ pub(super) fn gaps(
                 reason += &format!("; let such faults last longer, because {why}");
             }
             add(FAULT_MISSING, reason);
+        } else if misses_the_data(fault, load) {
+            add(FAULT_MISSING, format!("line {line} could undo no write: {what}{UNUSED_DISKS}"));
         } else if has_successes && lacks_due_write(fault, policy, load) {
             add(
                 AIM_UNTESTED,

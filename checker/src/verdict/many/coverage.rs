@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::rules::{self, Rule};
 use crate::described::Source;
-use crate::faults::Kind;
+use crate::faults::{Kind, Needs};
 use crate::nodes::CommandKind;
 use crate::plan::Plan;
 use crate::verdict::coverage::OK_MIN;
@@ -102,9 +102,12 @@ pub(super) fn gaps(requirements: &Requirements, covered: &Covered) -> Vec<(Rule,
     }
 
     if let Some(what) = missing_fault(requirements, covered) {
-        let reason = format!(
+        let mut reason = format!(
             "no {what} had an effect in a valid seed; search for longer, or change --nemesis or --time-limit"
         );
+        if missing_kind(requirements, covered).is_some_and(|kind| kind.needs == Needs::Disks) {
+            reason += "; it affects only files in the data directories of the nodes";
+        }
         gaps.push((rules::FAULT_MISSING, reason));
     } else {
         gaps.extend(missing_ending(covered, "no seed with a fault"));
@@ -126,11 +129,15 @@ pub(super) fn missing_ending(covered: &Covered, seeds: &str) -> Option<(Rule, St
     Some((rules::ENDING_MISSING, reason))
 }
 
-fn missing_fault(requirements: &Requirements, covered: &Covered) -> Option<String> {
+fn missing_kind(requirements: &Requirements, covered: &Covered) -> Option<Kind> {
     let usual = requirements.usual_kinds.iter();
     let possible = usual.filter(|kind| !kind.affects_only_messages || covered.needs_links);
     let mut required = requirements.named_kinds.iter().chain(possible);
-    match required.find(|kind| !covered.faults.contains_key(kind)) {
+    required.find(|kind| !covered.faults.contains_key(kind)).copied()
+}
+
+fn missing_fault(requirements: &Requirements, covered: &Covered) -> Option<String> {
+    match missing_kind(requirements, covered) {
         Some(kind) => Some(format!("{kind} fault")),
         None if covered.faults.is_empty() && !requirements.kinds.is_empty() => {
             Some(String::from("fault"))

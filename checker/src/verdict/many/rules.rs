@@ -55,7 +55,7 @@ rules! {
     NO_OVERLAP, "no-overlap", Some(Vacuous), Vacuous,
         "in a whole search, fewer than five operations overlapped another";
     FAULT_MISSING, "fault-missing", Some(Vacuous), Vacuous,
-        "a named or essential kind of fault had no effect in any valid seed of a search";
+        "a named or essential kind of fault had no effect in any valid seed of a search, or no fault reached some role";
     ENDING_MISSING, "ending-missing", Some(Vacuous), Vacuous,
         "an `eventually_` or `finally_` command ended in no seed of a whole campaign, or in no seed \
          of a search that had a fault";

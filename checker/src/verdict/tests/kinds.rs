@@ -177,3 +177,15 @@ fn rare_reset_is_repeated_as_a_frequent_one() {
     assert_eq!(remedies(&[idle(reset(2)), idle(frequent.clone())]), repeat);
     assert_eq!(remedies(&[idle(reset(2)), good(frequent)]), []);
 }
+
+#[test]
+fn power_loss_may_lose_nothing_only_if_the_data_is_on_the_disks() {
+    let mut policy = policy("power-loss");
+    policy.load.may_lose_nothing = true;
+    let mut load = load(&[changed(fault("power-loss", "all"), |loss| loss.record.affected = 0)]);
+    assert!(load_gaps(&policy, &load).is_empty());
+
+    load.are_disks_unused = true;
+    let gaps = load_gaps(&policy, &load);
+    assert!(gaps[0].reason.contains("no running node has written"), "{}", gaps[0].reason);
+}
