@@ -278,6 +278,7 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("2fa2947/shrunk", 1, "QUORWAL"),
         ("0.6/written", 3, "line 14 had no effect"),
         ("0.6/roles", 4, "Exits that a supervisor has handled"),
+        ("0.6/unused-disks", 3, "line 1 could undo no write"),
         ("0.6/shrunk", 1, "lost by a power loss after"),
     ] {
         let store = store_of(sample);
