@@ -147,7 +147,9 @@ impl Faults {
 
                 let now_ns = to.now_ns();
                 if let Some(narrator) = &self.narrator {
-                    if let Some(leader) = leader.filter(|_| fault.wants_leader()) {
+                    if let Some(leader) = leader
+                        && fault.wants_leader()
+                    {
                         narrator.add_leader_of_step(now_ns, leader);
                     }
                     let remark = if has_missed {
