@@ -49,8 +49,8 @@ use crate::machine::{self, Feature};
 use crate::{node, read_json, run, shared, text};
 
 /// The releases with pins of their command lines.
-const RELEASES: [&str; 5] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947"];
-const RUNS: [&str; 13] = [
+const RELEASES: [&str; 6] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3"];
+const RUNS: [&str; 15] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -64,6 +64,8 @@ const RUNS: [&str; 13] = [
     "07bcf0e/run",
     "0.5/captured",
     "2fa2947/run",
+    "100dbf3/run",
+    "100dbf3/early-heal",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -487,4 +489,26 @@ fn storms_of_0_6_are_replayed_with_the_same_plans() {
     for sample in ["0.6/plans/slow-leader", "0.6/plans/stall", "0.6/plans/survey"] {
         assert_replay_keeps_the_plan(sample, 0, &[]);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn run_of_100dbf3_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("100dbf3/run");
+}
+
+/// In its schedule, `heal follower` directly follows `kill leader`, but 100dbf3 ran the heal first.
+#[test]
+#[ignore = "slow"]
+fn written_run_of_100dbf3_is_replayed_with_its_early_heal() {
+    if !machine::has(Feature::Scheduler) {
+        return;
+    }
+    let store = store_of("100dbf3/early-heal");
+    let mut replay = run(store.path());
+    replay.arg("--replay").arg(store.path().join("run"));
+
+    let events = ["kill follower: n", "heal kill follower", "kill leader: n", "heal kill leader"];
+    let said = assert_says(&mut replay, 0, &events);
+    assert!(events.map(|event| said.find(event)).is_sorted(), "{said}");
 }

@@ -5,6 +5,9 @@
 #[path = "../releases/07bcf0e/quorate_client.rs"]
 mod client_of_07bcf0e;
 #[rustfmt::skip]
+#[path = "../releases/100dbf3/quorate_client.rs"]
+mod client_of_100dbf3;
+#[rustfmt::skip]
 #[path = "../releases/2fa2947/quorate_client.rs"]
 mod client_of_2fa2947;
 #[rustfmt::skip]
@@ -43,8 +46,8 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The samples that have a backup beside their directories.
-const WITH_BACKUPS: [&str; 6] =
-    ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa", "07bcf0e", "2fa2947"];
+const WITH_BACKUPS: [&str; 7] =
+    ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3"];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
 fn keys(json: &Value, path: &str) -> BTreeSet<String> {
