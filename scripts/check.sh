@@ -20,9 +20,7 @@ source scripts/gate/steps.sh
 
 # Files of release 0.1, which get no pass of linting.
 older='^scripts/(bench|chaos|cluster|corpus|demo|models|mutants|nodes)\.sh$'
-
-# Outside the workspace, with dependencies that the gate does not download.
-generator=scripts/bench/etcd-load/Cargo.toml
+older+='|^checker/src/report/page/(buttons|leaders|operations|plots|view)\.js$'
 
 lint() { # lint SUFFIX INTERPRETER EXCLUDED COMMAND...: runs the command on all new files of a language
     local suffix=$1 shebang="^#!.*[/ ]$2( |\$)" excluded=$3 file first files=()
@@ -41,13 +39,11 @@ workflow() { # checks the workflow that the manual shows
 linters() {
     if has_component fmt; then
         step "formatted" cargo fmt --all --check
-        step "the load generator for etcd is formatted" cargo fmt --check --manifest-path "$generator"
+        step "the crates in scripts/ are formatted" cargo_in_scripts fmt --check
     else
         skip "the format of Rust files (rustup component add rustfmt)"
     fi
     has_component clippy || skip "clippy (rustup component add clippy)"
-    skip "clippy and tests of the load generator for etcd" \
-        "(cargo clippy and cargo test with --manifest-path $generator)"
     optional shellcheck 'apt-get install shellcheck' "no shellcheck warning in new shell files" \
         lint sh '(ba|da)?sh' "$older" shellcheck --external-sources
     optional ruff 'pip install ruff' "no ruff warning in new Python files" \
@@ -55,6 +51,8 @@ linters() {
     optional mypy 'pip install mypy' "new Python sources have correct types" \
         lint py 'python3?' "$older|/tests/" mypy --strict --ignore-missing-imports \
         --scripts-are-modules --cache-dir "$CARGO_TARGET_DIR/mypy"
+    optional oxlint 'npm install --global oxlint' "no oxlint warning in new JavaScript files" \
+        lint js node "$older|/vendor/" oxlint --config .config/oxlint.jsonc --deny-warnings
     optional actionlint 'conda install -c conda-forge actionlint' \
         "the workflow in docs/tasks/ci.md passes actionlint" workflow
     finish_if_failed
@@ -67,7 +65,7 @@ changed_crates() { # prints the name of each crate with a file that differs from
     {
         git diff -z --name-only --no-renames HEAD && git ls-files -z --others --exclude-standard
     } | while IFS= read -r -d '' file; do
-        [[ $file != "${generator%/*}"/* ]] || continue
+        [[ $file != scripts/* ]] || continue
         # The tests of the checker check the links of the manual.
         [[ $file != docs/* && $file != README.md ]] || file=checker/Cargo.toml
         while file=$(dirname "$file") && [ "$file" != . ]; do

@@ -4,7 +4,7 @@
 #   slow.sh                     all of them
 #   slow.sh --changed [COMMIT]  only those that the differences from COMMIT may affect; by default from HEAD
 #   slow.sh PATTERN             only the slow tests that match this extended regular expression, such as `runs search::`
-# Needs git and cargo; uses clippy, etcd, etcdctl, Redis, PostgreSQL, chromium and cargo-deny if they are installed.
+# Needs git and cargo; uses clippy, etcd, Redis, PostgreSQL and the other programs of .ci/run if they are installed.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 base=
@@ -120,6 +120,18 @@ check_crates() {
     step "all programs use the same features of their libraries" require_aligned_features
 }
 
+check_scripts() { # The gate does not download the dependencies of these crates.
+    local options=(--quiet --locked --target-dir "$CARGO_TARGET_DIR/scripts" --config profile.dev.debug=false)
+    if has_component clippy; then
+        optional protoc 'apt-get install protobuf-compiler libprotobuf-dev' "no clippy warning in scripts/" \
+            cargo_in_scripts clippy "${options[@]}" --all-targets -- -D warnings
+    else
+        skip "clippy (rustup component add clippy)"
+    fi
+    step "the tests of the load generator for etcd pass" \
+        cargo test "${options[@]}" --manifest-path scripts/bench/etcd-load/Cargo.toml
+}
+
 check_histories() {
     step "the quick tests of histories also pass with all their cases" \
         gate_cargo test --quiet --test consistency
@@ -150,6 +162,7 @@ computing_lane() {
     # Real nodes must not wait for this lane. Without renice, they only take longer.
     renice -n 10 -p "$BASHPID" >/dev/null || true
     if_affected checker,models "the documentation, features and licences of the crates" check_crates
+    if_affected scripts "the crates in scripts/" check_scripts
     if_affected node "all cases of the tests of histories" check_histories
     if_affected models "the planted bugs and the simulator" check_simulations
 }

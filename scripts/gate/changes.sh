@@ -10,7 +10,7 @@ area_of() { # area_of FILE: prints checker, models, docs or all
     checker/*) echo checker ;;
     models/*) echo models ;;
     docs/* | README.md) echo docs ;;
-    # This includes the area `node`, on which all others depend.
+    # This includes the areas `node` and `scripts`, on which all others depend.
     *) echo all ;;
     esac
 }

@@ -104,3 +104,10 @@ gate_cargo() { # gate_cargo COMMAND ARGUMENT...: runs cargo on the workspace, wi
     fi
     env "${variables[@]}" cargo "$1" --locked --workspace --profile "$gate_profile" "${@:2}"
 }
+
+cargo_in_scripts() { # cargo_in_scripts COMMAND ARGUMENT...: runs cargo on each crate in scripts/, outside the workspace
+    local manifest
+    git ls-files --cached --others --exclude-standard 'scripts/*/Cargo.toml' | while IFS= read -r manifest; do
+        cargo "$1" --manifest-path "$manifest" "${@:2}" </dev/null || exit
+    done
+}

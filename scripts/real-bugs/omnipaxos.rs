@@ -1,6 +1,7 @@
 //! A map on OmniPaxos over TCP. Reads go through the log. All changes of one step are synced, as one
 //! record, before any message of that step is sent.
 #![allow(unexpected_cfgs, private_interfaces)]
+#![allow(clippy::unnecessary_cast, clippy::unit_arg, reason = "`api` has other types in 0.2.0")]
 mod workloads;
 use omnipaxos::{ballot_leader_election::Ballot, messages::Message, storage::*, util::LogEntry, *};
 use serde::{Deserialize, Serialize};
@@ -283,7 +284,7 @@ fn main() -> R<()> {
             data.extend(changes);
             applied += 1;
             if origin == name {
-                print!("{}", format!("{reply}\n"))
+                workloads::print_reply(&reply);
             }
         }
     }

@@ -44,6 +44,12 @@ pub fn apply(
     Ok((json!({"id": request["id"], "type": "ok", "value": value}), changes))
 }
 
+/// Prints the line with one write. `println!` would split a line that exceeds its buffer.
+pub fn print_reply(reply: &Value) {
+    let line = format!("{reply}\n");
+    print!("{line}");
+}
+
 /// After an error, the store stays open, as it would in an application.
 pub fn serve(
     get: impl Fn(&str) -> Result<Option<String>>,
@@ -61,7 +67,7 @@ pub fn serve(
         let reply = done.unwrap_or_else(
             |error| json!({"id": request["id"], "type": "info", "error": error.to_string()}),
         );
-        print!("{}", format!("{reply}\n"));
+        print_reply(&reply);
     }
     Ok(())
 }
