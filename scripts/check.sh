@@ -5,6 +5,7 @@
 #   check.sh --optimised  the whole gate on the build of slow.sh, so that both together build each crate once
 # All seeds are fixed; SEED=$RANDOM check.sh runs the random tests with a fresh one.
 # Needs git and cargo. A linter that is not installed is listed as skipped.
+# With ALLOWED_SKIPS=FILE, as in CI, a skip fails unless that file lists it.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 [[ $# -eq 0 || $* == --quick || $* == --optimised ]] || {

@@ -5,6 +5,7 @@
 #   slow.sh --changed [COMMIT]  only those that the differences from COMMIT may affect; by default from HEAD
 #   slow.sh PATTERN             only the slow tests that match this extended regular expression, such as `runs search::`
 # Needs git and cargo; uses clippy, etcd, Redis, PostgreSQL and the other programs of .ci/run if they are installed.
+# With ALLOWED_SKIPS=FILE, as in CI, a skip fails unless that file lists it.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 base=

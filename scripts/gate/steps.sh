@@ -14,6 +14,10 @@ unset REWRITE PAGE
     echo "${0##*/}: SEED is '$SEED'; expected a number of up to 18 digits" >&2
     exit 254
 }
+[[ -z ${ALLOWED_SKIPS-} || -f $ALLOWED_SKIPS && -r $ALLOWED_SKIPS ]] || {
+    echo "${0##*/}: ALLOWED_SKIPS is '$ALLOWED_SKIPS'; expected a readable file, such as .ci/allowed-skips.txt" >&2
+    exit 254
+}
 [ -z "${SEED-}" ] || echo "SEED=$SEED"
 # Otherwise, a script that omits --seed would draw one.
 export CHECKER_SEED=${SEED-1}
@@ -74,7 +78,16 @@ optional() { # optional PROGRAM INSTALLATION TEXT COMMAND...: a step that is ski
     if command -v "$1" >/dev/null; then step "${@:3}"; else skip "$3 ($2)"; fi
 }
 
+fail_unexpected_skips() { # lists each skip as failed, unless it is a line of the file ALLOWED_SKIPS
+    local text
+    sed 's/^skipped: //' "$logs/skipped" | sort -u | while IFS= read -r text; do
+        grep -qxF -- "$text" "$ALLOWED_SKIPS" ||
+            echo "$text; it was skipped, and $ALLOWED_SKIPS does not list it" >>"$logs/failed"
+    done
+}
+
 finish() {
+    [ -z "${ALLOWED_SKIPS-}" ] || fail_unexpected_skips
     [ ! -s "$logs/skipped" ] || printf '\n%s\n' "$(sort -u "$logs/skipped")"
     if [ -e "$logs/failed" ]; then
         sed "s/^/${0##*/}: not proved: /" "$logs/failed" >&2
