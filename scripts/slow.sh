@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The checks that are too slow for the gate, check.sh: the tests with #[ignore = "slow"], and long runs of scripts.
-# CI runs them after the gate. Lists what it proved, with the processor time of each test, and what it skipped.
+# CI runs them after the gate. Lists what it proved, its twenty costliest tests, and what it skipped.
 #   slow.sh                     all of them
 #   slow.sh --changed [COMMIT]  only those that the differences from COMMIT may affect; by default from HEAD
 #   slow.sh PATTERN             only the slow tests that match this extended regular expression, such as `runs search::`
@@ -189,6 +189,7 @@ finish_if_failed
 }
 if [ $# -eq 1 ]; then
     run_slow_tests
+    print_costliest_tests
     finish
     exit
 fi
@@ -199,4 +200,5 @@ computing=$!
 wait "$computing" || echo "a lane ended early" >>"$logs/failed"
 # After the lanes, because its nodes are not optimised and run in real time.
 if_affected checker,models "the installation from packages" check_packages
+print_costliest_tests
 finish

@@ -62,3 +62,12 @@ run_slow_tests() { # Most tests wait for real nodes, so twice as many run at a t
     [ -e "$logs/failed" ] || [ "$(grep -c ' CPU s  test ' "$logs/proved")" -eq "$(wc -l <"$logs/tests")" ] ||
         echo "each slow test ran to its end" >>"$logs/failed"
 }
+
+print_costliest_tests() { # prints the twenty passed tests with the most processor time, and the sum of all
+    sort -rn "$logs/costs" | awk -F '\t' 'sub(/^test /, "", $2) {
+            if (++count == 1) print "\nthe costliest tests:"
+            if (count <= 20) printf "%8.1f CPU s  %s\n", $1 / 1000, $2
+            sum_ms += $1
+        }
+        END { if (count) printf "%8.1f CPU s  the sum of all passed slow tests (%d)\n", sum_ms / 1000, count }'
+}

@@ -24,7 +24,7 @@ export CHECKER_SEED=${SEED-1}
 # Each gate has its own directory, so that another one cannot erase its failures.
 mkdir -p "$CARGO_TARGET_DIR/gate"
 logs=$(mktemp -d "$CARGO_TARGET_DIR/gate/XXXXXX")
-touch "$logs/proved" "$logs/skipped"
+touch "$logs/proved" "$logs/skipped" "$logs/costs"
 
 # Incremental builds take longer from a cold start, and their programs are slower.
 [ -n "$(ls -A "$CARGO_TARGET_DIR/debug/incremental" 2>/dev/null)" ] || export CARGO_INCREMENTAL=0
@@ -48,7 +48,7 @@ failures_first() { # failures_first LOG: prints the log, with failed tests first
 }
 
 step() { # step TEXT COMMAND...: runs the command, and prints its real and processor time, or its output if it fails
-    local text=$1 log code progress real user system TIMEFORMAT='%0R %0U %0S'
+    local text=$1 log code progress real user system cpu_ms TIMEFORMAT='%0R %3U %3S'
     shift
     log=$(mktemp "$logs/step-XXXXXX")
     exec {progress}> >(report_progress "$text" "$log")
@@ -60,8 +60,11 @@ step() { # step TEXT COMMAND...: runs the command, and prints its real and proce
     exec {progress}>&-
 
     if [ "$code" -eq 0 ]; then
-        read -r real user system <"$log.time"
-        printf '%5d s %5d CPU s  %s\n' "$real" $((user + system)) "$text" | tee -a "$logs/proved"
+        read -r real user system < <(tail -n 1 "$log.time")
+        # The locale chooses the decimal separator.
+        cpu_ms=$((10#${user/[.,]/} + 10#${system/[.,]/}))
+        printf '%d\t%s\n' "$cpu_ms" "$text" >>"$logs/costs"
+        printf '%5d s %5d CPU s  %s\n' "$real" $((cpu_ms / 1000)) "$text" | tee -a "$logs/proved"
         sed -nE 's/.*skipped: /skipped: /p; s/.*left out: needs /skipped: a test that needs /p' \
             "$log" >>"$logs/skipped"
     else
