@@ -2,7 +2,7 @@
 //! name a system: it knows only the traits [`cluster::System`] and [`clients::Client`].
 //!
 //! This crate is a part of the program `checker`, not a library for users. The code that runs is
-//! private: `nodes` supervises the nodes, `faults/execute.rs` injects the faults, `workloads`
+//! private: `nodes` supervises the nodes, `faults/executor` injects the faults, `workloads`
 //! generates operations, and `load` performs and records them. The public modules come from
 //! `compat`, and keep released programs compiling:
 //!

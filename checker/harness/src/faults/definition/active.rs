@@ -1,0 +1,273 @@
+//! The active faults, and what each of them sees of the cluster and of the others. If faults
+//! overlap, a node or link recovers only after the last of them is healed.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::io;
+
+use quorate_client::wire::NodeId;
+
+use super::cluster::{Cluster, EventKind};
+use super::controls::{Controls, CrashRequest};
+use super::injection::{Hold, Injection};
+use super::kind::Kind;
+use crate::faults::executor::targets::{Missed, Targets};
+use crate::faults::schedule::{Step, Trigger};
+use crate::proxy::{Counts, Link, LinkFaults, Proxy};
+
+/// The faults of each affected link.
+pub(crate) type Links = BTreeMap<Link, LinkFaults>;
+
+/// A fault that has started and is not yet healed.
+pub(crate) struct ActiveFault {
+    pub step: usize,
+    pub kind: Kind,
+    /// The nodes that it takes down or isolates, unless it is aimed at the whole cluster.
+    pub aimed_at: Vec<NodeId>,
+    pub injection: Box<dyn Injection>,
+    pub extent: Extent,
+    pub took_effect: bool,
+}
+
+/// Where and until when a fault acts.
+pub(crate) struct Extent {
+    /// The nodes that the fault affects.
+    pub nodes: Vec<NodeId>,
+    /// See [`Targets::opposite`].
+    pub opposite: Vec<NodeId>,
+    /// All nodes, with the targets of the fault first.
+    pub order: Vec<NodeId>,
+    /// The start that the schedule has planned.
+    pub at_ms: u64,
+    pub heal_ms: u64,
+    /// Number of affected nodes or requests so far. The nemesis adds the affected datagrams.
+    pub affected: u64,
+    /// The trigger of its step.
+    pub trigger: Option<Trigger>,
+    /// Whether its step is from a written schedule.
+    pub is_written: bool,
+    /// Whether other faults had cut all its links at its start. Their datagrams do not count as its effect.
+    pub is_redundant: bool,
+    holds_packets: bool,
+    links: Links,
+    /// The counters of all links at the last change of `links`.
+    before: BTreeMap<Link, Counts>,
+    /// Number of datagrams that were affected before that change.
+    datagrams: u64,
+}
+
+/// Active faults other than the one that acts, in the order of their starts.
+#[derive(Clone, Copy)]
+pub(crate) struct Others<'a>(pub &'a [ActiveFault], pub &'a [ActiveFault]);
+
+/// Everything that a fault acts on.
+pub(crate) struct Scene<'a> {
+    pub cluster: &'a mut dyn Cluster,
+    pub proxy: &'a Proxy,
+    pub now_ms: u64,
+    pub own: &'a mut Extent,
+    pub others: Others<'a>,
+    /// Events of the fault that the nemesis has yet to report.
+    pub events: Vec<EventKind>,
+}
+
+impl ActiveFault {
+    /// Creates the fault of a step that starts now. `number`: its position in the schedule.
+    pub fn new(number: usize, step: &Step, targets: Targets, now_ms: u64) -> ActiveFault {
+        let is_missed = targets.nodes.is_empty();
+        let mut extent = Extent::new(step, targets, now_ms);
+        if is_missed {
+            extent.heal_ms = now_ms;
+        }
+        ActiveFault {
+            step: number,
+            kind: step.fault.kind(),
+            aimed_at: step.fault.blocked_minority(&extent.nodes).to_vec(),
+            injection: if is_missed { Box::new(Missed) } else { step.fault.injection() },
+            extent,
+            took_effect: false,
+        }
+    }
+}
+
+impl Extent {
+    fn new(step: &Step, Targets { nodes, opposite, order }: Targets, now_ms: u64) -> Extent {
+        Extent {
+            nodes,
+            opposite,
+            order,
+            is_written: step.line.is_some(),
+            at_ms: step.at_ms,
+            heal_ms: now_ms + step.heal_ms.saturating_sub(step.at_ms),
+            affected: 0,
+            is_redundant: false,
+            trigger: step.trigger,
+            holds_packets: step.fault.traits().holds_packets,
+            links: Links::new(),
+            before: BTreeMap::new(),
+            datagrams: 0,
+        }
+    }
+
+    /// Number of affected datagrams. `counters`: the current counters of all links.
+    pub fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
+        if self.is_redundant {
+            return 0;
+        }
+        let of = |(link, link_faults): (&Link, &LinkFaults)| {
+            counters[link].affected(link_faults) - self.before[link].affected(link_faults)
+        };
+        self.datagrams + self.links.iter().map(of).sum::<u64>()
+    }
+}
+
+impl<'a> Others<'a> {
+    pub fn iter(self) -> impl Iterator<Item = &'a ActiveFault> {
+        self.0.iter().chain(self.1)
+    }
+
+    /// The faults of the type `T`, with their nodes.
+    pub fn of<T: Injection>(self) -> impl Iterator<Item = (&'a T, &'a [NodeId])> {
+        self.iter().filter_map(|other| {
+            let injection: &dyn Any = &*other.injection;
+            Some((injection.downcast_ref()?, &other.extent.nodes[..]))
+        })
+    }
+
+    /// Whether a fault holds the node in this way.
+    pub fn keep(self, node: NodeId, hold: Hold) -> bool {
+        let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
+        self.iter().filter(holds).any(|other| other.extent.nodes.contains(&node))
+    }
+
+    /// Whether a fault cuts the link.
+    pub fn cut(self, link: Link) -> bool {
+        self.iter().any(|other| other.extent.links.get(&link).is_some_and(|faults| faults.cut))
+    }
+
+    /// Whether a fault has ended the node, or may end it.
+    pub fn keep_down(self, node: NodeId) -> bool {
+        self.keep(node, Hold::Ended) || self.keep(node, Hold::MayEnd)
+    }
+
+    /// Whether no fault keeps the node down or paused.
+    pub fn let_work(self, node: NodeId) -> bool {
+        !self.keep_down(node) && !self.keep(node, Hold::Paused)
+    }
+}
+
+impl Scene<'_> {
+    /// The time until the fault is healed.
+    pub fn left_ms(&self) -> u64 {
+        self.own.heal_ms.saturating_sub(self.now_ms)
+    }
+
+    /// The controls of a cluster that has them.
+    pub fn controls(&self) -> io::Result<&dyn Controls> {
+        self.cluster
+            .controls()
+            .ok_or_else(|| io::Error::other("this cluster cannot have such faults"))
+    }
+
+    /// This fault, as one that is aimed at a call to a disk.
+    pub fn crash_request(&self, kind: Kind) -> CrashRequest {
+        CrashRequest { kind, at_ms: self.own.at_ms, is_alone: self.others.iter().next().is_none() }
+    }
+
+    /// The nodes of the fault that no other fault keeps down.
+    pub fn running(&self) -> Vec<NodeId> {
+        let nodes = self.own.nodes.iter().copied();
+        nodes.filter(|node| !self.others.keep_down(*node)).collect()
+    }
+
+    /// The nodes of the fault that no other fault keeps down or paused.
+    pub fn working(&self) -> Vec<NodeId> {
+        self.own.nodes.iter().copied().filter(|node| self.others.let_work(*node)).collect()
+    }
+
+    /// Restarts the nodes that no other fault keeps down. Continues after an error.
+    pub fn restart(&mut self) -> io::Result<()> {
+        for_all(self.running(), |node| {
+            self.cluster.restart(node)?;
+            // A written pause lasts until it is healed.
+            if self.own.is_written && self.others.keep(node, Hold::Paused) {
+                reached(self.cluster.pause(node))?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Pauses the nodes that work, and counts them as affected.
+    pub fn pause(&mut self) -> io::Result<()> {
+        for node in self.working() {
+            self.own.affected += u64::from(reached(self.cluster.pause(node))?);
+        }
+        Ok(())
+    }
+
+    /// Resumes the nodes that no other fault has ended or keeps paused. Continues after an error.
+    pub fn resume(&mut self) -> io::Result<()> {
+        let mut nodes = self.own.nodes.clone();
+        nodes.retain(|node| {
+            !self.others.keep(*node, Hold::Ended) && !self.others.keep(*node, Hold::Paused)
+        });
+        for_all(nodes, |node| reached(self.cluster.resume(node)).map(drop))
+    }
+
+    /// Replaces the link faults of this fault.
+    pub fn set_links(&mut self, links: Links) {
+        let counters = self.proxy.counters();
+        self.own.datagrams = self.own.datagrams(&counters);
+        self.own.before = counters;
+        let changed: Vec<Link> = links.keys().chain(self.own.links.keys()).copied().collect();
+        self.own.links = links;
+        self.apply(&changed);
+    }
+
+    /// Sets each link to the combination of all active faults on it.
+    pub fn apply(&self, links: &[Link]) {
+        for link in links {
+            let extents = self.others.iter().map(|other| &other.extent).chain([&*self.own]);
+            let mut combined = LinkFaults::NONE;
+            let mut drops_packets = false;
+            for extent in extents {
+                let link_faults = extent.links.get(link).copied().unwrap_or_default();
+                combined = combined.and(link_faults);
+                drops_packets |= link_faults.cut && !extent.holds_packets;
+            }
+            self.proxy.set_with_holding(*link, combined, combined.cut && !drops_packets);
+        }
+    }
+}
+
+/// Returns whether a signal has reached its node: see [`Cluster`].
+pub(crate) fn reached(sent: io::Result<()>) -> io::Result<bool> {
+    match sent {
+        Err(error) if error.kind() == io::ErrorKind::NotConnected => Ok(false),
+        sent => sent.map(|()| true),
+    }
+}
+
+/// Calls `act` for all nodes, also after an error. Returns the first error.
+pub(crate) fn for_all(
+    nodes: Vec<NodeId>,
+    mut act: impl FnMut(NodeId) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut result = Ok(());
+    for node in nodes {
+        result = result.and(act(node));
+    }
+    result
+}
+
+/// Returns link faults that cut these links.
+pub(crate) fn cut(links: impl IntoIterator<Item = Link>) -> Links {
+    links.into_iter().map(|link| (link, LinkFaults::CUT)).collect()
+}
+
+/// Returns link faults that cut all links between `these` and the other nodes of `all`.
+pub(crate) fn cut_off(these: &[NodeId], all: &[NodeId]) -> Links {
+    let others = all.iter().filter(|node| !these.contains(node));
+    let links = others.flat_map(|other| these.iter().map(|node| Link::between(*node, *other)));
+    cut(links.flat_map(|link| [link, link.back()]))
+}

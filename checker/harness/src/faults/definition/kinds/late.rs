@@ -1,0 +1,120 @@
+//! The faults that make the messages between all nodes late: as a variant of `delay` the messages
+//! themselves, and as a variant of `duplicate` their copies. Only a storm has them.
+
+use std::io;
+
+use quorate_lab::internal::{Late, Lateness};
+use quorate_terminal::counted;
+use serde::{Deserialize, Serialize};
+
+use super::links::{DELAY, DUPLICATE};
+use super::{Blocks, Fault, Injection, Scene, Target, Traits};
+
+/// The variants of `delay` and of `duplicate`.
+pub(crate) const OF_MESSAGES: &str = "late-messages";
+pub(crate) const OF_COPIES: &str = "late-copies";
+
+/// The longest accepted delay: an hour.
+const DELAY_MS_MAX: u32 = 3_600_000;
+
+#[derive(Serialize, Deserialize)]
+struct Parameters {
+    #[serde(flatten)]
+    lateness: Lateness,
+    /// After shrinking: the numbers of the drawn messages that are still late, from 0 and ascending.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    only: Option<Vec<u32>>,
+}
+
+impl Fault {
+    /// How the fault makes the messages between all nodes late, or their copies. `None` for other faults.
+    pub fn lateness(&self) -> Option<Lateness> {
+        self.late_parameters().map(|parameters| parameters.lateness)
+    }
+
+    /// The argument of [`Fault::with_only_messages`], if that has made this fault.
+    pub fn only_messages(&self) -> Option<Vec<u32>> {
+        self.late_parameters()?.only
+    }
+
+    /// Of the messages that a fault with a [lateness](Fault::lateness) draws, lets only those with these
+    /// ascending numbers be late.
+    pub fn with_only_messages(self, numbers: Vec<u32>) -> Fault {
+        let Some(lateness) = self.lateness() else { return self };
+        self.with(Parameters { lateness, only: Some(numbers) })
+    }
+
+    fn late_parameters(&self) -> Option<Parameters> {
+        if [OF_MESSAGES, OF_COPIES].contains(&self.variant) { self.parameters().ok() } else { None }
+    }
+}
+
+pub(in crate::faults) fn fault(late: Late, lateness: Lateness) -> Fault {
+    let fault = match late {
+        Late::Original => Fault::new(DELAY).named(OF_MESSAGES),
+        Late::Copy => Fault::new(DUPLICATE).named(OF_COPIES),
+    };
+    fault.with(lateness).at(Target::All)
+}
+
+pub(crate) fn build(fault: &Fault, late: Late) -> Result<Box<dyn Injection>, String> {
+    let Parameters { lateness, only } = fault.parameters()?;
+    Ok(Box::new(LateMessages { late, lateness, only, earlier: 0 }))
+}
+
+struct LateMessages {
+    late: Late,
+    lateness: Lateness,
+    only: Option<Vec<u32>>,
+    /// Number of the messages that earlier faults have affected.
+    earlier: u64,
+}
+
+impl Injection for LateMessages {
+    fn units(&self) -> &'static [&'static str] {
+        &["packets"]
+    }
+
+    fn traits(&self) -> Traits {
+        Traits { blocks: Blocks::Nothing, ..Traits::default() }
+    }
+
+    fn detail(&self) -> String {
+        let Lateness { latency_ms, ordinary, notable, .. } = self.lateness;
+        let [ordinary, notable] = [ordinary, notable].map(|chance| f64::from(chance) / 10.0);
+        let shares = match &self.only {
+            Some(numbers) => counted(numbers.len() as u64, "message"),
+            None => format!("{notable} % of notable and {ordinary} % of other messages"),
+        };
+        match self.late {
+            Late::Original => format!(": latency up to {latency_ms} ms, {shares} late"),
+            Late::Copy => format!(": late copies of {shares}"),
+        }
+    }
+
+    fn check(&self) -> Result<(), String> {
+        let Lateness { latency_ms, delay_ms, release_ms, .. } = self.lateness;
+        if latency_ms.max(delay_ms).max(release_ms) > DELAY_MS_MAX {
+            return Err(format!("expected delays up to {DELAY_MS_MAX} ms"));
+        }
+        if self.only.as_ref().is_some_and(|numbers| !numbers.is_sorted()) {
+            return Err(String::from("expected ascending numbers in the field only"));
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.earlier = scene.proxy.late_count(self.late);
+        scene.proxy.start_lateness(self.late, self.lateness, self.only.clone());
+        Ok(())
+    }
+
+    fn observe(&mut self, scene: &mut Scene<'_>) {
+        scene.own.affected = scene.proxy.late_count(self.late) - self.earlier;
+    }
+
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        scene.proxy.end_lateness(self.late);
+        Ok(())
+    }
+}

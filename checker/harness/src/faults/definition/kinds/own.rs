@@ -1,0 +1,128 @@
+//! Faults that a user defines as commands, such as a compaction or an upgrade.
+
+use std::io;
+use std::sync::Mutex;
+
+use quorate_client::wire::NodeId;
+
+use super::Target::{Leader, One};
+use super::{ALL, RESERVED_COUNT, Traits, in_turn, reached};
+use super::{Aims, Command, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene};
+use crate::faults::definition::for_all;
+use crate::lock::lock;
+
+/// The name under which all such faults are stored. Their parameter `name` is their kind.
+pub(in crate::faults) const VARIANT: &str = "command";
+
+/// How long a node may take to serve again after its restart, while no other fault starts.
+const RECOVERY_MS: u64 = 30_000;
+
+/// Returns the kind with this name. Fails if no description can have it.
+pub fn kind(name: &str) -> Result<Kind, String> {
+    static KNOWN: Mutex<Vec<Kind>> = Mutex::new(Vec::new());
+    let is_word = (1..=32).contains(&name.len())
+        && name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
+    if !is_word {
+        return Err(format!("{name:?} is not a name; use up to 32 small letters, digits and -"));
+    }
+    let is_reserved = ALL[..RESERVED_COUNT].iter().any(|kind| kind.name == name);
+    if ["all", "none", "note"].contains(&name) || is_reserved {
+        return Err(format!("{name} is a name of the checker; choose another"));
+    }
+    let mut known = lock(&KNOWN);
+    if let Some(kind) = known.iter().find(|kind| kind.name == name) {
+        return Ok(*kind);
+    }
+    let kind = Kind(Box::leak(Box::new(Row {
+        needs: Needs::Commands,
+        idle: Idle::Skipped,
+        aims: Aims::revealing(&[Leader, One]),
+        variants: &[VARIANT],
+        draw: |kind, _| in_turn([Leader, One].map(|it| Fault::new(kind).at(it)).into()),
+        ..Row::new(String::from(name).leak(), |fault| {
+            Ok(Box::new(Own {
+                kind: fault.kind(),
+                is_down: false,
+                affected: Vec::new(),
+                healed_ms: None,
+            }))
+        })
+    })));
+    known.push(kind);
+    Ok(kind)
+}
+
+struct Own {
+    kind: Kind,
+    is_down: bool,
+    /// The nodes at which the first command has succeeded.
+    affected: Vec<NodeId>,
+    /// The time at which the node was started again, and the last command ran.
+    healed_ms: Option<u64>,
+}
+
+impl Own {
+    fn end(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        if self.healed_ms.is_some() {
+            return Ok(());
+        }
+        self.healed_ms = Some(scene.now_ms);
+        if std::mem::take(&mut self.is_down) {
+            scene.restart()?;
+        }
+        let controls = scene.controls()?;
+        for_all(std::mem::take(&mut self.affected), |node| {
+            controls.run_command(self.kind, Command::Heal, node).map(drop)
+        })
+    }
+}
+
+impl Injection for Own {
+    fn traits(&self) -> Traits {
+        Traits { is_short: true, ..Traits::default() }
+    }
+
+    /// Such commands need the other nodes, and a node that joins may not survive a further fault.
+    fn is_exclusive(&self, controls: Option<&dyn Controls>) -> bool {
+        controls.is_some_and(|controls| controls.needs_restart(self.kind))
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        let node = scene.own.nodes[0];
+        if scene.controls()?.needs_restart(self.kind) {
+            scene.controls()?.set_exclusive(true);
+            self.is_down = reached(scene.cluster.kill(node))?;
+            if !self.is_down {
+                return Ok(());
+            }
+        }
+        for node in scene.own.nodes.clone() {
+            if scene.controls()?.run_command(self.kind, Command::Run, node)? {
+                self.affected.push(node);
+                scene.own.affected += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn hold(&self) -> Option<Hold> {
+        self.is_down.then_some(Hold::Ended)
+    }
+
+    fn lingers(&mut self, scene: &mut Scene<'_>) -> io::Result<bool> {
+        self.end(scene)?;
+        let is_early = self.healed_ms.is_some_and(|at_ms| scene.now_ms < at_ms + RECOVERY_MS);
+        let controls = scene.controls()?;
+        Ok(controls.needs_restart(self.kind) && is_early && !controls.serves(scene.own.nodes[0]))
+    }
+
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.end(scene)?;
+        let controls = scene.controls()?;
+        if controls.needs_restart(self.kind) {
+            controls.set_exclusive(false);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,19 @@
+//! What a fault is: its kind, its aim, and its effect on a cluster.
+
+mod active;
+mod aim;
+mod cluster;
+mod controls;
+mod fault;
+mod injection;
+mod kind;
+pub mod kinds;
+mod named;
+mod request;
+mod roles;
+mod shapes;
+mod supply;
+
+pub(crate) use active::*;
+pub use {aim::*, cluster::*, controls::*, fault::*, injection::*, kind::*};
+pub use {named::*, request::*, roles::*, supply::*};

@@ -1,0 +1,234 @@
+//! Nodes that a user names as the aim of a fault: `n3`, `leader follower`, or the sides `n1 n2 | n3 n4`.
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Debug, Display};
+use std::str::FromStr;
+use std::sync::Mutex;
+
+use quorate_client::wire::NodeId;
+
+use crate::lock::lock;
+
+/// The most names in one aim. No cluster of the checker has more nodes.
+const NAMES_MAX: usize = 32;
+
+/// One node, by its id or by its role at the start of the fault.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum NodeName {
+    /// The node that leads.
+    Leader,
+    /// The node with this id.
+    Id(NodeId),
+    /// Any other node than the leader.
+    Follower,
+}
+
+/// The nodes of a fault. Invariant: `0 < first_side <= count`; each side ascends; only `follower` repeats.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct NamedNodes {
+    names: [NodeName; NAMES_MAX],
+    count: u8,
+    first_side: u8,
+    /// The words with roles that stand for these nodes. They are stored before them: `app=n2 n3`.
+    roles: Option<&'static str>,
+}
+
+impl NamedNodes {
+    /// The names of both sides.
+    pub fn all(&self) -> &[NodeName] {
+        &self.names[..self.count.into()]
+    }
+
+    /// Whether roles stand for the nodes.
+    pub fn is_of_role(&self) -> bool {
+        self.roles.is_some()
+    }
+
+    /// The text from which they can be parsed without a description.
+    pub(crate) fn stored(&self) -> String {
+        let nodes = NamedNodes { roles: None, ..*self };
+        self.roles.map_or(nodes.to_string(), |roles| format!("{roles}={nodes}"))
+    }
+
+    /// Whether the names form two sides of a partition.
+    pub fn has_sides(&self) -> bool {
+        self.first_side < self.count
+    }
+
+    /// Whether the nodes depend on who leads.
+    pub fn needs_leader(&self) -> bool {
+        self.all().iter().any(|name| !matches!(name, NodeName::Id(_)))
+    }
+
+    /// Whether a majority of `nodes` nodes stays connected and unaffected.
+    pub(crate) fn spares_majority(&self, nodes: usize, is_partition: bool) -> bool {
+        if self.has_sides() && self.all().len() < nodes {
+            // The other nodes form a bridge, which a sound system need not survive.
+            return false;
+        }
+        let side = usize::from(self.first_side);
+        2 * side < nodes || (is_partition && 2 * side > nodes)
+    }
+
+    /// Returns the nodes of each side; the second may be empty. A node that has two names counts for the first.
+    /// `followers`: the nodes that may stand for `follower`, the preferred ones first.
+    pub(crate) fn resolve(&self, leader: Option<NodeId>, followers: &[NodeId]) -> [Vec<NodeId>; 2] {
+        let is_free =
+            |node: &NodeId| Some(*node) != leader && !self.all().contains(&NodeName::Id(*node));
+        let mut followers = followers.iter().copied().filter(is_free);
+
+        let mut sides = [Vec::new(), Vec::new()];
+        for (position, name) in self.all().iter().enumerate() {
+            let node = match name {
+                NodeName::Leader => leader,
+                NodeName::Id(node) => Some(*node),
+                NodeName::Follower => followers.next(),
+            };
+            if let Some(node) = node
+                && !sides.iter().any(|side| side.contains(&node))
+            {
+                sides[usize::from(position >= usize::from(self.first_side))].push(node);
+            }
+        }
+        sides
+    }
+}
+
+impl FromStr for NodeName {
+    type Err = String;
+
+    fn from_str(word: &str) -> Result<NodeName, String> {
+        match word {
+            "leader" => Ok(NodeName::Leader),
+            "follower" => Ok(NodeName::Follower),
+            _ => match word.strip_prefix('n').map(str::parse) {
+                Some(Ok(id)) => Ok(NodeName::Id(NodeId(id))),
+                _ => Err(format!(
+                    "{word:?} is not a node; write leader, follower or a name such as n2"
+                )),
+            },
+        }
+    }
+}
+
+impl FromStr for NamedNodes {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<NamedNodes, String> {
+        if let Some((roles, nodes)) = text.split_once('=')
+            && !nodes.contains('=')
+            && roles.chars().all(|letter| is_letter_of_role(letter) || " |".contains(letter))
+        {
+            let nodes = nodes.parse()?;
+            return Ok(NamedNodes { roles: Some(intern(roles)), ..nodes });
+        }
+        let mut sides = Vec::new();
+        for side in text.split('|') {
+            let mut names: Vec<NodeName> =
+                side.split_whitespace().map(str::parse).collect::<Result<_, _>>()?;
+            names.sort();
+            sides.push(names);
+        }
+        if sides.len() > 2 || sides.iter().any(Vec::is_empty) {
+            return Err(String::from(
+                "expected two sides, as in n1 n2 | n3; for more, write several partitions",
+            ));
+        }
+
+        let all = sides.concat();
+        if all.len() > NAMES_MAX {
+            return Err(format!("more than {NAMES_MAX} nodes are named; name fewer"));
+        }
+        let mut names = [NodeName::Follower; NAMES_MAX];
+        for (position, name) in all.iter().enumerate() {
+            if *name != NodeName::Follower && all[..position].contains(name) {
+                return Err(format!("{name} is named twice; remove one"));
+            }
+            names[position] = *name;
+        }
+        Ok(NamedNodes {
+            names,
+            count: all.len() as u8,
+            first_side: sides[0].len() as u8,
+            roles: None,
+        })
+    }
+}
+
+pub(crate) fn is_letter_of_role(letter: char) -> bool {
+    letter.is_alphanumeric() || "-_.".contains(letter)
+}
+
+/// Keeps one copy of a text until the process ends, because an aim must be `Copy`.
+fn intern(text: &str) -> &'static str {
+    static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut known = lock(&KNOWN);
+    let kept = known.get(text).copied().unwrap_or_else(|| String::from(text).leak());
+    known.insert(kept);
+    kept
+}
+
+impl Display for NodeName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            NodeName::Leader => f.write_str("leader"),
+            NodeName::Id(node) => write!(f, "{node}"),
+            NodeName::Follower => f.write_str("follower"),
+        }
+    }
+}
+
+impl Display for NamedNodes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(roles) = self.roles {
+            return f.write_str(roles);
+        }
+        for (position, name) in self.all().iter().enumerate() {
+            if position == usize::from(self.first_side) {
+                f.write_str(" | ")?;
+            } else if position > 0 {
+                f.write_str(" ")?;
+            }
+            write!(f, "{name}")?;
+        }
+        Ok(())
+    }
+}
+
+impl Debug for NamedNodes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Display::fmt(self, f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn named(text: &str) -> NamedNodes {
+        text.parse().expect("valid")
+    }
+
+    #[test]
+    fn followers_are_neither_the_leader_nor_named_nodes() {
+        let resolve = |text| {
+            let sides = named(text).resolve(Some(NodeId(1)), &[1, 2, 3, 4].map(NodeId));
+            sides.map(|side| Vec::from_iter(side.iter().map(|node| node.0)))
+        };
+        assert_eq!(resolve("follower leader | n2 follower"), [vec![1, 3], vec![2, 4]]);
+        assert_eq!(resolve("leader | n1"), [vec![1], vec![]]);
+    }
+
+    #[test]
+    fn majority_is_spared_only_by_a_minority_or_an_uneven_split() {
+        for (text, nodes, is_partition, expected) in [
+            ("n1", 3, false, true),
+            ("n1 n2", 3, false, false),
+            ("n1 n2", 3, true, true),
+            ("n1 n2 | n3 n4", 4, true, false),
+            ("n1 | n2", 3, true, false),
+        ] {
+            assert_eq!(named(text).spares_majority(nodes, is_partition), expected, "{text}");
+        }
+    }
+}

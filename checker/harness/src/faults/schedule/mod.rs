@@ -1,0 +1,6 @@
+//! When faults start and end.
+
+mod steps;
+mod trigger;
+
+pub use {steps::*, trigger::*};

@@ -1,0 +1,119 @@
+//! A schedule that a user has written as text. It is only another source of [`Step`]s.
+//!
+//! ```text
+//!   kill leader            a fault lasts until it is healed,
+//!   pause n2 for 500ms     or for its own time
+//!   wait 2s                only this line lets time pass
+//!   heal
+//! ```
+
+mod parse;
+#[cfg(test)]
+mod tests;
+
+use std::fmt::{self, Display};
+
+use serde::Serialize;
+
+use super::script::Script;
+use crate::faults::definition::FaultRequest;
+use crate::faults::schedule::{Line, Schedule, Step};
+
+pub use parse::{instructions, stated_nodes};
+
+/// The duration of the load before the first line, and the least after the last heal.
+const MARGIN_MS: u64 = 1_000;
+
+/// How long a line waits for a leader, beyond twice the system's failover time.
+const LEADER_TIMEOUT_MS: u64 = 10_000;
+
+/// The faults of a text. Its times count from the first line.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct WrittenSchedule {
+    /// In the order of their lines; never empty.
+    pub faults: Vec<WrittenFault>,
+    /// The time after the last line.
+    end_ms: u64,
+}
+
+/// A line with a fault.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct WrittenFault {
+    /// From 1. It is not part of the identity of a test, which no comment may change.
+    #[serde(skip)]
+    pub line: u32,
+    /// Its kind and its aim.
+    pub request: FaultRequest,
+    at_ms: u64,
+    /// `None` if neither a duration nor a line heals it.
+    heal_ms: Option<u64>,
+    /// See [`Line::has_duration`].
+    has_duration: bool,
+}
+
+/// A mistake in a schedule.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LineError {
+    /// From 1.
+    pub line: u32,
+    /// The cause and the remedy.
+    pub message: String,
+}
+
+impl WrittenSchedule {
+    /// Returns the steps, and the duration of the load. `script` draws what the text leaves open, such as the
+    /// share of packets that `loss` drops.
+    pub fn steps(&self, script: &Script) -> (Schedule, u64) {
+        let mut steps = Vec::new();
+        let mut end_ms = self.end_ms;
+        for (number, written) in self.faults.iter().enumerate() {
+            let step = script.plain_step(written.request, number);
+            // A fault in the last lines gets the time that its kind usually has.
+            if written.heal_ms.is_none() && written.at_ms == self.end_ms {
+                end_ms = end_ms.max(written.at_ms + step.heal_ms);
+            }
+            end_ms = end_ms.max(written.heal_ms.unwrap_or(0));
+            steps.push(step);
+        }
+
+        let leader_timeout_ms = LEADER_TIMEOUT_MS + 2 * script.failover_ms;
+        let timed = steps.into_iter().zip(&self.faults).map(|(step, written)| Step {
+            at_ms: MARGIN_MS + written.at_ms,
+            heal_ms: MARGIN_MS + written.heal_ms.unwrap_or(end_ms),
+            line: Some(Line {
+                number: written.line,
+                leader_timeout_ms,
+                has_duration: written.has_duration,
+            }),
+            ..step
+        });
+        let schedule = Schedule { steps: timed.collect() };
+        let load_ms = MARGIN_MS + end_ms.max(schedule.end_ms());
+        (schedule, load_ms)
+    }
+
+    /// The earlier faults that are active when the fault at `position` starts.
+    pub fn active_at(&self, position: usize) -> impl Iterator<Item = &WrittenFault> {
+        let at_ms = self.faults[position].at_ms;
+        self.faults[..position].iter().filter(move |earlier| earlier.is_active_at(at_ms))
+    }
+}
+
+impl WrittenFault {
+    fn is_active_at(&self, time_ms: u64) -> bool {
+        self.heal_ms.is_none_or(|heal_ms| time_ms < heal_ms)
+    }
+}
+
+/// The fault as a line would name it.
+impl Display for WrittenFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.request.to_string().replace(':', " "))
+    }
+}
+
+impl Display for LineError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "--schedule, line {}: {}", self.line, self.message)
+    }
+}
