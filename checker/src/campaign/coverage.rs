@@ -17,8 +17,9 @@ use crate::assertions::Assertion;
 use crate::described::Source;
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
-use crate::plan::{Plan, is_default};
+use crate::plan::{Claim, Plan, Policy, is_default};
 use crate::verdict::Verdict;
+use crate::verdict::coverage::proven_claims;
 use crate::verdict::many::{Covered, Requirements};
 use crate::verdict::record::{AssertionRecord, Waits};
 
@@ -48,6 +49,8 @@ pub(crate) struct SeedCoverage {
     /// As in [`Covered`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     roles: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    claims: Vec<Claim>,
     /// Whether the nodes may need no messages to each other, and have sent none.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_no_links: bool,
@@ -192,6 +195,7 @@ impl SeedCoverage {
             overlapping: run.load.availability.overlapping,
             faults,
             roles: affected_roles(run, plan),
+            claims: proven_claims(&Policy::of(plan), &run.load),
             needs_no_links: plan.workload.is_of_maelstrom() && run.load.are_links_unused,
             may_hide_failure: false,
             tested_states: run
@@ -270,6 +274,11 @@ impl Coverage {
         if row.verdict() == Some(Verdict::Valid) {
             self.covered.overlapping += seed.overlapping;
             self.covered.roles.extend(seed.roles.iter().cloned());
+            for claim in &seed.claims {
+                if !self.covered.claims.contains(claim) {
+                    self.covered.claims.push(*claim);
+                }
+            }
             for (function, count) in &seed.successes {
                 *self.covered.successes.entry(function.clone()).or_default() += count;
             }
@@ -373,6 +382,13 @@ impl Coverage {
         if let Some(search) = requirements
             && !self.styles.is_empty()
         {
+            let mut kinds = Vec::from_iter(search.survivable.iter().map(|request| request.kind));
+            kinds
+                .retain(|kind| self.covered.claims.iter().all(|claim| claim.request.kind != *kind));
+            kinds.dedup();
+            if !kinds.is_empty() && !self.covered.faults.is_empty() {
+                text += &format!("  progress not tested during: {}\n", Kind::join(&kinds, ", "));
+            }
             text += &not_reached("styles", &search.styles, &self.styles);
             text += &not_reached("workloads", &search.workloads, &self.workloads);
             text += &not_reached("settings", &search.settings, &self.settings);

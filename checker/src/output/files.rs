@@ -9,8 +9,8 @@ use serde_json::{Value as Json, json};
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
 use crate::storage::{Calls, Results, StoredFinding};
-use crate::verdict::Finding;
 use crate::verdict::record::Fact;
+use crate::verdict::{Evidence, Finding};
 
 impl Output<'_> {
     pub fn results(&self) -> Results {
@@ -65,6 +65,10 @@ impl Output<'_> {
         if !record.ignored.is_empty() {
             json["ignored"] = json!(record.ignored);
         }
+        json["longest_write_gap"] = json!(record.load.longest_gap_ns.as_ref().map(|time_ns| {
+            let faults = record.load.faults_during(time_ns);
+            json!({ "from_ns": time_ns.start, "to_ns": time_ns.end, "faults": faults })
+        }));
         json["overlapping"] = record.load.availability.overlapping.into();
         json["mismatches"] = record.load.availability.mismatches().into();
         json["client_mistakes"] = json!(record.client_mistakes);
@@ -94,8 +98,11 @@ impl Output<'_> {
             rule: finding.rule.name.to_string(),
             verdict: finding.verdict(),
             time_ns: finding.time_ns,
-            since_ns: match finding.fact() {
-                Some(
+            since_ns: match &finding.evidence {
+                Evidence::WriteGap(gap) | Evidence::Fact(Fact::ProgressStalled { gap, .. }) => {
+                    Some(gap.time_ns.start)
+                }
+                Evidence::Fact(
                     Fact::NodeSilent { since_ns, .. }
                     | Fact::WritesStalled { since_ns, .. }
                     | Fact::LinksCongested { since_ns, .. },

@@ -19,6 +19,7 @@ mod excerpts;
 mod files;
 mod introduction;
 mod maelstrom;
+mod progress;
 mod reasons;
 mod running_cluster;
 mod sentences;

@@ -40,8 +40,9 @@ pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
     } else {
         format!("faults other than {}", Kind::join(&plan.nemesis, ", "))
     };
-    let failover = if plan.nodes > 1 && !plan.nemesis.is_empty() {
-        "a failover, which no fault of yours demands; "
+    let has_alias = plan.nemesis.iter().any(|kind| plan.acts_as(*kind) != *kind);
+    let failover = if plan.nodes > 1 && !plan.nemesis.is_empty() && !has_alias {
+        "a failover, which no fault of yours demands without an `alias`; "
     } else {
         ""
     };

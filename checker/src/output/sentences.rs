@@ -24,9 +24,7 @@ impl Output<'_> {
             }
             Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
             Evidence::Fact(fact) => self.of_fact(fact, finding),
-            Evidence::Fault(index) => {
-                of_missing_failover(&self.record.load.faults[*index], self.plan.has_roles)
-            }
+            Evidence::WriteGap(gap) => self.of_late_writes(gap),
             Evidence::Totals => self.of_unavailability(),
             Evidence::Missing(gap) => self.of_gap(gap),
         }
@@ -87,6 +85,7 @@ impl Output<'_> {
                 "writes stopped {}, and none succeeded for over {timeout_s} s without a fault: {error}",
                 self.start_of_outage(*since_ns)
             ),
+            Fact::ProgressStalled { gap, error } => self.of_stalled_progress(gap, error),
             Fact::ElementLate { node, key, element, since_ns } => format!(
                 "{element} was added to {key} {}, and {} did not show it within {} s without a fault. It is lost, or a node is stuck; if the system may lag for longer, raise `start_timeout`",
                 self.time_and_fault(*since_ns, *since_ns),
@@ -342,21 +341,6 @@ pub(super) fn lacks_successes(gap: &Gap) -> bool {
         Remedy::InjectLong(_) | Remedy::TestAim(..) => true,
         Remedy::Inject(_) | Remedy::Repeat(_) | Remedy::None => false,
     }
-}
-
-fn of_missing_failover(fault: &InjectedFault, has_roles: bool) -> String {
-    let remedy = if has_roles {
-        "a node of this role, list only the other roles in `survives`"
-    } else {
-        "a minority of its nodes, add `survives = \"nothing\"` to its description"
-    };
-    format!(
-        "no failover: no write succeeded for {} during the fault at {} ({}); if the system need not \
-         accept writes without {remedy}",
-        seconds(fault.record.quorum_ns),
-        seconds(fault.record.started),
-        fault.record.what
-    )
 }
 
 /// The signal of a crash, which shells and the sandbox report as the exit code 128 plus its number.

@@ -183,8 +183,7 @@ impl Output<'_> {
         }
         for (kind, faults) in &by_kind {
             let affected: u64 = faults.iter().map(|fault| fault.record.affected).sum();
-            let mut ok = Tally::default();
-            ok.add(faults.iter().flat_map(|fault| fault.ok_during.iter()));
+            let ok = self.record.load.ok_during(*kind);
             let count = counted(faults.len() as u64, "fault");
             writeln!(
                 out,
@@ -224,6 +223,14 @@ impl Output<'_> {
             (100 * availability.overlapping).checked_div(availability.answered)
         {
             writeln!(out, "  overlap: {percent} % of the answered operations ran beside another")?;
+        }
+
+        if let Some(time_ns) = &self.record.load.longest_gap_ns {
+            writeln!(
+                out,
+                "  longest gap between writes: {}",
+                printable(&self.gap_in_words(time_ns))
+            )?;
         }
 
         let mut outages = Vec::new();

@@ -133,6 +133,9 @@ pub struct Plan {
     /// Whether faults and verdicts distinguish the roles of the description. Before 0.6, only its templates did.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_roles: bool,
+    /// Whether the run must also test claims that its schedule lacks. Before 0.7, it had to kill each node at most.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_claims: bool,
     /// The identity of the test, if the run belongs to a campaign.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub campaign: Option<String>,

@@ -9,7 +9,9 @@
 
 use crate::error::Error;
 
+mod actions;
 mod budgets;
+mod claims;
 mod copies;
 mod definition;
 mod derive;
@@ -32,6 +34,7 @@ mod survey;
 mod test;
 
 pub(crate) use budgets::{BudgetOption, volume};
+pub(crate) use claims::Claim;
 pub(crate) use copies::{Crash, FinalCrash};
 pub(crate) use definition::{AsMaelstrom, Determinism, OriginalRun, Plan, SearchSeed, is_default};
 pub(crate) use derive::Derived;

@@ -25,8 +25,9 @@ fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Plan> {
 /// A hash of the stored plan, without what depends on the release or on this machine.
 fn hash_of(plan: &Plan) -> String {
     let mut stored = plan.json();
-    stored.as_object_mut().expect("a map").remove("has_one_ending");
-    stored.as_object_mut().expect("a map").remove("has_dead_peers");
+    for field in ["has_one_ending", "has_dead_peers", "has_claims"] {
+        stored.as_object_mut().expect("a map").remove(field);
+    }
     if plan.deterministic.is_none() {
         // Before 0.6, only deterministic runs stored these.
         for field in ["is_all", "has_opening", "is_shrinking", "node_bin"] {

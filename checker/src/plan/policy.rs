@@ -9,12 +9,11 @@ use serde::Serialize;
 use super::pace::Pace;
 use crate::described::Source;
 use crate::faults::Aim;
-use crate::faults::kinds::disk::FULL;
-use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::{FaultRequest, Kind, Roles};
+use crate::faults::kinds::kill::POWER_LOSS;
+use crate::faults::{FaultRequest, Kind, Roles, WORKING_MS};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
-use crate::plan::Plan;
+use crate::plan::{Claim, Plan};
 use crate::verdict::rules::VIOLATION;
 
 /// All that a run and its verdict need to know about the test.
@@ -95,6 +94,8 @@ pub(crate) struct LoadRequirements {
     pub requests: Vec<(FaultRequest, bool)>,
     /// The kinds and aims during which the system claims to accept writes.
     pub survivable: Vec<FaultRequest>,
+    /// See [`Plan::claims`].
+    pub claims: Vec<Claim>,
     /// Of a written schedule: the lines of its steps. Each must have an effect, and no fault is added.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub written_lines: Option<Vec<u32>>,
@@ -123,15 +124,11 @@ impl Policy {
         let has_maelstrom_nodes = workload.is_of_maelstrom();
         let is_maelstrom_test = plan.as_maelstrom.is_some();
 
-        let mut client_nodes: Vec<u16> = plan.ids().iter().map(|id| id.0).collect();
-        if let Some(listed) = &profile.client_nodes {
-            client_nodes.retain(|node| listed.contains(node));
-        }
         let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
         let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
         let recovery_timeout = profile.recovery_timeout();
         Policy {
-            client_nodes,
+            client_nodes: plan.client_nodes(),
             serving,
             roles: plan.roles(),
             has_outside_faults: plan.running.is_some(),
@@ -145,9 +142,7 @@ impl Policy {
             availability_min: plan.maelstrom().and_then(|options| options.availability),
             has_fixed_length: is_maelstrom_test,
             is_search_seed: plan.search.is_some(),
-            awaits_first_write: !is_maelstrom_test
-                && workload.has_clients()
-                && (workload.final_read.is_some() || !has_maelstrom_nodes),
+            awaits_first_write: plan.awaits_first_write(),
             pins_all_clients: has_maelstrom_nodes,
             reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
             accepts_causes: !accepted.is_empty(),
@@ -166,6 +161,11 @@ impl Policy {
             load: LoadRequirements::of(plan, &profile),
             pace: Pace::of(plan),
         }
+    }
+
+    /// The longest allowed gap between writes, while the system claims to survive the active faults.
+    pub fn write_gap_max_ns(&self) -> u64 {
+        (Duration::from_millis(WORKING_MS) + self.failover * 3 / 2).as_nanos() as u64
     }
 
     /// Whether a node must serve clients while no fault is active. A node that did not serve even
@@ -189,6 +189,19 @@ impl Policy {
             && !availability.had_refused_write
             && availability.writers.contains(&node)
             && self.must_serve(node, availability)
+    }
+}
+
+impl Plan {
+    pub(super) fn client_nodes(&self) -> Vec<u16> {
+        let listed = self.profile().client_nodes;
+        let nodes = self.ids().into_iter().map(|id| id.0);
+        nodes.filter(|node| listed.as_ref().is_none_or(|listed| listed.contains(node))).collect()
+    }
+
+    pub(super) fn awaits_first_write(&self) -> bool {
+        let has_writes = self.workload.final_read.is_some() || !self.workload.is_of_maelstrom();
+        self.as_maelstrom.is_none() && self.workload.has_clients() && has_writes
     }
 }
 
@@ -224,7 +237,7 @@ impl LoadRequirements {
     fn of(plan: &Plan, profile: &Profile) -> LoadRequirements {
         let workload = plan.workload;
         let script = plan.script();
-        let has_spare_node = profile.survives_minority && (plan.nodes > 2 || plan.has_roles);
+        let has_spare_node = plan.has_spare_node();
         let allows_operations = |request| script.allows_operations(request, has_spare_node);
 
         let steps = &plan.schedule.steps;
@@ -245,14 +258,6 @@ impl LoadRequirements {
                 requests.push((outage, false));
             }
         }
-        let is_survivable = |request: &FaultRequest| {
-            if request.kind == POWER_LOSS && !kinds.contains(&KILL) {
-                // Power losses are short, because kills usually test the failover.
-                return allows_operations(FaultRequest { kind: KILL, ..*request });
-            }
-            // A leader with a full disk may keep leading, and refuse writes.
-            request.kind != FULL && allows_operations(*request)
-        };
         let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
         let named = plan
             .requests
@@ -260,6 +265,9 @@ impl LoadRequirements {
             .copied()
             .filter(|request| matches!(request.aim, Some(Aim::Named(_))));
         let lines = steps.iter().filter_map(|step| Some(step.line?.number));
+
+        let mut claims = plan.claims();
+        claims.retain(|claim| kinds.contains(&claim.request.kind));
 
         let mut unnamed = plan.nemesis.clone();
         if !plan.has_default_faults {
@@ -275,7 +283,8 @@ impl LoadRequirements {
             functions: if workload.has_clients() { plan.functions() } else { Vec::new() },
             conditional_functions,
             requests,
-            survivable: aimed.chain(named).filter(is_survivable).collect(),
+            survivable: plan.survivable(aimed.chain(named).collect()),
+            claims,
             written_lines: plan.has_written_schedule.then(|| lines.collect()),
             wants_faults: !plan.nemesis.is_empty(),
             unnamed,

@@ -1,7 +1,7 @@
 //! The schedule of a run, which has a fault for every request.
 
 use crate::faults::kinds::partition::PARTITION;
-use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, Step, aim};
+use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, aim};
 use crate::plan::Plan;
 
 /// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
@@ -105,13 +105,6 @@ impl Plan {
         self.schedule.steps.iter().any(|step| step.trigger.is_some())
     }
 
-    /// Whether a step waits until the system has recovered.
-    pub(crate) fn is_targeted(&self, step: &Step) -> bool {
-        self.targeted_ms.contains(&step.at_ms)
-            || step.fault.names_role()
-            || self.sweep_from_ms.is_some_and(|from| step.at_ms >= from)
-    }
-
     /// The source of the targeted faults of this run.
     pub(crate) fn script(&self) -> Script {
         let failover_ms = self.profile().failover.as_millis() as u64;
@@ -138,7 +131,7 @@ impl Plan {
         if requests.is_empty() { vec![kind.into()] } else { requests }
     }
 
-    fn requests(&self) -> impl Iterator<Item = FaultRequest> {
+    pub(crate) fn requests(&self) -> impl Iterator<Item = FaultRequest> {
         self.nemesis.iter().flat_map(|kind| self.requests_of(*kind))
     }
 }
@@ -148,6 +141,7 @@ mod tests {
 
     use super::*;
     use crate::command_line::tests::{plan_of, requested};
+    use crate::faults::Step;
     use crate::faults::kinds::{clock::CLOCK, pause::PAUSE};
 
     /// Returns the random schedule of a command line, and its plan.

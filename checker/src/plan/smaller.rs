@@ -14,7 +14,7 @@ const NS_PER_MS: u64 = 1_000_000;
 /// Returns the plan with the faults that have started in its run, each aimed at the nodes that it has struck.
 pub(crate) fn as_happened(plan: &Plan, load: &LoadRecord) -> Plan {
     let mut started = load.steps.iter().cloned();
-    let mut plan = plan.clone();
+    let mut plan = Plan { has_claims: false, ..plan.clone() };
     let mut steps = Vec::new();
     for step in &plan.schedule.steps {
         let struck = if step.has_effect() { started.next() } else { None };

@@ -117,6 +117,7 @@ impl Test {
             seed,
             has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
             has_dead_peers: system.running.is_none(),
+            has_claims: true,
             has_roles: !system.roles().is_empty(),
             system: system.description,
             running: system.running,

@@ -3,6 +3,7 @@
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::kinds::pause::PAUSE;
 use crate::faults::kinds::terminate::TERMINATE;
+use crate::faults::{FaultyState, Phase};
 use crate::load::FaultRecord;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,25 +20,46 @@ impl Stop {
     }
 }
 
-/// The stops of a run that ends at `end_ns`. The stored results of all releases name the nodes of a fault
-/// only in its text: `pause one, cut off: n3 cut off from n1 n2`.
+/// The stops of a run that ends at `end_ns`.
 pub(super) fn of(faults: &[FaultRecord], end_ns: u64) -> Vec<Stop> {
     let mut stops = Vec::new();
     for fault in faults {
-        // A kill of voters names the leader, which it only cuts off.
-        if ![KILL, POWER_LOSS, RESTART_ALL, TERMINATE, PAUSE].contains(&fault.kind)
-            || fault.what.contains("voters")
-        {
+        let healed_ns = fault.healed.unwrap_or(end_ns);
+        let Some(struck) = &fault.struck else {
+            stops.extend(of_old_text(fault, healed_ns));
             continue;
-        }
-        let Some((_, targets)) = fault.what.rsplit_once(": ") else { continue };
-        let (targets, _) = targets.split_once(',').unwrap_or((targets, ""));
-        for node in targets.split(' ').map_while(|name| name.strip_prefix('n')?.parse().ok()) {
-            let to_ns = fault.healed.unwrap_or(end_ns);
-            stops.push(Stop { node, from_ns: fault.started, to_ns, is_pause: fault.kind == PAUSE });
+        };
+        for (at, Phase { from_ns, effect }) in struck.phases.iter().enumerate() {
+            let Some(state) = effect.state.filter(|state| *state != FaultyState::Slowed) else {
+                continue;
+            };
+            let to_ns = struck.phases.get(at + 1).map_or(healed_ns, |next| next.from_ns);
+            let is_pause = state == FaultyState::Paused;
+            stops.extend(struck.nodes.iter().map(|&node| Stop {
+                node,
+                from_ns: *from_ns,
+                to_ns,
+                is_pause,
+            }));
         }
     }
     stops
+}
+
+/// Releases before 0.7 name the nodes of a fault only in its text: `pause one, cut off: n3 cut off from n1 n2`.
+fn of_old_text(fault: &FaultRecord, to_ns: u64) -> Vec<Stop> {
+    // A kill of voters names the leader, which it only cuts off.
+    if ![KILL, POWER_LOSS, RESTART_ALL, TERMINATE, PAUSE].contains(&fault.kind)
+        || fault.what.starts_with("kill voters:")
+    {
+        return Vec::new();
+    }
+    let (_, targets) = fault.what.rsplit_once(": ").unwrap_or_default();
+    let (targets, _) = targets.split_once(',').unwrap_or((targets, ""));
+    let nodes = targets.split(' ').map_while(|name| name.strip_prefix('n')?.parse().ok());
+    nodes
+        .map(|node| Stop { node, from_ns: fault.started, to_ns, is_pause: fault.kind == PAUSE })
+        .collect()
 }
 
 #[cfg(test)]

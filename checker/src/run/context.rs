@@ -14,6 +14,7 @@ use super::digests::Digests;
 use super::facts::Facts;
 use super::known::AcceptedExits;
 use super::narrator::Narrator;
+use super::observer::Leaders;
 use super::test_commands::CommandRunner;
 use crate::assertions::Assertions;
 use crate::client::{Access, Client};
@@ -41,7 +42,8 @@ pub(super) struct RunContext<'a> {
     pub digests: &'a Arc<Mutex<Digests>>,
     pub accepted_exits: &'a Mutex<AcceptedExits>,
     /// Present for a written schedule.
-    pub narrator: Option<&'a Arc<Narrator>>,
+    pub narrator: Option<&'a Narrator>,
+    pub leaders: &'a Arc<Leaders>,
     /// See [`RunContext::add_failure`].
     pub has_failure: &'a AtomicBool,
 }

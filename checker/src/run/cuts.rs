@@ -2,27 +2,45 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_client::wire::NodeId;
-
-use crate::faults::Fault;
-use crate::proxy::{Endpoint, Link};
+use crate::faults::Roles;
+use crate::verdict::record::InjectedFault;
 
 /// Pairs of a sender and a receiver.
-type Cuts = BTreeSet<(NodeId, NodeId)>;
+type Cuts = BTreeSet<(u16, u16)>;
 
-/// Describes the targets of a fault that started with these nodes and links: `n1 n2`, or
-/// `n1 cut off from n2 n3`.
-pub(super) fn targets(fault: &Fault, nodes: &[NodeId], links: &[Link]) -> String {
-    if fault.isolates() && !links.is_empty() { describe(nodes, links) } else { names(nodes) }
+/// A fault with its present targets: `kill one: n1 (db)`.
+pub(super) fn full_name(injected: &InjectedFault, roles: &Roles) -> String {
+    let fault = &injected.fault;
+    let nodes = if fault.names_role() || fault.isolates() { &[] } else { &injected.minority[..] };
+    format!("{fault}: {}{}", targets(injected), roles.suffix(nodes))
+}
+
+/// The same without targets that only repeat its aim.
+pub(super) fn short_name(injected: &InjectedFault, roles: &Roles) -> String {
+    let aim = injected.fault.aim().map(|aim| aim.to_string().replace('|', "cut off from"));
+    if aim == Some(targets(injected)) {
+        injected.fault.to_string()
+    } else {
+        full_name(injected, roles)
+    }
+}
+
+/// As in `n1 n2`, or `n1 cut off from n2 n3`.
+pub(super) fn targets(injected: &InjectedFault) -> String {
+    match injected.effect() {
+        Some((nodes, effect)) if injected.fault.isolates() && !effect.cut.is_empty() => {
+            describe(nodes, effect.cut.iter().copied().collect())
+        }
+        Some((nodes, _)) if !nodes.is_empty() => names(nodes),
+        _ if injected.fault.wants_leader() && !injected.found_leader => {
+            String::from("no node leads")
+        }
+        _ => String::from("no node is left to hit"),
+    }
 }
 
 /// Describes the cut links between nodes. `first`: the nodes to name first, if there is a choice.
-fn describe(first: &[NodeId], links: &[Link]) -> String {
-    let ends = links.iter().filter_map(|link| match (link.from, link.to) {
-        (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
-        _ => None,
-    });
-    let cuts: Cuts = ends.collect();
+fn describe(first: &[u16], cuts: Cuts) -> String {
     let (mut both_ways, mut one_way): (Cuts, Cuts) =
         cuts.iter().partition(|(from, to)| cuts.contains(&(*to, *from)));
     let mut parts = Vec::new();
@@ -39,8 +57,8 @@ fn describe(first: &[NodeId], links: &[Link]) -> String {
 
 /// Returns the most receivers that one sender has in `cuts`, after all senders that have the same
 /// ones. `None` if there are no cuts.
-fn widest(first: &[NodeId], cuts: &Cuts) -> Option<(Vec<NodeId>, Vec<NodeId>)> {
-    let mut receivers: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
+fn widest(first: &[u16], cuts: &Cuts) -> Option<(Vec<u16>, Vec<u16>)> {
+    let mut receivers: BTreeMap<u16, Vec<u16>> = BTreeMap::new();
     cuts.iter().for_each(|(from, to)| receivers.entry(*from).or_default().push(*to));
     let all = first.iter().chain(receivers.keys()).filter_map(|node| receivers.get(node));
     // Of equal ones, this returns the last.
@@ -49,18 +67,24 @@ fn widest(first: &[NodeId], cuts: &Cuts) -> Option<(Vec<NodeId>, Vec<NodeId>)> {
     Some((senders.map(|(node, _)| *node).collect(), most.clone()))
 }
 
-fn names(nodes: &[NodeId]) -> String {
-    nodes.iter().map(|node| format!("n{}", node.0)).collect::<Vec<String>>().join(" ")
+fn names(nodes: &[u16]) -> String {
+    nodes.iter().map(|node| format!("n{node}")).collect::<Vec<String>>().join(" ")
 }
 
 #[cfg(test)]
 mod tests {
+    use quorate_client::wire::NodeId;
+
     use super::*;
     use crate::faults::Shape;
+    use crate::proxy::Link;
 
     fn text(shape: Shape, order: &[u16]) -> String {
-        let order: Vec<NodeId> = order.iter().copied().map(NodeId).collect();
-        describe(&order, &shape.cuts(&order))
+        let links = shape.cuts(&Vec::from_iter(order.iter().copied().map(NodeId)));
+        describe(
+            order,
+            links.iter().filter_map(|link| link.nodes()).map(|(from, to)| (from.0, to.0)).collect(),
+        )
     }
 
     #[test]

@@ -1,349 +1,379 @@
-//! Records the events of the nemesis in the history.
+//! Records the events of the nemesis: as data, and from that in the history and the narration.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use quorate_client::wire::NodeId;
 
+use super::cuts;
+use super::damage::Damage;
 use super::narrator::Narrator;
-
-use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Roles, Schedule, Script, Step};
-use crate::load::{Recorder, Tally};
-use crate::proxy::{Link, Triggered};
+use super::write_gaps::WriteGaps;
+use crate::faults::{Blocked, Effect, Event, EventKind, FaultyState, Idle, Phase, Step, Struck};
+use crate::load::{FaultRecord, Recorder, Tally};
+use crate::plan::{Plan, Policy};
+use crate::proxy::Triggered;
 use crate::verdict::record::InjectedFault;
 
-const NS_PER_MS: u64 = 1_000_000;
-
 /// A power loss that undoes nothing reports no effect, but has killed its nodes after this time.
-const POWER_LOSS_NS: u64 = 300 * NS_PER_MS;
+const POWER_LOSS_NS: u64 = 300_000_000;
+
+/// A fault that awaits progress lasts this long after its first write, because one write proves little.
+const PROGRESS_NS_MIN: u64 = 1_000_000_000;
 
 /// The faults of a run so far.
-pub(super) struct Faults {
+pub(super) struct FaultLog<'a> {
+    plan: &'a Plan,
+    policy: &'a Policy,
+    recorder: &'a Recorder,
+    pub narrator: Option<&'a Narrator>,
+    ids: Vec<NodeId>,
     /// The members of each replication group.
     groups: Vec<Vec<NodeId>>,
-    /// Whether a quorum is a majority, and not all members.
     survives_minority: bool,
-    pub roles: Roles,
-    /// Whether the faults are commands for a running cluster. Such a command may take seconds to reach
-    /// its node, and successes in that time say nothing about the fault.
-    pub has_remote_commands: bool,
-    /// The number that the recorder gave to each fault, by step of the schedule.
-    numbers: BTreeMap<usize, usize>,
-    /// The nodes and links that each active fault blocks, by step of the schedule.
-    active: BTreeMap<usize, Blocked>,
-    /// The faults by their numbers.
-    started: BTreeMap<usize, StartedFault>,
+    /// By their numbers in the recorder, which counts their operations.
+    started: BTreeMap<usize, InjectedFault>,
+    /// By their steps in the schedule.
+    active: BTreeMap<usize, Active>,
     /// See [`LoadRecord::steps`](crate::verdict::record::LoadRecord::steps).
     pub steps: Vec<Step>,
-    /// See [`Faults::take_outage`].
-    has_outage: bool,
-    pub narrator: Option<Arc<Narrator>>,
+    pub gaps: WriteGaps,
+    /// Whether a fault has blocked a node or a link since the latest wait for a recovery.
+    pub has_outage: bool,
+    /// Whether a healed fault may still keep some node from working.
+    pub has_lasting_damage: bool,
 }
 
-/// The part of an [`InjectedFault`] that the recorder does not have.
-struct StartedFault {
-    fault: Fault,
-    minority: Vec<u16>,
-    found_leader: bool,
-    has_missed: bool,
-    /// The fault with its nodes, for the narration.
-    words: String,
-    ok_at_start: Tally,
-    ok_at_end: Option<Tally>,
-    write_due_ns: u64,
-    held_until_ns: u64,
+struct Active {
+    number: usize,
+    blocked: Blocked,
+    has_effect: bool,
+    /// Whether writes still count as proof that the system survives it.
+    is_held: bool,
+    is_healing: bool,
 }
 
-impl Faults {
-    /// Creates the record of a run without faults so far. `groups`: the members of each replication
-    /// group. `survives_minority`: whether a majority of them suffices for writes.
-    pub fn new(groups: Vec<Vec<NodeId>>, survives_minority: bool) -> Faults {
-        Faults {
-            groups,
-            survives_minority,
-            roles: Roles::default(),
-            has_remote_commands: false,
-            numbers: BTreeMap::new(),
-            active: BTreeMap::new(),
-            started: BTreeMap::new(),
-            steps: Vec::new(),
-            has_outage: false,
+impl<'a> FaultLog<'a> {
+    pub fn new(
+        plan: &'a Plan,
+        policy: &'a Policy,
+        recorder: &'a Recorder,
+        groups: Vec<Vec<NodeId>>,
+    ) -> Self {
+        let mut gaps = WriteGaps::default();
+        gaps.tries = plan.nodes.clamp(3, 5).into();
+        FaultLog {
+            plan,
+            policy,
+            recorder,
             narrator: None,
+            ids: plan.ids(),
+            groups,
+            survives_minority: plan.profile().survives_minority,
+            started: BTreeMap::new(),
+            active: BTreeMap::new(),
+            steps: Vec::new(),
+            gaps,
+            has_outage: false,
+            has_lasting_damage: false,
         }
     }
 
-    /// The faults so far. `recorder`: the one that received the events.
-    pub fn injected(&self, recorder: &Recorder) -> Vec<InjectedFault> {
-        let mut injected = Vec::new();
-        for (number, mut record) in recorder.fault_records().into_iter().enumerate() {
-            let Some(started) = self.started.get(&number) else { continue };
-            record.affected_unit = started.fault.affected_units().join(" and ");
-            injected.push(InjectedFault {
-                fault: started.fault.clone(),
-                minority: started.minority.clone(),
-                found_leader: started.found_leader,
-                has_missed: started.has_missed,
-                ok_at_start: started.ok_at_start.clone(),
-                ok_during: record.ok.clone(),
-                ok_at_end: started.ok_at_end.clone(),
-                writes: recorder.writes_during(number),
-                write_due_ns: started.write_due_ns,
-                held_until_ns: started.held_until_ns,
-                record,
-            });
-        }
-        injected
+    pub fn injected(&self) -> Vec<InjectedFault> {
+        let complete = |(number, injected): (usize, InjectedFault)| {
+            let mut record = self.recorder.with_fault(number, |record| record.clone());
+            record.struck = injected.record.struck;
+            record.affected_unit = injected.record.affected_unit;
+            let writes = self.recorder.writes_during(number);
+            InjectedFault { ok_during: record.ok.clone(), writes, record, ..injected }
+        };
+        self.started.clone().into_iter().map(complete).collect()
     }
 
-    /// Whether a fault has blocked a node or a link since the last call.
-    pub fn take_outage(&mut self) -> bool {
-        std::mem::take(&mut self.has_outage)
-    }
-
-    /// Records an event of `schedule` in the history that `to` writes.
-    pub fn record(&mut self, event: Event, schedule: &Schedule, script: &Script, to: &Recorder) {
-        let Event { step, kind, .. } = event;
-        let fault = &schedule.steps[step].fault;
-        let had_majority = self.has_majority(schedule);
+    /// `planned`: the step of the event. `effect`: the first one of a fault that starts.
+    pub fn record(&mut self, Event { step, kind, .. }: Event, planned: &Step, effect: Effect) {
         match kind {
             EventKind::Started { nodes, links, leader } => {
-                let has_missed = nodes.is_empty();
-                let targets = if !has_missed {
-                    super::cuts::targets(fault, &nodes, &links)
-                } else if fault.wants_leader() && leader.is_none() {
-                    String::from("no node leads")
-                } else {
-                    String::from("no node is left to hit")
+                let struck = Struck {
+                    name: planned.fault.name(),
+                    nodes: nodes.iter().map(|node| node.0).collect(),
+                    leader: leader.map(|node| node.0),
+                    phases: vec![Phase { from_ns: 0, effect }],
                 };
-                let minority =
-                    Vec::from_iter(fault.blocked_minority(&nodes).iter().map(|node| node.0));
-                let mut text = format!("{fault}: {targets}");
-                if !fault.names_role() && !fault.isolates() {
-                    text += &self.roles.suffix(&minority);
-                }
-                let aim = fault.aim().map(|aim| aim.to_string().replace('|', "cut off from"));
-                let words = if aim == Some(targets) { fault.to_string() } else { text.clone() };
-                if let Some(leader) = leader {
-                    text = format!("{text}, n{} leads", leader.0);
-                }
-                let mut struck = schedule.steps[step].clone();
-                struck.order.retain(|node| !nodes.contains(node));
-                struck.order.splice(..0, nodes.iter().copied());
-                self.steps.push(struck);
-
-                let is_down = |node| {
-                    self.active.iter().any(|(other, blocked)| {
-                        schedule.steps[*other].fault.kind().restart.is_some()
-                            && blocked.nodes.contains(node)
-                    })
-                };
-                let are_down = nodes.iter().all(is_down);
-                let blocked = fault.blocks(nodes, links);
-                self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
-                self.active.insert(step, blocked);
-                let has_quorum = self.has_quorum();
-                let number = to.start_fault(fault.kind(), text, has_quorum);
-                self.numbers.insert(step, number);
-
-                let now_ns = to.now_ns();
-                if let Some(narrator) = &self.narrator {
-                    if let Some(leader) = leader
-                        && fault.wants_leader()
-                    {
-                        narrator.add_leader_of_step(now_ns, leader);
-                    }
-                    let remark = if has_missed {
-                        "; the step has no effect"
-                    } else if are_down {
-                        "; it hits only nodes that are down"
-                    } else {
-                        self.remark_on_majority(had_majority, schedule)
-                    };
-                    narrator.add_step(now_ns, format!("{words}{remark}"));
-                }
-                if fault.kind().idle == Idle::Lossless {
-                    to.fault_took_effect(number, now_ns + POWER_LOSS_NS);
-                }
-                self.started.insert(
-                    number,
-                    StartedFault {
-                        fault: fault.clone(),
-                        found_leader: leader.is_some(),
-                        has_missed,
-                        words,
-                        ok_at_start: to.totals().ok,
-                        ok_at_end: None,
-                        minority,
-                        write_due_ns: now_ns + script.long_ms(fault) * NS_PER_MS,
-                        held_until_ns: now_ns.saturating_add(
-                            schedule.steps[step].holds_ms().saturating_mul(NS_PER_MS),
-                        ),
-                    },
-                );
+                let mut aimed = planned.clone();
+                aimed.order.retain(|node| !nodes.contains(node));
+                aimed.order.splice(..0, nodes.iter().copied());
+                self.steps.push(aimed);
+                self.start(step, planned, struck, planned.fault.blocks(nodes, links));
             }
-            EventKind::TookEffect => {
-                to.note(&format!("took effect: {fault}"));
-                to.fault_took_effect(self.numbers[&step], to.now_ns());
-                if self.has_remote_commands {
-                    to.reset_successes_during(self.numbers[&step]);
-                }
-            }
+            EventKind::TookEffect => self.confirm(step),
             EventKind::Triggered(Triggered::Accepted) => {
-                to.note("the voters accepted entries from the old leader, which is now cut off");
+                self.recorder
+                    .note("the voters accepted entries from the old leader, which is now cut off");
             }
             EventKind::Triggered(Triggered::Promised { candidate, voters }) => {
-                let voters: Vec<String> =
-                    voters.iter().map(|node| format!("n{}", node.0)).collect();
-                let (voters, candidate) = (voters.join(" and "), candidate.0);
-                to.note(&format!("killed {voters} after their promise to n{candidate}"));
+                let voters = Vec::from_iter(voters.iter().map(NodeId::to_string)).join(" and ");
+                self.recorder.note(&format!("killed {voters} after their promise to {candidate}"));
             }
-            EventKind::Healed { affected } => {
-                self.active.remove(&step);
-                let has_quorum = self.has_quorum();
-                let number = self.numbers[&step];
-                to.fault_healed(number, affected, has_quorum);
-                self.started.get_mut(&number).expect("it has started").ok_at_end =
-                    Some(to.totals().ok);
-                if let Some(narrator) = &self.narrator
-                    && !self.started[&number].has_missed
-                {
-                    let effect = match (affected, fault.kind().idle) {
-                        (0, Idle::Lossless) => "; it has undone no write",
-                        (0, _) => "; the step had no effect",
-                        _ => "",
-                    };
-                    let words = if fault.isolates() {
-                        &fault.to_string()
-                    } else {
-                        &self.started[&number].words
-                    };
-                    narrator.add_step(
-                        to.now_ns(),
-                        format!(
-                            "heal {words}{effect}{}",
-                            self.remark_on_majority(had_majority, schedule)
-                        ),
-                    );
-                }
-            }
+            EventKind::Healed { affected } => self.heal(step, affected),
         }
     }
 
-    /// The end of a line of the narration, if its step has changed whether a majority is connected.
-    fn remark_on_majority(&self, had_majority: bool, schedule: &Schedule) -> &'static str {
-        match (had_majority, self.has_majority(schedule)) {
+    /// Starts the next phase of an active fault.
+    pub fn change(&mut self, step: usize, effect: Effect) {
+        let had_majority = self.has_majority();
+        let (_, before) = self.fault(step).effect().expect("it has a phase");
+        let has_new_cut = before.cut != effect.cut;
+        if before.state.is_some() && effect.state.is_none() {
+            self.end_hold(step);
+        }
+        let from_ns = self.recorder.now_ns();
+        let struck = self.fault(step).record.struck.get_or_insert_default();
+        struck.phases.push(Phase { from_ns, effect });
+        self.update_gaps(from_ns);
+
+        let injected = &self.started[&self.active[&step].number];
+        if has_new_cut && injected.fault.isolates() {
+            let text = format!("{}, next phase: {}", injected.fault, cuts::targets(injected));
+            self.recorder.note(&text);
+            self.narrate(from_ns, text, had_majority);
+        }
+    }
+
+    /// Notes that the heal of a fault starts.
+    pub fn release(&mut self, step: usize) {
+        self.end_hold(step);
+        self.active_mut(step).is_healing = true;
+        self.update_gaps(self.recorder.now_ns());
+    }
+
+    /// Whether the fault of a step has an effect, and writes do not yet succeed steadily during it.
+    pub fn lacks_progress(&self, step: usize) -> bool {
+        let Some(active) = self.active.get(&step).filter(|active| active.has_effect) else {
+            return false;
+        };
+        let first_ns = self.recorder.writes_during(active.number).first_ok_ns;
+        first_ns.is_none_or(|first_ns| self.recorder.now_ns() < first_ns + PROGRESS_NS_MIN)
+            || self.gaps.open(self.recorder).is_some()
+    }
+
+    /// From now on, no write shows that the system survives the fault of a step.
+    pub fn end_hold(&mut self, step: usize) {
+        if self.active.get_mut(&step).is_some_and(|active| std::mem::take(&mut active.is_held)) {
+            self.fault(step).held_until_ns = self.recorder.now_ns();
+            self.fault(step).open_gap_ns =
+                self.gaps.open(self.recorder).map_or(0, |gap| gap.length_ns());
+        }
+    }
+
+    fn start(&mut self, step: usize, planned: &Step, struck: Struck, blocked: Blocked) {
+        let kind = planned.fault.kind();
+        let had_majority = self.has_majority();
+        let down = Vec::from_iter(
+            self.effects().filter(|(_, effect)| effect.state == Some(FaultyState::Down)),
+        );
+        let remark = if struck.nodes.is_empty() {
+            "; the step has no effect"
+        } else if struck.nodes.iter().all(|node| down.iter().any(|(nodes, _)| nodes.contains(node)))
+        {
+            "; it hits only nodes that are down"
+        } else {
+            ""
+        };
+        let leader = struck.leader.map(|node| format!(", n{node} leads")).unwrap_or_default();
+        let record = FaultRecord::new(kind, String::new(), 0);
+        let mut injected =
+            InjectedFault::new(planned.fault.clone(), record, struck, self.recorder.totals().ok);
+
+        self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
+        let what = cuts::full_name(&injected, &self.policy.roles) + &leader;
+        let number = self.recorder.start_fault(kind, what, self.has_quorum(Some(&blocked)));
+        let now_ns = self.recorder.with_fault(number, |record| record.started);
+        injected.record.struck.get_or_insert_default().phases[0].from_ns = now_ns;
+        injected.write_due_ns = now_ns + self.policy.write_gap_max_ns();
+        let has_effect = kind.idle == Idle::Lossless;
+        if has_effect {
+            self.recorder.fault_took_effect(number, now_ns + POWER_LOSS_NS);
+        }
+
+        let text = cuts::short_name(&injected, &self.policy.roles) + remark;
+        self.started.insert(number, injected);
+        self.active
+            .insert(step, Active { number, blocked, has_effect, is_held: true, is_healing: false });
+        self.update_gaps(now_ns);
+        self.narrate(now_ns, text, had_majority);
+    }
+
+    fn confirm(&mut self, step: usize) {
+        self.active_mut(step).has_effect = true;
+        let number = self.active[&step].number;
+        let fault = &self.started[&number].fault;
+        self.recorder.note(&format!("took effect: {fault}"));
+        self.recorder.fault_took_effect(number, self.recorder.now_ns());
+        if !self.policy.has_outside_faults {
+            return;
+        }
+
+        // A command may take seconds to reach its node, and successes in that time say nothing about the fault.
+        self.recorder.with_fault(number, |record| record.ok = Tally::default());
+        let alias = self.plan.acts_as(fault.kind());
+        if alias != fault.kind() {
+            self.change(
+                step,
+                Effect::of_alias(alias, &self.active[&step].blocked.nodes, &self.ids),
+            );
+        }
+    }
+
+    fn heal(&mut self, step: usize, affected: u64) {
+        self.release(step);
+        let had_majority = self.has_majority();
+        self.fault(step).ok_at_end = Some(self.recorder.totals().ok);
+        let number = self.active.remove(&step).expect("it has started").number;
+        self.recorder.fault_healed(number, affected, self.has_quorum(None));
+        let now_ns = self.recorder.now_ns();
+        self.update_gaps(now_ns);
+
+        let injected = &self.started[&number];
+        if injected.has_missed {
+            return;
+        }
+        if !injected.fault.is_mild() {
+            self.gaps.recovering_until_ns = now_ns + self.policy.write_gap_max_ns();
+        }
+        let remark = match (affected, injected.record.kind.idle) {
+            (0, Idle::Lossless) => "; it has undone no write",
+            (0, _) => "; the step had no effect",
+            _ => "",
+        };
+        let name = if injected.fault.isolates() {
+            injected.fault.to_string()
+        } else {
+            cuts::short_name(injected, &self.policy.roles)
+        };
+        self.narrate(now_ns, format!("heal {name}{remark}"), had_majority);
+    }
+
+    fn active_mut(&mut self, step: usize) -> &mut Active {
+        self.active.get_mut(&step).expect("it has started")
+    }
+
+    fn fault(&mut self, step: usize) -> &mut InjectedFault {
+        self.started.get_mut(&self.active[&step].number).expect("it has started")
+    }
+
+    fn effects(&self) -> impl Iterator<Item = (&[u16], &Effect)> {
+        self.active.values().filter_map(|active| self.started[&active.number].effect())
+    }
+
+    fn narrate(&self, time_ns: u64, text: String, had_majority: bool) {
+        let Some(narrator) = self.narrator else { return };
+        let remark = match (had_majority, self.has_majority()) {
             (true, false) => "; no majority is left",
             (false, true) => "; a majority is back",
             _ => "",
-        }
-    }
-
-    /// As [`Faults::has_quorum`], but `false` only if that is certain. A node may serve during a fault of its
-    /// disk, or during a command of the user.
-    fn has_majority(&self, schedule: &Schedule) -> bool {
-        let mut certain = self.active.clone();
-        certain.retain(|step, _| {
-            let kind = schedule.steps[*step].fault.kind();
-            kind.needs_failover || kind.restart.is_some()
-        });
-        let has_majority = |members: &Vec<NodeId>| {
-            members.len() == 1 || has_quorum(members, members.len() / 2 + 1, &certain)
         };
-        !self.survives_minority || !self.roles.is_empty() || self.groups.iter().all(has_majority)
+        narrator.add_step(time_ns, text + remark);
     }
 
-    /// Whether each replication group has a member that reaches a quorum of the group.
-    fn has_quorum(&self) -> bool {
-        self.groups.iter().all(|members| {
-            let quorum = if self.survives_minority { members.len() / 2 + 1 } else { members.len() };
-            let is_pair_of_roles = members.len() == 2 && !self.roles.is_empty();
-            has_quorum(members, if is_pair_of_roles { 1 } else { quorum }, &self.active)
-        }) && self.has_each_role()
+    fn update_gaps(&mut self, now_ns: u64) {
+        self.gaps.set_lost_nodes(self.claimed_loss(), now_ns, self.recorder);
     }
 
-    /// Whether enough nodes of each role work, and all of these reach each other.
-    fn has_each_role(&self) -> bool {
-        if self.roles.is_empty() {
-            return true;
+    /// The nodes that the active faults take away, if the system claims to accept writes during these faults.
+    fn claimed_loss(&self) -> Option<Vec<u16>> {
+        let Policy { roles, client_nodes, reaches_any_leader, .. } = self.policy;
+        if self.active.is_empty() || self.has_lasting_damage || !reaches_any_leader {
+            return None;
         }
-        let is_cut = |one, other| {
-            self.active.values().any(|blocked| {
-                let link = Link::between(one, other);
-                blocked.links.contains(&link) || blocked.links.contains(&link.back())
-            })
-        };
-        let is_down = |node| self.active.values().any(|blocked| blocked.nodes.contains(&node));
-        let nodes = self.groups.concat();
-        nodes.iter().any(|&centre| {
-            let (lost, left): (Vec<NodeId>, Vec<NodeId>) =
-                nodes.iter().partition(|node| is_down(**node) || is_cut(centre, **node));
-            let is_connected =
-                left.iter().all(|one| left.iter().all(|other| !is_cut(*one, *other)));
-            is_connected && self.roles.can_spare(&Vec::from_iter(lost.iter().map(|node| node.0)))
+        let mut damage = Damage::default();
+        for active in self.active.values() {
+            let injected = &self.started[&active.number];
+            let (nodes, effect) = injected.effect()?;
+            // A leader that is stopping, or has a full disk, may keep leading and refuse writes.
+            let is_complete =
+                *effect != Effect::default() && effect.state != Some(FaultyState::Stopping);
+            if !injected.fault.is_mild()
+                && !injected.has_missed
+                && (!is_complete || active.is_healing)
+            {
+                return None;
+            }
+            damage.add(nodes, effect);
+        }
+
+        damage.losses(&self.ids).find(|lost| {
+            let has_quorum = |members: &Vec<NodeId>| {
+                members.iter().filter(|node| !lost.contains(&node.0)).count()
+                    >= self.quorum_of(members)
+            };
+            damage.isolates(lost, &self.ids)
+                && self.groups.iter().all(has_quorum)
+                && roles.can_spare(lost)
+                && client_nodes.iter().any(|node| !lost.contains(node))
         })
     }
-}
 
-/// Whether some member reaches `quorum` members, itself included, in both directions. `active`: the
-/// nodes and links that each active fault blocks.
-fn has_quorum(members: &[NodeId], quorum: usize, active: &BTreeMap<usize, Blocked>) -> bool {
-    let works = |node: NodeId| !active.values().any(|blocked| blocked.nodes.contains(&node));
-    let passes =
-        |from, to| !active.values().any(|blocked| blocked.links.contains(&Link::between(from, to)));
-    members.iter().any(|&one| {
-        let reaches = |&&other: &&NodeId| works(other) && passes(one, other) && passes(other, one);
-        works(one) && members.iter().filter(reaches).count() >= quorum
-    })
+    /// `false` only if it is certain that no majority is connected.
+    fn has_majority(&self) -> bool {
+        // The effect of a command is known only after its line of the narration.
+        if !self.survives_minority
+            || !self.policy.roles.is_empty()
+            || self.policy.has_outside_faults
+        {
+            return true;
+        }
+        let mut damage = Damage::default();
+        for (nodes, effect) in
+            self.effects().filter(|(_, effect)| effect.state != Some(FaultyState::Slowed))
+        {
+            damage.add(nodes, effect);
+        }
+        self.groups
+            .iter()
+            .all(|members| members.len() == 1 || damage.leaves(members, self.quorum_of(members)))
+    }
+
+    /// `true` only if it is certain that each group has a quorum, and each role enough nodes.
+    fn has_quorum(&self, starting: Option<&Blocked>) -> bool {
+        let roles = &self.policy.roles;
+        let damage = Damage::of(self.active.values().map(|active| &active.blocked).chain(starting));
+        self.groups.iter().all(|members| damage.leaves(members, self.quorum_of(members)))
+            && (roles.is_empty() || damage.losses(&self.ids).any(|lost| roles.can_spare(&lost)))
+    }
+
+    fn quorum_of(&self, members: &[NodeId]) -> usize {
+        match members.len() {
+            2 if !self.policy.roles.is_empty() => 1,
+            count if self.survives_minority => count / 2 + 1,
+            count => count,
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::faults::kinds::pause::PAUSE;
-    use crate::plan::Plan;
     use crate::workloads::{Completion, register};
 
     #[test]
     fn successes_before_a_remote_command_has_ended_do_not_count_for_its_fault() {
-        for (has_remote_commands, expected) in [(false, 2), (true, 1)] {
+        for (has_outside_faults, expected) in [(false, 2), (true, 1)] {
             let dir = tempfile::tempdir().expect("a directory");
             let recorder = Recorder::create(&dir.path().join("history")).expect("ours");
-            let script = Plan { nodes: 1, ..Plan::default() }.script();
-            let schedule = Schedule { steps: vec![script.step(PAUSE.into(), 0, 0)] };
-            let mut faults = Faults::new(vec![vec![NodeId(1)]], true);
-            faults.has_remote_commands = has_remote_commands;
+            let plan = crate::command_line::tests::plan_of("--nodes 1 --seed 1");
+            let policy = Policy { has_outside_faults, ..Policy::of(&plan) };
+            let step = plan.script().step(PAUSE.into(), 0, 0);
+            let mut faults = FaultLog::new(&plan, &policy, &recorder, vec![plan.ids()]);
 
-            let nodes = vec![NodeId(1)];
-            let started = EventKind::Started { nodes, links: Vec::new(), leader: None };
+            let started = EventKind::Started { nodes: plan.ids(), links: Vec::new(), leader: None };
             for kind in [started, EventKind::TookEffect] {
-                faults.record(Event { at_ms: 0, step: 0, kind }, &schedule, &script, &recorder);
+                faults.record(Event { at_ms: 0, step: 0, kind }, &step, Effect::default());
                 let write = register::write(0, String::new());
                 recorder.invoke(0, &write);
                 recorder.complete(0, &write, &Completion::DONE);
             }
-            assert_eq!(faults.injected(&recorder)[0].ok_during.sum(), expected);
+            assert_eq!(faults.injected()[0].ok_during.sum(), expected);
         }
-    }
-
-    #[test]
-    fn quorum_needs_working_nodes_and_links_in_both_directions() {
-        let all: Vec<NodeId> = (1..=3).map(NodeId).collect();
-        let link = |from, to| Link::between(NodeId(from), NodeId(to));
-        let [ring, kill]: [Fault; 2] =
-            serde_json::from_str(r#"[{"partition":"majorities-ring"},{"kill":"one"}]"#)
-                .expect("two faults");
-        let cut = |links: &[Link]| ring.blocks(all.clone(), links.to_vec());
-        let kill = |count: usize| kill.blocks(all[..count].to_vec(), vec![]);
-        let of =
-            |blocked: Vec<Blocked>| has_quorum(&all, 2, &blocked.into_iter().enumerate().collect());
-        assert!(of(vec![]));
-        assert!(of(vec![cut(&[link(1, 2), link(1, 3)])]), "2 and 3 are a quorum");
-        assert!(of(vec![cut(&[link(1, 2), link(2, 3)])]), "1 and 3 are a quorum");
-        assert!(!of(vec![cut(&[link(1, 2), link(2, 3), link(3, 1)])]), "a ring of one-way links");
-        assert!(of(vec![kill(1)]));
-        assert!(!of(vec![kill(2)]));
-        assert!(!of(vec![kill(1), cut(&[link(2, 3)])]), "each fault alone would leave a quorum");
-        let four: Vec<NodeId> = (1..=4).map(NodeId).collect();
-        assert!(!has_quorum(&four, 3, &BTreeMap::from([(0, kill(2))])), "half is not a quorum");
     }
 }

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use quorate_lab::internal::disk::Watch;
 
 use super::context::RunContext;
-use crate::faults::{FaultRequest, Target};
+use crate::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
 use crate::plan::FinalCrash;
 use crate::verdict::record::InjectedFault;
 
@@ -69,20 +69,15 @@ impl<'a> DiskWatch<'a> {
         recorder.fault_healed(number, 1, true);
 
         let request = FaultRequest { kind: last.crash.kind, aim: Some(Target::One.into()) };
-        let mut record = recorder.fault_records().swap_remove(number);
-        record.affected_unit = String::from("nodes");
-        Ok(Some(InjectedFault {
-            fault: plan.script().step(request, 0, 0).fault,
-            minority: vec![last.crash.node],
-            found_leader: false,
-            has_missed: false,
-            ok_at_start: recorder.totals().ok,
-            ok_during: record.ok.clone(),
-            ok_at_end: None,
-            writes: recorder.writes_during(number),
-            write_due_ns: recorder.now_ns(),
-            held_until_ns: recorder.now_ns(),
-            record,
-        }))
+        let fault = plan.script().step(request, 0, 0).fault;
+        let record = recorder.with_fault(number, |record| record.clone());
+        let effect = Effect { state: Some(FaultyState::Down), cut: Vec::new() };
+        let phases = vec![Phase { from_ns: record.started, effect }];
+        let struck =
+            Struck { name: fault.name(), nodes: vec![last.crash.node], leader: None, phases };
+        let mut crash = InjectedFault::new(fault, record, struck, recorder.totals().ok);
+        crash.ok_during = crash.record.ok.clone();
+        crash.record.affected_unit = String::from("nodes");
+        Ok(Some(crash))
     }
 }

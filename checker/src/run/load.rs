@@ -91,7 +91,7 @@ pub(super) fn run(
         if let Some(narrator) = context.narrator {
             narrator.finish(recorder).iter().for_each(stdio::print_error);
         }
-        let mut record = pacing.record();
+        let mut record = pacing.load_record();
         record.faults.extend(crash);
         Ok::<_, Error>(record)
     })?;

@@ -12,7 +12,7 @@ use super::assertions::add_to_record;
 use super::context::RunContext;
 use super::facts::Facts;
 use super::narrator::Narrator;
-use super::observer::Observer;
+use super::observer::{Leaders, Observer};
 use super::test_commands::CommandRunner;
 use super::{
     CopyReport, FailedRun, RunOptions, budgets, copies, disks, final_checks, load, seccomp,
@@ -89,8 +89,10 @@ pub(super) fn perform(
         let only_leader_serves = policy.serving == Serving::OnlyLeader;
         Arc::new(Narrator::new(options.narrates, plan.partitions > 1, only_leader_serves))
     });
+    let narrator_of_leaders = if profile.finds_leader { narrator.clone() } else { None };
     let context = RunContext {
-        narrator: narrator.as_ref(),
+        narrator: narrator.as_deref(),
+        leaders: &Arc::new(Leaders::new(recorder.started(), narrator_of_leaders)),
         accepted_exits: &Default::default(),
         plan,
         profile: &profile,

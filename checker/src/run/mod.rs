@@ -20,6 +20,7 @@ mod budgets;
 mod context;
 mod copies;
 mod cuts;
+mod damage;
 pub(crate) mod deterministic;
 mod digests;
 mod disks;
@@ -45,6 +46,7 @@ mod seccomp;
 mod settling;
 mod starvation;
 mod test_commands;
+mod write_gaps;
 
 pub(crate) use copies::{CopyReport, CopyRequest, Hint};
 pub(crate) use hold::Frozen;

@@ -9,6 +9,7 @@ use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
 use crate::load::{Recorder, WriteStall};
+use crate::nodes::Ballot;
 
 /// A shorter stall gets lines only if it starts at a step. A busy machine has many.
 const LONG_STALL_NS: u64 = 400_000_000;
@@ -76,10 +77,10 @@ impl Narrator {
         }
 
         let group = if self.has_groups { format!(" group {group}") } else { String::new() };
-        let ballot = match ballot {
-            "" | "0" => None,
-            _ if ballot.parse::<u64>().is_ok() => Some(format!("term {ballot}")),
-            _ => Some(format!("ballot {ballot}")),
+        let ballot = match Ballot::parse(ballot) {
+            Ballot::Unknown => None,
+            Ballot::Term(_) => Some(format!("term {ballot}")),
+            Ballot::Paxos { .. } => Some(format!("ballot {ballot}")),
         };
         let text = match ballot {
             Some(ballot) if leaders.contains(&leader) => {
@@ -92,17 +93,6 @@ impl Narrator {
             }
         };
         state.pending.push(Event { time_ns, topic: Topic::Leader(node), text });
-    }
-
-    /// Notes the leader that a step at `time_ns` has found. It may be gone before the next poll of its status.
-    pub fn add_leader_of_step(&self, time_ns: u64, node: NodeId) {
-        let is_known = lock(&self.state)
-            .leaders
-            .values()
-            .any(|leaders| leaders.last().is_some_and(|(latest, _)| *latest == node));
-        if !is_known && !self.has_groups {
-            self.add_leader(time_ns.saturating_sub(1), node, 0, "");
-        }
     }
 
     /// Returns the lines to print now. Call it often during the load.
@@ -202,24 +192,6 @@ mod tests {
     const MS: u64 = 1_000_000;
 
     #[test]
-    fn leader_that_only_a_step_has_seen_is_named_before_that_step() {
-        let narrator = Narrator::new(true, false, true);
-        narrator.add_leader(0, NodeId(2), 0, "b1");
-        narrator.add_leader_of_step(500 * MS, NodeId(2));
-        narrator.add_leader_of_step(1_000 * MS, NodeId(1));
-        narrator.add_step(1_000 * MS, String::from("kill leader: n1"));
-
-        assert_eq!(
-            lock(&narrator.state).take_until(u64::MAX),
-            [
-                "  0.00 s    n2 leads, with ballot b1",
-                "  1.00 s    n1 leads",
-                "  1.00 s  kill leader: n1"
-            ]
-        );
-    }
-
-    #[test]
     fn causes_come_before_their_effects_and_no_line_repeats() {
         let narrator = Narrator::new(true, false, true);
         narrator.add_leader(0, NodeId(1), 0, "b1");
@@ -232,8 +204,8 @@ mod tests {
         let stall = WriteStall {
             written_ns: 980 * MS,
             since_ns: 990 * MS,
-            until_ns: None,
             ended_by: Some(NodeId(2)),
+            ..WriteStall::default()
         };
         state.add_stall(stall, 1_100 * MS);
         state.add_stall(WriteStall { until_ns: Some(1_200 * MS), ..stall }, 1_200 * MS);

@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_client::wire::NodeId;
 use quorate_lab::internal::lock::lock;
@@ -24,39 +24,107 @@ use serde_json::json;
 use super::context::RunContext;
 use super::digests::Digests;
 use super::narrator::Narrator;
-use crate::nodes::{Replica, StatusReader};
+use crate::nodes::{Ballot, Nodes, Replica, StatusReader};
+
+/// A new leader of etcd reports the term of its predecessor for a moment. Its claim waits this long for its own term.
+const OLD_TERM_NS_MAX: u64 = 500_000_000;
+
+/// The latest claims of all nodes. Faults, the narration and the file all take their leaders from here.
+pub(super) struct Leaders {
+    started: Instant,
+    narrator: Option<Arc<Narrator>>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    file: Option<File>,
+    error: Option<io::Error>,
+    nodes: BTreeMap<NodeId, Known>,
+    /// The first node that has claimed each term.
+    terms: BTreeMap<u64, NodeId>,
+}
+
+impl Leaders {
+    pub fn new(started: Instant, narrator: Option<Arc<Narrator>>) -> Leaders {
+        Leaders { started, narrator, state: Mutex::default() }
+    }
+
+    /// Reads the status of all nodes. Returns the leader with the highest ballot, and then with the latest claim.
+    pub fn find(&self, nodes: &Nodes, group: u64) -> Option<NodeId> {
+        for id in nodes.ids() {
+            self.add(id, Instant::now(), nodes.status(id));
+        }
+        let state = lock(&self.state);
+        let claims = state.nodes.iter().filter_map(|(id, known)| {
+            let (leads, ballot) = known.groups.get(&group)?;
+            leads.then(|| (Ballot::parse(ballot), known.changed_ns, *id))
+        });
+        claims.max().map(|(.., id)| id)
+    }
+
+    fn add(&self, id: NodeId, requested: Instant, reply: Option<Vec<Replica>>) {
+        let time = self.started.elapsed().as_nanos() as u64;
+        let State { file, error, nodes, terms } = &mut *lock(&self.state);
+        let known = nodes.entry(id).or_default();
+        if known.requested > Some(requested) {
+            return;
+        }
+        known.requested = Some(requested);
+
+        for Replica { group, ballot, .. } in reply.iter().flatten().filter(|replica| replica.leads)
+        {
+            if let Ballot::Term(term) = Ballot::parse(ballot)
+                && *terms.entry(term).or_insert(id) != id
+                && time < *known.old_terms_ns.entry(term).or_insert(time) + OLD_TERM_NS_MAX
+            {
+                return;
+            }
+            if let Some(narrator) = &self.narrator
+                && known.groups.get(group) != Some(&(true, ballot.clone()))
+            {
+                narrator.add_leader(time, id, *group, ballot);
+            }
+        }
+        let lines = known.update(id, time, reply);
+        if let Some(Err(failure)) = file.as_mut().map(|file| file.write_all(lines.as_bytes())) {
+            error.get_or_insert(failure);
+        }
+    }
+}
 
 /// Observes the nodes until it is finished or dropped.
 pub(super) struct Observer {
+    leaders: Arc<Leaders>,
     is_over: Arc<AtomicBool>,
     /// One thread per node, because a paused node must not delay the others.
-    threads: Vec<JoinHandle<io::Result<()>>>,
+    threads: Vec<JoinHandle<()>>,
 }
 
 impl Observer {
     /// Starts to record the claims of the nodes in `file`. In a seed of a search, also collects their digests.
     /// Fails if the file, a socket or a thread cannot be created.
     pub fn start(context: &RunContext<'_>, file: &Path) -> io::Result<Observer> {
-        let RunContext { plan, policy, nodes, recorder, digests, .. } = *context;
-        let file = Arc::new(File::create(file)?);
-        let started = recorder.started();
+        let RunContext { plan, policy, nodes, leaders, digests, .. } = *context;
+        lock(&leaders.state).file = Some(File::create(file)?);
         let interval = policy.pace.status_interval;
 
-        let mut observer = Observer { is_over: Arc::default(), threads: Vec::new() };
+        let mut observer =
+            Observer { leaders: leaders.clone(), is_over: Arc::default(), threads: Vec::new() };
         for id in nodes.ids() {
             let mut status = nodes.system().status_reader()?;
             if plan.has_audits() {
                 status = collecting(status, digests.clone());
             }
-            if let Some(narrator) = context.narrator
-                && context.profile.finds_leader
-            {
-                status = narrating(status, narrator.clone(), started);
-            }
-            let file = file.clone();
+            let leaders = leaders.clone();
             let is_over = observer.is_over.clone();
-            let watch = move || watch(id, status, started, interval, &file, &is_over);
-            observer.threads.push(thread::Builder::new().spawn(watch)?);
+            observer.threads.push(thread::Builder::new().spawn(move || {
+                while !is_over.load(Ordering::Relaxed) {
+                    let requested = Instant::now();
+                    leaders.add(id, requested, status(id));
+                    thread::sleep(interval.saturating_sub(requested.elapsed()));
+                }
+            })?);
         }
         Ok(observer)
     }
@@ -65,7 +133,8 @@ impl Observer {
     pub fn finish(mut self) -> io::Result<()> {
         self.is_over.store(true, Ordering::Relaxed);
         let join = |thread: JoinHandle<_>| thread.join().expect("observers do not panic");
-        self.threads.drain(..).try_for_each(join)
+        self.threads.drain(..).for_each(join);
+        lock(&self.leaders.state).error.take().map_or(Ok(()), Err)
     }
 }
 
@@ -84,50 +153,17 @@ fn collecting(mut status: StatusReader, digests: Arc<Mutex<Digests>>) -> StatusR
     })
 }
 
-/// Returns a reader for one node that also passes each new claim to lead to `narrator`.
-fn narrating(mut status: StatusReader, narrator: Arc<Narrator>, started: Instant) -> StatusReader {
-    let mut earlier = Vec::new();
-    Box::new(move |id| {
-        let replicas = status(id);
-        let leading = replicas.iter().flatten().filter(|replica| replica.leads);
-        let claims = Vec::from_iter(leading.map(|replica| (replica.group, replica.ballot.clone())));
-        for (group, ballot) in claims.iter().filter(|claim| !earlier.contains(*claim)) {
-            narrator.add_leader(started.elapsed().as_nanos() as u64, id, *group, ballot);
-        }
-        earlier = claims;
-        replicas
-    })
-}
-
-fn watch(
-    id: NodeId,
-    mut status: StatusReader,
-    started: Instant,
-    interval: Duration,
-    file: &File,
-    is_over: &AtomicBool,
-) -> io::Result<()> {
-    let mut known = Known::default();
-    while !is_over.load(Ordering::Relaxed) {
-        let requested = Instant::now();
-        let reply = status(id);
-        let time = started.elapsed().as_nanos() as u64;
-        let lines = known.update(id, time, reply);
-        if !lines.is_empty() {
-            // One write, so that lines of different threads do not mix.
-            (&*file).write_all(lines.as_bytes())?;
-        }
-        thread::sleep(interval.saturating_sub(requested.elapsed()));
-    }
-    Ok(())
-}
-
 /// The last known state of a node.
 #[derive(Default)]
 struct Known {
     /// Whether the node claims to lead, and its ballot, by group.
     groups: BTreeMap<u64, (bool, String)>,
     is_silent: bool,
+    changed_ns: u64,
+    /// When its status was requested. The reply to an earlier request may come later.
+    requested: Option<Instant>,
+    /// When it first claimed each term of another node.
+    old_terms_ns: BTreeMap<u64, u64>,
 }
 
 impl Known {
@@ -139,7 +175,8 @@ impl Known {
                 lines = format!(r#"{{"time":{time},"node":{node},"answers":false}}"#) + "\n";
             }
             // After a silence, the next reply is written completely.
-            *self = Known { is_silent: true, ..Known::default() };
+            self.groups.clear();
+            self.is_silent = true;
             return lines;
         };
         self.is_silent = false;
@@ -154,6 +191,7 @@ impl Known {
             );
             lines.push('\n');
             self.groups.insert(group, claim);
+            self.changed_ns = time;
         }
         lines
     }
@@ -162,6 +200,29 @@ impl Known {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn narration_has_each_new_leader_but_neither_an_old_reply_nor_an_old_term() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let recorder = crate::load::Recorder::create(&dir.path().join("history")).expect("ours");
+        let narrator = Arc::new(Narrator::new(true, false, false));
+        let leaders = Leaders::new(recorder.started(), Some(narrator.clone()));
+        for (node, at_s, term) in [(2, 1, "3"), (2, 0, "2"), (3, 2, "3"), (3, 3, "4"), (3, 4, "4")]
+        {
+            let ballot = term.to_string();
+            let claim =
+                Replica { group: 0, leads: true, votes: true, ballot, applied: 0, digest: None };
+            let requested = recorder.started() + std::time::Duration::from_secs(at_s);
+            leaders.add(NodeId(node), requested, Some(vec![claim]));
+        }
+        let lines = narrator.finish(&recorder);
+        assert!(
+            lines
+                .iter()
+                .map(|line| &line[12..])
+                .eq(["n2 leads, with term 3", "n3 leads, with term 4"])
+        );
+    }
 
     #[test]
     fn only_changes_are_written_and_everything_after_a_silence() {

@@ -10,6 +10,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::Bottleneck;
 
 use super::context::RunContext;
+use super::faults::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
 use super::settling;
 use crate::load::{self, Outage};
@@ -52,6 +53,7 @@ pub(super) struct Recovery<'a> {
     /// The failure of a restart. It ends the load.
     error: OnceCell<String>,
     floods: RefCell<Floods>,
+    pub faults: RefCell<FaultLog<'a>>,
 }
 
 /// A part of the system that must work while no fault is active.
@@ -63,7 +65,11 @@ enum Part {
 
 impl<'a> Recovery<'a> {
     pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Recovery<'a> {
+        let RunContext { plan, policy, nodes, recorder, .. } = context;
+        let mut faults = FaultLog::new(plan, policy, recorder, nodes.system().groups());
+        faults.narrator = context.narrator;
         Recovery {
+            faults: RefCell::new(faults),
             context,
             is_over,
             trusts_readiness: Cell::new(true),
@@ -132,15 +138,16 @@ impl<'a> Recovery<'a> {
     }
 
     /// Waits until the system has recovered from all faults so far. Returns whether the next fault may
-    /// start. `were_nodes_blocked`: whether a fault has blocked a node or a link since the last call.
-    pub fn await_recovery(&self, were_nodes_blocked: bool) -> bool {
+    /// start.
+    pub fn await_recovery(&self) -> bool {
         let RunContext { policy, nodes, .. } = self.context;
         // A change may need all other nodes, so further faults could block it forever. The final
         // checks report a change that does not end.
         if !self.wait_for(policy.recovery_timeout, POLL_INTERVAL, || nodes.changing().is_none()) {
             return false;
         }
-        if were_nodes_blocked && self.trusts_readiness.get() {
+        let has_outage = std::mem::take(&mut self.faults.borrow_mut().has_outage);
+        if has_outage && self.trusts_readiness.get() {
             self.await_readiness();
         }
         self.await_end_of_outages();
@@ -170,6 +177,7 @@ impl<'a> Recovery<'a> {
         let pause = |time| self.sleep_until(Instant::now() + time);
         settling::await_stable_nodes(self.context, &pause);
         self.await_service();
+        self.faults.borrow_mut().gaps.recovering_until_ns = 0;
         settling::await_late_elements(self.context, &pause);
     }
 
@@ -199,6 +207,25 @@ impl<'a> Recovery<'a> {
         }
     }
 
+    /// Waits until writes succeed during the fault of a step. If they keep failing, the supervision ends the load.
+    pub fn await_progress(&self, step: usize) {
+        let RunContext { policy, recorder, .. } = self.context;
+        if recorder.availability().writes.served > 0 {
+            // Clients with long timeouts need more than the recovery timeout to try often enough.
+            let has_progress = || !self.faults.borrow().lacks_progress(step);
+            self.wait_for(2 * policy.recovery_timeout, POLL_INTERVAL, has_progress);
+        }
+        self.faults.borrow_mut().end_hold(step);
+    }
+
+    /// Whether a failed disk or a change of members may keep a node from working.
+    pub fn has_lasting_damage(&self) -> bool {
+        let nodes = self.context.nodes;
+        nodes.changing().is_some()
+            || !nodes.given_up().is_empty()
+            || nodes.ids().into_iter().any(|id| nodes.has_met_disk_failure(id))
+    }
+
     /// Waits for a write to succeed while links are limited. Records a failure if none does in the recovery
     /// timeout, plus the time in which such a link carries all values that clients have written or read.
     pub fn await_write_through(&self, bottleneck: Bottleneck) {
@@ -217,11 +244,10 @@ impl<'a> Recovery<'a> {
             let writes = recorder.availability().writes;
             let moved_bytes = self.moved_bytes();
             let transfer_time = bottleneck.time_for(COPIES_PER_LINK_MAX * moved_bytes);
-            let has_other_cause = nodes.changing().is_some()
-                || nodes.ids().into_iter().any(|id| nodes.has_met_disk_failure(id));
+
             if writes.served_ns > Some(started_ns)
                 || transfer_time > TRANSFER_TIME_MAX
-                || has_other_cause
+                || self.has_lasting_damage()
             {
                 return;
             }
@@ -297,6 +323,19 @@ impl<'a> Recovery<'a> {
         // The user may keep a node down for as long as the load lasts.
         if policy.has_outside_faults {
             return;
+        }
+        if let Some(gap) = self.faults.borrow().gaps.open(recorder)
+            && Duration::from_nanos(gap.proven_ns) >= policy.recovery_timeout
+            && self.is_overdue(gap.time_ns.start)
+            && !self.is_over()
+            && !nodes.is_frozen()
+        {
+            let outage = recorder.availability().writes.outage;
+            let error = outage
+                .map(|outage| outage.last_error)
+                .or(recorder.last_error())
+                .unwrap_or_default();
+            self.context.add_failure(Fact::ProgressStalled { gap, error });
         }
         let (_, Some(calm_since)) = recorder.latest() else { return };
         let calm_ns = (calm_since - recorder.started()).as_nanos() as u64;

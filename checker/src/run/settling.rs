@@ -40,7 +40,7 @@ pub(super) fn await_late_elements(context: &RunContext<'_>, pause: Pause<'_>) {
         if waited_ns >= NOTABLE_WAIT_NS && !context.has_failure() {
             context.facts.add(Fact::ElementsAwaited { since_ns, waited_ns });
         }
-        if !pause(POLL_INTERVAL) || !context.recorder.await_write(FRESH_WRITE_TIMEOUT) {
+        if !pause(POLL_INTERVAL) || !context.recorder.await_write(FRESH_WRITE_TIMEOUT, false) {
             return;
         }
     }

@@ -37,6 +37,7 @@ pub(super) fn record_if_starved(context: &RunContext<'_>, failure: &Fact) {
         | Fact::FinalReadFailed { node, .. } => Some(node),
         Fact::FinalWriteFailed { node, .. } => node,
         Fact::WritesStalled { .. }
+        | Fact::ProgressStalled { .. }
         | Fact::LinksCongested { .. }
         | Fact::MemberChangeUnfinished { .. }
         | Fact::ReplicasLag { .. } => None,

@@ -15,8 +15,8 @@ pub const TEST: &str = "test.json";
 /// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
 /// clusters; format 5 is for the seeds of a search, and for runs without a client; format 6 is for seeds
 /// that have a style, and for shrunk storms; format 7 is for written schedules, roles, named nodes and copies of
-/// disks; other runs are written in format 1.
-const FORMAT: u64 = 7;
+/// disks; format 8 is for faults that await progress, and for heals that follow a line; other runs are written in format 1.
+const FORMAT: u64 = 8;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -61,8 +61,16 @@ impl Plan {
             .iter()
             .any(|step| step.trigger.is_some_and(|trigger| trigger.stays));
         json["format"] = match self.workload {
-            _ if self.has_written_schedule || names_node || self.has_roles => FORMAT.into(),
-            _ if stays || !self.copied_crashes().is_empty() => FORMAT.into(),
+            _ if self
+                .schedule
+                .steps
+                .iter()
+                .any(|step| step.awaits_progress || step.end().1 > 0) =>
+            {
+                FORMAT.into()
+            }
+            _ if self.has_written_schedule || names_node || self.has_roles => 7.into(),
+            _ if stays || !self.copied_crashes().is_empty() => 7.into(),
             _ if self.has_audits() || (self.purpose.is_auxiliary() && self.has_storm()) => 6.into(),
             workload if self.search.is_some() || !workload.has_clients() => 5.into(),
             _ if self.running.is_some() => 4.into(),

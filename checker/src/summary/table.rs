@@ -29,7 +29,8 @@ impl Table<'_> {
         let mut costs: BTreeMap<&str, Cost> = BTreeMap::new();
         for results in self.0.iter().filter_map(|run| run.results.as_ref()) {
             for fault in &results.faults {
-                let name = fault.what.split(':').next().expect("split returns at least one part");
+                let of_old_text = fault.what.split(':').next().unwrap_or_default();
+                let name = fault.struck.as_ref().map_or(of_old_text, |struck| &struck.name);
                 let cost = costs.entry(name).or_default();
                 cost.count += 1;
                 if fault.affected == 0 {

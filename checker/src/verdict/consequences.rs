@@ -59,7 +59,7 @@ fn has_ended_final_checks(finding: &Finding) -> bool {
 }
 
 fn is_missing_coverage(finding: &Finding) -> bool {
-    matches!(finding.evidence, Evidence::Missing(_))
+    matches!(finding.evidence, Evidence::Missing(_) | Evidence::WriteGap(_))
 }
 
 fn is_missing_final_check(finding: &Finding) -> bool {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::coverage::{self, Gap};
-use super::record::{Fact, RunRecord};
+use super::record::{Fact, RunRecord, WriteGap};
 use super::rules::{self, Rule};
 use super::waivers::{self, UsedWaiver};
 use super::{Verdict, consequences};
@@ -41,8 +41,7 @@ pub(crate) struct Finding {
 pub(crate) enum Evidence {
     History,
     Fact(Fact),
-    /// The fault with this index in the record of the load.
-    Fault(usize),
+    WriteGap(WriteGap),
     /// The numbers of all operations.
     Totals,
     Missing(Gap),
@@ -80,11 +79,12 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
         findings.push(finding(rules::UNAVAILABLE, record.ended_ns, Evidence::Totals));
     }
 
-    if let Some(index) = coverage::fault_without_failover(policy, &record.load) {
-        let rule =
-            if record.has_client_lost_most() { rules::CLIENT_FAILED } else { rules::NO_FAILOVER };
-        let time_ns = record.load.faults[index].record.healed.unwrap_or(record.ended_ns);
-        findings.push(finding(rule, time_ns, Evidence::Fault(index)));
+    if let Some(gap) = coverage::too_long_gap(policy, &record.load) {
+        findings.push(finding(
+            rules::WRITES_LATE,
+            gap.time_ns.end,
+            Evidence::WriteGap(gap.clone()),
+        ));
     }
 
     for gap in coverage::gaps(policy, record) {

@@ -2,8 +2,10 @@
 //! outlives the nodes, and can be passed to another process. Times are those of the history.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::SystemTime;
 
+use quorate_client::wire::NodeId;
 use quorate_lab::internal::{Bottleneck, MessageEvent};
 use quorate_scheduler::connections::End;
 use serde::{Deserialize, Serialize};
@@ -11,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::assertions::Assertion;
 use crate::client::Mistake;
 use crate::faults::Idle;
-use crate::faults::{Fault, Kind, Step};
+use crate::faults::{Effect, Fault, Kind, Step, Struck};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
 use crate::nodes::{CommandKind, Messages};
 use crate::storage::Disks;
@@ -140,6 +142,11 @@ pub(crate) enum Fact {
     /// No write succeeded for the recovery timeout, while no fault was active.
     WritesStalled {
         since_ns: u64,
+        error: String,
+    },
+    /// The same, while the system claimed to survive the active faults.
+    ProgressStalled {
+        gap: WriteGap,
         error: String,
     },
     /// The checker has waited for long until all nodes showed the acknowledged elements.
@@ -373,6 +380,55 @@ pub(crate) struct LoadRecord {
     /// The step of each of the `faults`, with the nodes that it has struck first in its order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
+    /// The long gaps while the system claimed to survive the active faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub write_gaps: Vec<WriteGap>,
+    /// The longest gap between writes, whatever the faults.
+    #[serde(default)]
+    pub longest_gap_ns: Option<Range<u64>>,
+}
+
+/// A time in which clients tried to write without success, and the same nodes were lost.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct WriteGap {
+    pub time_ns: Range<u64>,
+    /// The part of its length that neither a low rate nor the timeouts of clients explain.
+    pub proven_ns: u64,
+    /// Whether a write has ended it, and not a change of the faults.
+    pub ends_with_write: bool,
+    pub lost_nodes: Vec<u16>,
+    /// Whether other nodes may still have been recovering from an earlier fault.
+    pub follows_heal: bool,
+}
+
+impl WriteGap {
+    pub fn length_ns(&self) -> u64 {
+        self.time_ns.end - self.time_ns.start
+    }
+}
+
+impl LoadRecord {
+    /// The positions of the faults that were active at some moment of this time.
+    pub fn faults_during(&self, time_ns: &Range<u64>) -> Vec<usize> {
+        let overlaps = |at: &usize| self.faults[*at].overlaps(time_ns);
+        (0..self.faults.len()).filter(overlaps).collect()
+    }
+
+    /// The successes while any fault of this kind was active.
+    pub fn ok_during(&self, kind: Kind) -> Tally {
+        let mut ok = Tally::default();
+        let mut counted = &Tally::default();
+        for fault in self.faults.iter().filter(|fault| fault.record.kind == kind) {
+            let at_end = fault.ok_at_end.as_ref().unwrap_or(&self.ok);
+            for (name, count) in fault.ok_during.iter() {
+                ok.add([(name, count.min(at_end.of(name).saturating_sub(counted.of(name))))]);
+            }
+            if at_end.sum() > counted.sum() {
+                counted = at_end;
+            }
+        }
+        ok
+    }
 }
 
 /// Numbers of waits for an event.
@@ -403,9 +459,45 @@ pub(crate) struct InjectedFault {
     pub write_due_ns: u64,
     /// The time until which it held its nodes. They may work again before it counts as healed.
     pub held_until_ns: u64,
+    /// The length of the [`WriteGap`] that still lasted then.
+    #[serde(default)]
+    pub open_gap_ns: u64,
 }
 
 impl InjectedFault {
+    /// A fault that has just started.
+    pub fn new(fault: Fault, mut record: FaultRecord, struck: Struck, ok: Tally) -> InjectedFault {
+        let nodes = Vec::from_iter(struck.nodes.iter().copied().map(NodeId));
+        let found_leader = struck.leader.is_some();
+        record.affected_unit = fault.affected_units().join(" and ");
+        record.struck = Some(struck);
+        InjectedFault {
+            minority: fault.blocked_minority(&nodes).iter().map(|node| node.0).collect(),
+            found_leader,
+            has_missed: nodes.is_empty(),
+            ok_at_start: ok,
+            ok_during: Tally::default(),
+            ok_at_end: None,
+            writes: WritesDuringFault::default(),
+            write_due_ns: record.started,
+            held_until_ns: record.started,
+            open_gap_ns: 0,
+            fault,
+            record,
+        }
+    }
+
+    /// Its nodes, and its latest effect.
+    pub fn effect(&self) -> Option<(&[u16], &Effect)> {
+        let struck = self.record.struck.as_ref()?;
+        Some((&struck.nodes, &struck.phases.last()?.effect))
+    }
+
+    pub fn overlaps(&self, time_ns: &Range<u64>) -> bool {
+        self.record.started < time_ns.end
+            && self.record.healed.is_none_or(|healed| healed > time_ns.start)
+    }
+
     /// Whether it had an effect, or has at least ended its nodes.
     pub fn has_struck(&self) -> bool {
         self.record.affected > 0 || (self.fault.kind().idle == Idle::Lossless && !self.has_missed)

@@ -46,7 +46,7 @@ rules! {
     NODE_SILENT, "node-silent", Crashed,
         "a node did not serve, or was not ready, for the recovery time without a fault";
     WRITES_STALLED, "writes-stalled", Crashed,
-        "writes had worked, but none succeeded for the recovery time without a fault, or a late element did not show in three times that time";
+        "writes had worked, but none succeeded for the recovery time while no node was lost, or a late element did not show in three times that time";
     NO_FAILOVER, "no-failover", Crashed,
         "no write succeeded for the recovery time while a minority was down, which the system \
          claims to survive";
@@ -78,6 +78,8 @@ rules! {
          may hide a failure";
     COMMAND_MISSPELT, "command-misspelt", Vacuous,
         "a program among the description's `commands` has nearly the name of a command";
+    WRITES_LATE, "aim-untested", Vacuous,
+        "a gap between writes was too long, while the system claimed to survive the active faults";
 
     // The minimum coverage.
     NODE_STAYED_DOWN, "incomplete", Vacuous, is_coverage: true,
@@ -95,7 +97,7 @@ rules! {
         "some function did not succeed just before and after a kind of fault, or five times while \
          that kind left a majority";
     AIM_UNTESTED, "aim-untested", Vacuous, is_coverage: true,
-        "no write succeeded in time during an aim of a fault that the system claims to survive";
+        "writes did not succeed until the end of any fault with an aim that the system claims to survive";
     FINAL_CHECK_MISSING, "final-check-missing", Vacuous, is_coverage: true,
         "the final reads of a node, the final writes or the comparison of replicas did not take \
          place";
@@ -132,7 +134,10 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,
-        Fact::NodeSilent { .. } | Fact::WritesStalled { .. } | Fact::LinksCongested { .. }
+        Fact::NodeSilent { .. }
+        | Fact::WritesStalled { .. }
+        | Fact::LinksCongested { .. }
+        | Fact::ProgressStalled { .. }
             if record.has_client_lost_most() =>
         {
             CLIENT_FAILED
@@ -152,7 +157,10 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeSilent { .. } | Fact::NodeUnresponsive { .. } | Fact::NodeNotReady { .. } => {
             NODE_SILENT
         }
-        Fact::WritesStalled { .. } | Fact::ElementLate { .. } => WRITES_STALLED,
+        Fact::ProgressStalled { gap, .. } if !gap.lost_nodes.is_empty() => NO_FAILOVER,
+        Fact::WritesStalled { .. } | Fact::ProgressStalled { .. } | Fact::ElementLate { .. } => {
+            WRITES_STALLED
+        }
         Fact::LinksCongested { .. } => CONGESTION_COLLAPSE,
         Fact::FinalReadFailed { .. } => FINAL_READ_FAILED,
         Fact::FinalWriteFailed { .. } => FINAL_WRITE_FAILED,

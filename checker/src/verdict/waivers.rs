@@ -87,6 +87,7 @@ pub(super) static ALL: [Waiver; 9] = [
         rules: Some(&[
             NODE_SILENT,
             WRITES_STALLED,
+            NO_FAILOVER,
             CONGESTION_COLLAPSE,
             FINAL_READ_FAILED,
             FINAL_WRITE_FAILED,

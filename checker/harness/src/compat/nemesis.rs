@@ -210,7 +210,27 @@ pub fn execute(
     clock: &mut dyn RunClock,
     events: &mut dyn FnMut(Event),
 ) -> io::Result<()> {
-    faults::execute(&convert(plan), 0..plan.steps.len(), cluster, proxy, clock, events)
+    let schedule: faults::Schedule = convert(plan);
+    let actions = schedule.round(0..plan.steps.len());
+    faults::execute(&schedule, &actions, cluster, proxy, &mut Caller(clock, events)).map(drop)
+}
+
+struct Caller<'a>(&'a mut dyn RunClock, &'a mut dyn FnMut(Event));
+
+impl RunClock for Caller<'_> {
+    fn now_ms(&self) -> u64 {
+        self.0.now_ms()
+    }
+
+    fn wait_until(&mut self, at_ms: u64) -> bool {
+        self.0.wait_until(at_ms)
+    }
+}
+
+impl faults::Run for Caller<'_> {
+    fn record(&mut self, event: Event, _: faults::Effect) {
+        (self.1)(event);
+    }
 }
 
 impl Kind {

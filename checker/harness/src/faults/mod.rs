@@ -1,9 +1,11 @@
-//! The nemesis: plans faults from a seed and executes them.
+//! The nemesis: plans faults and executes them. Each directory uses only those above it.
 //!
-//! A [`Schedule`] is complete before the run starts and is stored with it. [`draw()`] needs only the
-//! seed and the [`Options`], and a stored schedule can be executed again. Only the current leader is
-//! determined during the run. [`execute()`] applies a schedule to a [`Cluster`] and a
-//! [`Proxy`](crate::proxy::Proxy), reports each [`Event`], and always heals everything.
+//! | directory | contents |
+//! |---|---|
+//! | `definition` | what a [`Fault`] is, and what each kind does to a cluster |
+//! | `schedule` | the stored [`Step`]s of a run, and the ordered [`Action`]s that they stand for |
+//! | `sources` | the generators, which need only a seed, and the parser of written schedules |
+//! | `executor` | the one loop that performs actions. It always heals everything |
 
 mod definition;
 mod executor;

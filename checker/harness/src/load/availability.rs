@@ -19,6 +19,9 @@ pub(super) const MISMATCH_ERROR: &str = "the key has another value";
 /// A node that takes this many turns with others, without a failure, is not just a new leader.
 const TURNS_MIN: u32 = 10;
 
+/// The values of keys do not explain more refused writes in a row.
+const REFUSALS_MAX: u64 = 20;
+
 /// How well a system has served so far.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Availability {
@@ -102,6 +105,8 @@ pub struct WritesDuringFault {
 pub(super) struct Reply<'a> {
     pub function: &'a Function,
     pub is_write: bool,
+    /// Whether it takes a lock, which may stay taken for long.
+    pub is_lock: bool,
     pub node: Option<NodeId>,
     pub completion: &'a Completion,
     pub refusal: Option<Refusal>,
@@ -119,6 +124,8 @@ pub(super) struct Tracker {
     latest_node: Option<NodeId>,
     /// The node of the latest successful write.
     latest_writer: Option<NodeId>,
+    /// Number of the writes since then that may have been refused because of their keys.
+    refusals: u64,
     first_fault_ns: Option<u64>,
     healed_ns: u64,
     active_faults: usize,
@@ -209,9 +216,12 @@ impl Tracker {
             self.count_write_during_faults(invoked_ns, now_ns, reply.completion.is_ok());
         }
         if reply.is_write && reply.completion.is_ok() {
-            self.stalls.serve_write(reply.node, now_ns);
+            self.stalls.serve_write(reply.node, invoked_ns..now_ns);
+            self.refusals = 0;
         } else {
-            let has_failed = error.is_some() && !(is_answered && reply.function.may_be_refused);
+            let is_refused = error.is_some() && is_answered && reply.function.may_be_refused;
+            self.refusals += u64::from(is_refused && !reply.is_lock);
+            let has_failed = error.is_some() && (!is_refused || self.refusals > REFUSALS_MAX);
             self.stalls.complete(process, has_failed, now_ns);
         }
         match error {
@@ -348,7 +358,7 @@ mod tests {
         tracker.complete(
             0,
             times.end,
-            &Reply { function, is_write: true, node, completion, refusal: None },
+            &Reply { function, is_write: true, is_lock: false, node, completion, refusal: None },
         );
     }
 

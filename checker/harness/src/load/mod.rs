@@ -19,6 +19,7 @@ use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 mod additions;
 mod availability;
 mod background;
+mod fault_record;
 mod outages;
 mod recorder;
 mod stalls;
@@ -28,13 +29,14 @@ mod values;
 pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
+pub use fault_record::FaultRecord;
 pub use stalls::WriteStall;
 pub use tally::{Tally, Totals};
 pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{
-    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder,
+    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, Recorder,
 };
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.
@@ -119,6 +121,7 @@ pub fn run_client(
 ) -> io::Result<()> {
     let Shared { recorder, rate_limit, seen_values, clients, started, is_over } = *shared;
     let ClientLoad { number, mut generator, starts } = load;
+    recorder.set_clients(clients);
     let mut numbers = (number as u64..).step_by(clients);
     let mut next_number = || numbers.next().expect("the range has no end");
     let mut starts = starts.iter().map(|after_ns| started + Duration::from_nanos(*after_ns));

@@ -9,12 +9,11 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::NodeId;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
-use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Tally, Totals};
+use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals};
 use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
@@ -79,92 +78,6 @@ struct Records {
     tracker: Tracker,
     /// The first error of writing the file. It makes the history unusable.
     failed: Option<io::Error>,
-}
-
-/// A fault of the schedule and its effect. Times are nanoseconds since the start of the run.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct FaultRecord {
-    /// The kind of the fault.
-    pub kind: Kind,
-    /// The fault with its parameters and targets.
-    pub what: String,
-    /// The time at which the fault started.
-    #[serde(rename = "begun_ns")]
-    pub started: u64,
-    /// The time at which the fault was healed; `None` if it was not.
-    #[serde(rename = "healed_ns")]
-    pub healed: Option<u64>,
-    /// The time for which, while the fault was active, each group had a node that reached a quorum
-    /// in both directions. Takes all active faults into account.
-    pub quorum_ns: u64,
-    /// Number of its effects.
-    #[serde(rename = "touched")]
-    pub affected: u64,
-    /// What `affected` counts, in the plural; empty if that is not known.
-    #[serde(rename = "touched_unit", default)]
-    pub affected_unit: String,
-    /// Successful operations while the fault was active.
-    #[serde(skip)]
-    pub ok: Tally,
-    /// Time of the first successful write after the start. That write may have been performed
-    /// before the fault took effect: see `write_outage_ns`.
-    #[serde(rename = "written_ns")]
-    pub written: Option<u64>,
-    /// The longest time without a successful write that began while the fault was active.
-    #[serde(rename = "unwritten_ns")]
-    pub write_outage_ns: u64,
-    /// Whether another fault was active in that time. Releases before 0.6 did not store it.
-    #[serde(rename = "unwritten_is_shared", default, skip_serializing_if = "Option::is_none")]
-    is_outage_shared: Option<bool>,
-}
-
-/// The fault as it has struck: `1.250 to 4.000 s  kill one: n2`.
-impl std::fmt::Display for FaultRecord {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let seconds = |time_ns: u64| time_ns as f64 / 1e9;
-        match self.healed {
-            Some(healed) => write!(f, "{:.3} to {:.3} s", seconds(self.started), seconds(healed))?,
-            None => write!(f, "from {:.3} s", seconds(self.started))?,
-        }
-        write!(f, "  {}", self.what)
-    }
-}
-
-impl FaultRecord {
-    /// Creates the record of a fault that has had no effect yet.
-    pub fn new(kind: Kind, what: String, started: u64) -> FaultRecord {
-        let (healed, quorum_ns, affected, ok, written, write_outage_ns) = Default::default();
-        FaultRecord {
-            kind,
-            what,
-            started,
-            healed,
-            quorum_ns,
-            affected,
-            affected_unit: String::new(),
-            ok,
-            written,
-            write_outage_ns,
-            is_outage_shared: Some(false),
-        }
-    }
-
-    /// Whether no other fault can have caused its write outage. `all`: the faults of its run, with itself.
-    #[doc(hidden)]
-    pub fn caused_outage_alone(&self, all: &[FaultRecord]) -> bool {
-        if let Some(is_shared) = self.is_outage_shared {
-            return !is_shared;
-        }
-        // An outage starts while its fault is active.
-        let end_ns = |fault: &FaultRecord| {
-            fault.healed.map_or(u64::MAX, |healed| healed.saturating_add(fault.write_outage_ns))
-        };
-        all.iter()
-            .filter(|other| other.started <= end_ns(self) && self.started <= end_ns(other))
-            .count()
-            == 1
-    }
 }
 
 impl Recorder {
@@ -328,18 +241,11 @@ impl Recorder {
 #[doc(hidden)]
 impl Recorder {
     /// Waits for the next successful write, at most for `timeout`. Returns whether there was one.
-    pub fn await_write(&self, timeout: Duration) -> bool {
-        self.await_write_invoked_from(0, timeout)
-    }
-
-    /// As [`Recorder::await_write`], for a write of the load that was invoked after the latest fault started.
-    pub fn await_write_after_fault(&self, timeout: Duration) -> bool {
-        let started_ns = self.records().faults.last().map_or(0, |fault| fault.started);
-        self.await_write_invoked_from(started_ns + 1, timeout)
-    }
-
-    fn await_write_invoked_from(&self, from_ns: u64, timeout: Duration) -> bool {
+    /// `is_after_fault`: whether only a write of the load counts that was invoked after the latest fault started.
+    pub fn await_write(&self, timeout: Duration, is_after_fault: bool) -> bool {
         let mut records = self.records();
+        let started_ns = records.faults.last().map_or(0, |fault| fault.started);
+        let from_ns = if is_after_fault { started_ns + 1 } else { 0 };
         records.awaited_from_ns = Some(from_ns);
         let waited = self
             .write_succeeded
@@ -362,6 +268,10 @@ impl Recorder {
     pub fn pause_load(&self) {
         self.note("the load pauses until the next fault");
         self.records().is_load_paused = true;
+    }
+
+    pub(super) fn set_clients(&self, count: usize) {
+        self.records().tracker.stalls.clients = count as u64;
     }
 
     pub(super) fn is_load_paused(&self) -> bool {
@@ -416,7 +326,9 @@ impl Recorder {
         let node = records.nodes.get(&process).copied();
         let invoked_ns = records.tracker.invoked_ns(process).unwrap_or(0);
         let is_write = !written_keys.is_empty();
-        let reply = Reply { function: operation.function, is_write, node, completion, refusal };
+        let is_lock = (operation.workload.hooks.follow_up)(operation).is_some();
+        let reply =
+            Reply { function: operation.function, is_write, is_lock, node, completion, refusal };
         records.tracker.complete(process, time, &reply);
         if is_write && operation.key >= WRITE_ONCE_KEYS {
             records.write_once_keys.push(operation.key);
@@ -480,6 +392,11 @@ impl Recorder {
         self.records().totals.clone()
     }
 
+    /// Lets `change` read or complete the record of the fault `number`.
+    pub fn with_fault<T>(&self, number: usize, change: impl FnOnce(&mut FaultRecord) -> T) -> T {
+        change(&mut self.records().faults[number])
+    }
+
     /// All faults so far.
     pub fn fault_records(&self) -> Vec<FaultRecord> {
         self.records().faults.clone()
@@ -500,11 +417,6 @@ impl Recorder {
     /// Notes that the fault `number` has its effect from this time on.
     pub fn fault_took_effect(&self, number: usize, time_ns: u64) {
         self.records().tracker.confirm_fault(number, time_ns);
-    }
-
-    /// Forgets the operations that have succeeded during the fault `number` so far.
-    pub fn reset_successes_during(&self, number: usize) {
-        self.records().faults[number].ok = Tally::default();
     }
 
     /// Notes that a node has served a request outside the load.

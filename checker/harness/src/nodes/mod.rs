@@ -31,6 +31,7 @@ use crate::faults::Kind;
 use crate::lock::lock;
 use crate::sandbox;
 
+mod ballot;
 mod change;
 mod controls;
 mod copies;
@@ -52,6 +53,7 @@ mod supervisor;
 mod system;
 mod test_commands;
 
+pub use ballot::Ballot;
 pub use change::MemberCalls;
 pub use change::MemberCommands;
 use change::{Change, Phase};
@@ -548,7 +550,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let claims = self.ids().into_iter().filter_map(|id| {
             let mut replicas = self.status(id)?.into_iter();
             let claim = replicas.find(|one| one.leads && one.group == group)?;
-            Some((numbers(&claim.ballot), id))
+            Some((Ballot::parse(&claim.ballot), id))
         });
         claims.max().map(|(_, id)| id)
     }
@@ -584,13 +586,6 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-/// Returns the numbers in a ballot, such as 2, 12, 1 and 3 for `r2b12.1p3`. The first one, the roster,
-/// counts most; a ballot without it belongs to roster 0.
-fn numbers(ballot: &str) -> Vec<u64> {
-    let numbers = ballot.split(|c: char| !c.is_ascii_digit()).filter_map(|text| text.parse().ok());
-    (!ballot.starts_with('r')).then_some(0).into_iter().chain(numbers).collect()
-}
-
 impl<S: System + ?Sized> Drop for Nodes<S> {
     fn drop(&mut self) {
         *lock(&self.change) = None;
@@ -598,13 +593,5 @@ impl<S: System + ?Sized> Drop for Nodes<S> {
         for child in lock(&self.nodes).values_mut().filter_map(Node::stop) {
             self.end(child);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn ballots_of_later_rosters_are_higher() {
-        assert!(["b3.1p4", "b12.1", "r2b1.2p3", "r10b1.1"].map(super::numbers).is_sorted());
     }
 }

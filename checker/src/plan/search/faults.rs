@@ -261,6 +261,8 @@ impl SearchPlanner<'_> {
             kinds.sort_by_key(|kind| kind.restart.is_some());
         }
         kinds.truncate(SHORT_FAULTS);
+        let claims = self.claims_of(Style::Workload(plan.workload));
+        kinds.retain(|kind| claims.iter().all(|claim| claim.request.kind != *kind));
         let schedule = self.storm(&options, Pace::Clock).draw_each(random);
         if plan.workload == self.base.workload {
             super::await_each_recovery(plan, &schedule);
@@ -349,7 +351,9 @@ impl SearchPlanner<'_> {
             let Some(kind) = random.choice(choices) else { break };
             let requests = plan.requests_of(*kind);
             let request = requests[random.usize(..requests.len())];
-            faults.push(Schedule { steps: vec![script.step(request, random.usize(..3), 1)] });
+            let mut step = script.step(request, random.usize(..3), 1);
+            step.awaits_progress = step.fault.is_mild();
+            faults.push(Schedule { steps: vec![step] });
         }
         // A node without a disk needs time to get its data from the others again.
         let pause_ms = if self.survives_quick_kills() { GAP_MS } else { plan.nemesis_interval_ms };

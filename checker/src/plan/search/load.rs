@@ -104,6 +104,10 @@ impl SearchPlanner<'_> {
             // Only a read at the deposed leader shows that it has missed a write.
             Style::SlowLeader => (per_second(5), per_second(20)),
             Style::Contention => (CONTENTION_RATE, 1),
+            // These faults are long, and a few writes show their outcome.
+            _ if plan.nodes > 1 && !self.claims_of(style).is_empty() => {
+                (per_second(6).max(10), per_second(2))
+            }
             _ => return,
         };
         if !self.fixed.rate {

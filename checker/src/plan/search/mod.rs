@@ -144,6 +144,7 @@ impl<'a> SearchPlanner<'a> {
 
         let random = &mut Rng::with_seed(seed);
         let mut schedule = planner.draw_faults(&mut plan, style, random);
+        planner.add_tests_of_claims(&mut plan, style, &mut schedule);
         planner.add_variants(&mut plan, style, &mut schedule, random);
         planner.set_schedule(&mut plan, schedule);
         if plan.schedule.steps.is_empty() {
@@ -205,7 +206,7 @@ impl<'a> SearchPlanner<'a> {
                 }
                 *system = system.with_varied_settings(seed);
             }
-            if !style.aims_at_leader()
+            if !self.aims_at_leader(style)
                 && !base.requests.iter().any(|request| request.names_leader())
             {
                 *system = system.without_leader_command();

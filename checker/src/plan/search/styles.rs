@@ -4,7 +4,7 @@
 use super::{SearchPlanner, Technique};
 use crate::described::Source;
 use crate::faults::{Kind, Pace};
-use crate::plan::Plan;
+use crate::plan::{Claim, Plan};
 use crate::transactions::Level;
 use crate::workloads::Workload;
 use crate::workloads::bank::BANK;
@@ -68,10 +68,6 @@ impl Style {
             self,
             Style::Workload(_) | Style::LongFaults | Style::NarrowLinks | Style::Outages(_)
         )
-    }
-
-    pub(super) fn aims_at_leader(self) -> bool {
-        self == Style::LongFaults
     }
 
     pub(super) fn pace(self) -> Option<Pace> {
@@ -179,6 +175,15 @@ impl SearchPlanner<'_> {
             }
         }
         names
+    }
+
+    /// The first short seed of a rotation tests all claims.
+    pub(super) fn claims_of(&self, style: Style) -> Vec<Claim> {
+        if style == Style::Workload(self.base.workload) { self.base.claims() } else { Vec::new() }
+    }
+
+    pub(super) fn aims_at_leader(&self, style: Style) -> bool {
+        style == Style::LongFaults || !self.claims_of(style).is_empty()
     }
 
     pub(super) fn style_of(&self, seed: u64) -> Style {

@@ -1,5 +1,5 @@
-//! Orderly stops and stalls of disks. They vary the faults of a seed after these are drawn, so that they take no weight
-//! from the other kinds.
+//! Tests of claims, orderly stops and stalls of disks. They vary the faults of a seed after these are drawn, so that
+//! they take no weight from the other kinds.
 
 use fastrand::Rng;
 
@@ -7,13 +7,27 @@ use super::{SearchPlanner, Style, failover_of, search_of};
 use crate::faults::kinds::disk::{SLOW, stalling};
 use crate::faults::kinds::kill::{KILL, RESTART_ALL};
 use crate::faults::kinds::terminate::{self, TERMINATE};
-use crate::faults::{FaultRequest, Kind, Pace, Schedule, Step, Target};
+use crate::faults::{FaultRequest, Kind, Pace, Schedule, Step, Target, WORKING_MS};
 use crate::plan::Plan;
 
 /// Some systems end a node on purpose if its disk stalls for much longer.
 const STALL_MS_MAX: u64 = 10_000;
 
 impl SearchPlanner<'_> {
+    pub(super) fn add_tests_of_claims(
+        &self,
+        plan: &mut Plan,
+        style: Style,
+        schedule: &mut Schedule,
+    ) {
+        for claim in self.claims_of(style) {
+            // A node without a disk needs time to get its data from the others again.
+            let at_ms = if self.base.survives_restart_all() { 0 } else { plan.nemesis_interval_ms };
+            let step = Step { at_ms, heal_ms: at_ms + WORKING_MS, ..plan.test_of(claim, 0) };
+            append(plan, schedule, step);
+        }
+    }
+
     pub(super) fn add_variants(
         &self,
         plan: &mut Plan,
@@ -61,6 +75,7 @@ impl SearchPlanner<'_> {
 fn stall(plan: &Plan, step: &mut Step, random: &mut Rng) -> u64 {
     let stall_ms = random.u64(2 * failover_of(plan)..=4 * failover_of(plan)).min(STALL_MS_MAX);
     step.fault = stalling(step.fault.clone(), stall_ms as u16);
+    step.awaits_progress = false;
     stall_ms
 }
 

@@ -130,10 +130,6 @@ impl<'a> CommandRunner<'a> {
         Ok(())
     }
 
-    pub fn delays_faults(&self) -> bool {
-        self.commands.delay_faults
-    }
-
     /// Waits until no command runs, and starts none until [`CommandRunner::resume`].
     pub fn pause(&self, is_cancelled: &dyn Fn() -> bool) {
         self.state().is_paused = true;

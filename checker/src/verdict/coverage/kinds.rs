@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy, shortage};
+use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy, has_successes, shortage};
 use crate::faults::{FaultRequest, Idle, Kind};
 use crate::load::Tally;
 use crate::plan::Policy;
@@ -17,8 +17,7 @@ const IDLE_MAX: usize = 3;
 pub(super) const UNUSED_DISKS: &str =
     "; no running node has written to its data directory, so let the nodes keep their files there";
 
-/// `has_successes`: whether the whole load has enough successes of each function.
-pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> Vec<Gap> {
+pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let mut gaps = Vec::new();
     if policy.load.wants_faults && policy.load.requests.is_empty() {
         let reason = String::from("no fault was injected: the schedule is empty");
@@ -46,7 +45,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> V
         if effective_faults(request, load).next().is_none() {
             let reason = format!("no {request} fault was injected");
             gaps.push(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::Inject(request) });
-        } else if has_successes {
+        } else if has_successes(policy, load) {
             let around = no_success_around(request, policy, load);
             gaps.extend(
                 around.or_else(|| few_successes_during(request, allows_operations, policy, load)),
@@ -140,10 +139,8 @@ fn few_successes_during(
     policy: &Policy,
     load: &LoadRecord,
 ) -> Option<Gap> {
-    let mut ok = Tally::default();
     let mut quorum_ns = 0;
     for injected in of_kind(request.kind, load) {
-        ok.add(injected.ok_during.iter());
         // Until there is a new leader, a quorum does not help.
         quorum_ns += injected.record.quorum_ns.saturating_sub(policy.failover.as_nanos() as u64);
     }
@@ -160,7 +157,7 @@ fn few_successes_during(
     if !(had_time || allows_operations && had_quorum) {
         return None;
     }
-    let shortage = shortage(&policy.load.functions, &ok, OK_MIN)?;
+    let shortage = shortage(&policy.load.functions, &load.ok_during(request.kind), OK_MIN)?;
     let reason = format!("{shortage} during {} faults", request.kind);
     Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::InjectLong(request) })
 }

@@ -3,20 +3,23 @@
 
 use quorate_terminal::counted;
 
+use super::many;
 use super::record::{Fact, LoadRecord, RunRecord};
 use super::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, NO_OVERLAP, Rule, UNWRITTEN_KEY};
 use crate::faults::{Fault, FaultRequest};
 use crate::load::Tally;
-use crate::plan::Policy;
+use crate::plan::{Claim, Policy};
 use crate::workloads::key_name;
 
-mod aims;
 mod commands;
 mod kinds;
+mod progress;
+pub(super) mod search;
 mod written;
 
-pub(super) use aims::fault_without_failover;
 pub(crate) use kinds::{absent_function, left_out};
+pub(crate) use progress::{proven_claims, too_long_gap};
+use search::{Covered, Requirements};
 
 /// The least number of successes of each function, and of operations that overlap.
 pub(crate) const OK_MIN: u64 = 5;
@@ -52,13 +55,53 @@ pub(crate) enum Remedy {
     Inject(FaultRequest),
     /// Inject a fault for this request that leaves a quorum, and time for operations.
     InjectLong(FaultRequest),
-    /// As `InjectLong`, with exactly this aim, and at this node if there is one.
-    TestAim(FaultRequest, Option<u16>),
+    /// Inject a fault that decides this claim.
+    TestAim(Claim),
     /// Inject this fault again.
     Repeat(Fault),
     /// Only another run helps.
     None,
 }
+
+/// Something that a valid test must show. A run meets it alone, and a search in the sum of its seeds.
+struct Requirement {
+    /// Whether a run must meet it by itself.
+    applies: fn(&Policy, &LoadRecord) -> bool,
+    in_run: fn(&Policy, &LoadRecord) -> Vec<Gap>,
+    in_search: fn(&Requirements, &Covered) -> Option<(many::rules::Rule, String)>,
+}
+
+/// In the order in which their gaps are best closed.
+const REQUIREMENTS: [Requirement; 6] = [
+    Requirement {
+        applies: |_, _| true,
+        in_run: |policy, load| Vec::from_iter(few_successes(policy, load)),
+        in_search: search::few_successes,
+    },
+    Requirement {
+        applies: |policy, load| chooses_faults(policy) && has_successes(policy, load),
+        in_run: progress::gaps,
+        in_search: search::untested_claim,
+    },
+    Requirement {
+        applies: |policy, _| chooses_faults(policy),
+        in_run: kinds::gaps,
+        in_search: search::missing_fault,
+    },
+    // What the user has written must take place: the lines of a schedule, and the checks of a search.
+    Requirement { applies: |_, _| true, in_run: written::gaps, in_search: search::nothing_reached },
+    Requirement {
+        applies: |policy, load| !policy.is_search_seed && has_successes(policy, load),
+        in_run: |policy, load| Vec::from_iter(no_overlap(policy, load)),
+        in_search: search::no_overlap,
+    },
+    Requirement {
+        applies: |policy, _| !policy.is_search_seed && policy.load.needs_all_keys,
+        in_run: |policy, load| Vec::from_iter(unwritten_keys(policy, load)),
+        // Seeds share no keys.
+        in_search: |_, _| None,
+    },
+];
 
 /// Returns all that a finished run lacks.
 pub(super) fn gaps(policy: &Policy, record: &RunRecord) -> Vec<Gap> {
@@ -68,27 +111,27 @@ pub(super) fn gaps(policy: &Policy, record: &RunRecord) -> Vec<Gap> {
     gaps
 }
 
-/// Returns what a load lacks, in the order in which the gaps are best closed.
 pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
-    if policy.is_search_seed {
-        return Vec::from_iter(no_write(policy, load));
-    }
-    let mut gaps = Vec::from_iter(few_successes(policy, load));
-    // If too few operations succeed at all, that explains every other shortage.
-    let has_successes = gaps.is_empty();
-    if let Some(lines) = &policy.load.written_lines {
-        gaps.extend(written::gaps(lines, policy, load, has_successes));
-    } else if !policy.has_fixed_length {
-        if has_successes {
-            gaps.extend(aims::gaps(policy, load));
-        }
-        gaps.extend(kinds::gaps(policy, load, has_successes));
-    }
-    if has_successes {
-        gaps.extend(no_overlap(policy, load));
-    }
-    gaps.extend(unwritten_keys(policy, load));
-    gaps
+    let required = REQUIREMENTS.iter().filter(|row| (row.applies)(policy, load));
+    required.flat_map(|row| (row.in_run)(policy, load)).collect()
+}
+
+/// Each rule that a search breaks, with its remedy.
+pub(super) fn search_gaps(
+    search: &Requirements,
+    covered: &Covered,
+) -> Vec<(many::rules::Rule, String)> {
+    REQUIREMENTS.iter().filter_map(|row| (row.in_search)(search, covered)).collect()
+}
+
+/// Whether a run may add the faults that it lacks.
+fn chooses_faults(policy: &Policy) -> bool {
+    !policy.is_search_seed && !policy.has_fixed_length && policy.load.written_lines.is_none()
+}
+
+/// If too few operations succeed at all, that explains every other shortage.
+fn has_successes(policy: &Policy, load: &LoadRecord) -> bool {
+    few_successes(policy, load).is_none()
 }
 
 /// Without a write, the faults of a load had nothing to lose.
@@ -101,6 +144,9 @@ fn no_write(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
 }
 
 fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    if policy.is_search_seed {
+        return no_write(policy, load);
+    }
     let mut functions = policy.load.functions.clone();
     let mut least = OK_MIN;
     if policy.has_fixed_length {
@@ -152,9 +198,6 @@ fn no_overlap(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
 
 /// No read could show a lost write at a key that was never written.
 fn unwritten_keys(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
-    if !policy.load.needs_all_keys {
-        return None;
-    }
     let name = key_name(*load.unwritten_keys.first()?);
     let keys = counted(load.unwritten_keys.len() as u64, "key");
     let reason =

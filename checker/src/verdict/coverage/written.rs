@@ -1,23 +1,18 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
-//! fault is repeated, and none needs successes unless it leaves a majority and time for them.
+//! fault is repeated.
 
 use super::kinds::{UNUSED_DISKS, misses_the_data};
-use super::{Gap, Remedy, absent_function, aims, left_out};
+use super::{Gap, Remedy, absent_function, has_successes, left_out};
 use crate::faults::Idle;
 use crate::plan::Policy;
-use crate::verdict::record::{InjectedFault, LoadRecord};
-use crate::verdict::rules::{AIM_UNTESTED, FAULT_MISSING, KIND_UNTESTED};
+use crate::verdict::record::LoadRecord;
+use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
 
-/// `lines`: those of all steps. `has_successes`: whether the whole load has enough of each function.
-pub(super) fn gaps(
-    lines: &[u32],
-    policy: &Policy,
-    load: &LoadRecord,
-    has_successes: bool,
-) -> Vec<Gap> {
+pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
+    let Some(lines) = &policy.load.written_lines else { return Vec::new() };
     let mut gaps = Vec::new();
     let last_healed = load.faults.iter().max_by_key(|fault| fault.record.healed);
-    if has_successes
+    if has_successes(policy, load)
         && let Some(before) = last_healed.and_then(|fault| fault.ok_at_end.as_ref())
         && let Some(function) = absent_function(policy, before, &load.ok)
     {
@@ -39,51 +34,10 @@ pub(super) fn gaps(
             add(FAULT_MISSING, reason);
         } else if misses_the_data(fault, load) {
             add(FAULT_MISSING, format!("line {line} could undo no write: {what}{UNUSED_DISKS}"));
-        } else if has_successes && lacks_due_write(fault, policy, load) {
-            add(
-                AIM_UNTESTED,
-                format!("line {line} left a majority, but no write succeeded during it: {what}"),
-            );
         }
     }
     if let Some(line) = lines.get(load.faults.len()) {
         add(FAULT_MISSING, format!("the load ended before line {line}"));
     }
     gaps
-}
-
-/// Whether no write succeeded during a fault, although for the time of a failover nothing changed, and the
-/// system claims to survive all that was active.
-fn lacks_due_write(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
-    let record = &fault.record;
-    let Some(healed_ns) = record.healed else { return false };
-    let due_ns = fault.write_due_ns - record.started;
-    if fault.writes.first_ok_ns.is_some()
-        || load.availability.writes.served == 0
-        || record.quorum_ns < due_ns
-    {
-        return false;
-    }
-
-    let changes = load
-        .faults
-        .iter()
-        .flat_map(|other| [Some(other.record.started), other.record.healed])
-        .flatten();
-    let mut changes_ns =
-        Vec::from_iter(changes.filter(|time_ns| (record.started..=healed_ns).contains(time_ns)));
-    changes_ns.sort_unstable();
-
-    let had_quorum_throughout = record.quorum_ns >= healed_ns - record.started;
-    changes_ns.windows(2).filter(|pair| pair[1] - pair[0] >= due_ns).any(|pair| {
-        let is_active = |other: &&InjectedFault| {
-            other.record.started <= pair[0]
-                && other.record.healed.is_none_or(|healed| healed > pair[0])
-        };
-        let active = Vec::from_iter(load.faults.iter().filter(is_active));
-        (active.len() == 1 || had_quorum_throughout)
-            && active
-                .iter()
-                .all(|other| other.record.kind.needs_failover && aims::is_claimed(other, policy))
-    })
 }

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{CHECKER_FAILED, Verdict};
+use super::{CHECKER_FAILED, Verdict, coverage};
 
-mod coverage;
 pub(super) mod rules;
 
-pub(crate) use coverage::{Covered, Requirements};
+pub(crate) use super::coverage::search::{Covered, Requirements};
 use rules::Rule;
 
 /// All that the verdict on many runs depends on. None of it depends on their order.
@@ -18,7 +17,7 @@ pub(crate) struct ManyRuns<'a> {
     pub valid_seeds: u64,
     pub vacuous_seeds: u64,
     pub search: Option<(&'a Requirements, &'a Covered)>,
-    /// Present for all seeds of another campaign, and not for a shard.
+    /// Present for all seeds of a campaign, and not for a shard.
     pub whole_series: Option<&'a Covered>,
     /// The reason why a search could run no seed.
     pub obstacle: Option<&'a str>,
@@ -98,9 +97,11 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
                 format!("most seeds were vacuous: {} of {all}", runs.vacuous_seeds),
             ));
         }
-        gaps.extend(coverage::gaps(requirements, covered));
+        gaps.extend(coverage::search_gaps(requirements, covered));
+        // Another shard may have the seed that tests the claims.
+        gaps.retain(|(rule, _)| *rule != rules::AIM_UNTESTED || runs.whole_series.is_some());
     } else if let Some(covered) = runs.whole_series {
-        gaps.extend(coverage::missing_ending(covered, "no seed"));
+        gaps.extend(coverage::search::missing_ending(covered, "no seed"));
     }
 
     broken.extend(gaps.into_iter().map(|(rule, reason)| BrokenRule { rule, reason: Some(reason) }));

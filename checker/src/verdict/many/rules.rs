@@ -15,7 +15,7 @@ pub(crate) struct Rule {
 /// Defines a constant for each rule, and the list of all.
 macro_rules! rules {
     ($($constant:ident, $name:literal, $verdict:expr, $of_summary:expr, $condition:literal;)*) => {
-        $(pub(super) const $constant: Rule = Rule {
+        $(pub(crate) const $constant: Rule = Rule {
             name: $name, verdict: $verdict, verdict_of_summary: $of_summary, condition: $condition,
         };)*
 
@@ -56,6 +56,8 @@ rules! {
         "in a whole search, fewer than five operations overlapped another";
     FAULT_MISSING, "fault-missing", Some(Vacuous), Vacuous,
         "a named or essential kind of fault had no effect in any valid seed of a search, or no fault reached some role";
+    AIM_UNTESTED, "aim-untested", Some(Vacuous), Vacuous,
+        "no valid seed of a whole search has held a fault long enough to test a claim of progress";
     ENDING_MISSING, "ending-missing", Some(Vacuous), Vacuous,
         "an `eventually_` or `finally_` command ended in no seed of a whole campaign, or in no seed \
          of a search that had a fault";

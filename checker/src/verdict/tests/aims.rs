@@ -3,7 +3,9 @@
 use super::*;
 use crate::load::Availability;
 use crate::nodes::subject::Serving;
+use crate::plan::Claim;
 use crate::verdict::coverage::{Remedy, load_gaps};
+use crate::verdict::record::WriteGap;
 
 fn without_writes(aim: &str) -> InjectedFault {
     changed(fault("kill", aim), |kill| kill.writes.first_ok_ns = None)
@@ -13,10 +15,14 @@ fn remedies(policy: &Policy, faults: &[InjectedFault]) -> Vec<Remedy> {
     load_gaps(policy, &load(faults)).into_iter().map(|gap| gap.remedy).collect()
 }
 
+fn test_of(aim: &str, node: Option<u16>) -> Remedy {
+    Remedy::TestAim(Claim { request: request(aim), node })
+}
+
 #[test]
 fn kill_of_a_follower_does_not_make_up_for_that_of_the_leader() {
     let mut faults = vec![without_writes("leader"), good(fault("kill", "one"))];
-    assert_eq!(remedies(&policy("kill"), &faults), [Remedy::TestAim(request("kill:leader"), None)]);
+    assert_eq!(remedies(&policy("kill"), &faults), [test_of("kill:leader", None)]);
     faults.push(good(fault("kill", "leader")));
     assert_eq!(remedies(&policy("kill"), &faults), []);
 }
@@ -25,34 +31,50 @@ fn kill_of_a_follower_does_not_make_up_for_that_of_the_leader() {
 fn kill_of_one_node_does_not_make_up_for_that_of_another() {
     let faults =
         [without_writes("one"), changed(fault("kill", "one"), |kill| kill.minority = vec![2])];
-    assert_eq!(remedies(&policy("kill"), &faults), [Remedy::TestAim(request("kill:one"), Some(1))]);
+    assert_eq!(remedies(&policy("kill"), &faults), [test_of("kill:one", Some(1))]);
 }
 
 #[test]
-fn write_after_the_failover_time_or_after_the_restart_does_not_count() {
-    let late = changed(fault("kill", "leader"), |kill| kill.write_due_ns = SECOND - 1);
+fn early_write_or_one_after_the_restart_does_not_count() {
+    let early = changed(fault("kill", "leader"), |kill| kill.open_gap_ns = SECOND);
     let restarted = changed(fault("kill", "leader"), |kill| kill.held_until_ns = SECOND - 1);
-    for kill in [late, restarted] {
+    assert_eq!(remedies(&policy("kill"), &[good(early.fault.clone()), early.clone()]).len(), 1);
+    for kill in [early, restarted] {
         assert_eq!(remedies(&policy("kill"), &[kill]).len(), 1);
     }
 }
 
 #[test]
-fn only_a_long_fault_without_any_write_shows_that_there_is_no_failover() {
-    for (quorum_s, first_ok_ns, expected) in [
-        (29, None, (Verdict::Vacuous, "aim-untested")),
-        (31, Some(20 * SECOND), (Verdict::Vacuous, "aim-untested")),
-        (31, None, (Verdict::Crashed, "no-failover")),
+fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
+    let mut policies = [(); 3].map(|()| policy("kill"));
+    policies[1].load.written_lines = Some(vec![7]);
+    policies[2].is_search_seed = true;
+    for (length_s, proven_s, ends_with_write, follows_heal, expected) in [
+        (3, 3, true, false, [0, 0, 0]),
+        (20, 20, true, false, [3, 3, 3]),
+        (29, 29, false, false, [3, 3, 3]),
+        (9, 0, true, false, [0, 0, 0]),
+        (9, 0, false, false, [0, 3, 0]),
+        (9, 9, true, true, [3, 0, 0]),
     ] {
-        let kill = changed(fault("kill", "leader"), |kill| {
-            kill.record.quorum_ns = quorum_s * SECOND;
-            kill.held_until_ns = quorum_s * SECOND;
-            kill.writes.first_ok_ns = first_ok_ns;
-        });
-        let (verdict, rules) =
-            judged(&policy("kill"), &RunRecord { load: load(&[kill]), ..record(&[]) });
-        assert_eq!((verdict, rules[0]), expected);
+        let time_ns = 0..length_s * SECOND;
+        let proven_ns = proven_s * SECOND;
+        let gap =
+            WriteGap { time_ns, proven_ns, ends_with_write, follows_heal, lost_nodes: vec![1] };
+        let mut run = record(&[]);
+        run.load.write_gaps.push(gap.clone());
+        assert_eq!(
+            policies.each_ref().map(|policy| judged(policy, &run).0.code()),
+            expected,
+            "{gap:?}"
+        );
+
+        run.add_at_end(Fact::ProgressStalled { gap, error: String::new() });
+        assert_eq!(judged(&policies[0], &run).1[0], "no-failover");
+        run.add_at_end(Fact::NodeStarved { node: None, what: String::new() });
+        assert_eq!(judged(&policies[0], &run).0, Verdict::Unknown);
     }
+    assert_eq!(remedies(&policies[1], &[]), [Remedy::None], "the line has not run");
 }
 
 #[test]
@@ -96,30 +118,9 @@ fn node_must_serve_unless_the_design_has_it_refuse() {
 #[test]
 fn each_node_is_killed_if_the_leader_is_unknown() {
     let mut policy = policy("kill");
-    policy.load.finds_leader = false;
+    policy.load = policy_of("maelstrom --set program=/bin/cat --nodes 3 --nemesis kill").load;
     let kills =
         [1, 2, 3].map(|node| changed(fault("kill", "one"), |kill| kill.minority = vec![node]));
-    assert_eq!(remedies(&policy, &kills[..2]), [Remedy::TestAim(request("kill:one"), Some(3))]);
+    assert_eq!(remedies(&policy, &kills[..2]), [test_of("kill:one", Some(3))]);
     assert_eq!(remedies(&policy, &kills), []);
-}
-
-#[test]
-fn written_fault_needs_a_write_only_if_it_leaves_time_for_one() {
-    let mut policy = policy("kill");
-    policy.load.written_lines = Some(vec![7]);
-    let mut kill = without_writes("leader");
-    kill.record.quorum_ns = kill.write_due_ns - kill.record.started;
-    kill.record.healed = Some(kill.write_due_ns + 1);
-    let gaps = load_gaps(&policy, &load(std::slice::from_ref(&kill)));
-    assert!(gaps.len() == 1 && gaps[0].reason.starts_with("line 7 left a majority"), "{gaps:?}");
-
-    let mut brief = good(fault("pause", "all"));
-    brief.record.healed = Some(kill.record.started + 1);
-    assert_eq!(remedies(&policy, &[kill.clone(), brief.clone()]), [Remedy::None]);
-    brief.record.healed = Some(kill.record.started + 2);
-    assert_eq!(remedies(&policy, &[kill.clone(), brief]), []);
-
-    kill.record.quorum_ns -= 1;
-    assert_eq!(remedies(&policy, &[kill]), []);
-    assert_eq!(remedies(&policy, &[]), [Remedy::None], "the line has not run");
 }

@@ -57,6 +57,7 @@ fn good(fault: Fault) -> InjectedFault {
         writes: WritesDuringFault { first_ok_ns: Some(SECOND), failed: 9 },
         write_due_ns: 3 * SECOND,
         held_until_ns: 4 * SECOND,
+        open_gap_ns: 0,
     }
 }
 
@@ -76,6 +77,7 @@ pub(crate) fn policy(requests: &str) -> Policy {
     let mut policy = policy_of("--nemesis kill");
     let requests = requests.split(',').map(request);
     policy.load.requests = requests.map(|request| (request, request.kind != POWER_LOSS)).collect();
+    policy.load.claims.clear();
     assert_eq!(policy.failover, Duration::ZERO);
     policy
 }

@@ -110,6 +110,12 @@ impl FaultFile {
         self.faults.iter().filter_map(entry).collect()
     }
 
+    /// The built-in kind that one of its faults stands for.
+    #[doc(hidden)]
+    pub fn alias_of(&self, kind: Kind) -> Option<Kind> {
+        self.faults.get(kind.name)?.alias.as_ref()?.parse().ok()
+    }
+
     /// Its kinds of faults, by their names and their aliases.
     pub fn words(&self) -> BTreeMap<String, Kind> {
         let mut words = BTreeMap::new();

@@ -11,8 +11,7 @@ use super::cluster::{Cluster, EventKind};
 use super::controls::{Controls, CrashRequest};
 use super::injection::{Hold, Injection};
 use super::kind::Kind;
-use crate::faults::executor::targets::{Missed, Targets};
-use crate::faults::schedule::{Step, Trigger};
+use super::struck::{Effect, FaultyState};
 use crate::proxy::{Counts, Link, LinkFaults, Proxy};
 
 /// The faults of each affected link.
@@ -27,13 +26,19 @@ pub(crate) struct ActiveFault {
     pub injection: Box<dyn Injection>,
     pub extent: Extent,
     pub took_effect: bool,
+    /// Whether it lasts until a line heals it, whatever the planned time.
+    pub awaits_line: bool,
+    /// Whether its time is over. It may still linger.
+    pub is_healing: bool,
+    pub reported: Effect,
 }
 
 /// Where and until when a fault acts.
+#[derive(Default)]
 pub(crate) struct Extent {
     /// The nodes that the fault affects.
     pub nodes: Vec<NodeId>,
-    /// See [`Targets::opposite`].
+    /// Of a partition of named nodes: the side from which `nodes` are cut off.
     pub opposite: Vec<NodeId>,
     /// All nodes, with the targets of the fault first.
     pub order: Vec<NodeId>,
@@ -42,18 +47,18 @@ pub(crate) struct Extent {
     pub heal_ms: u64,
     /// Number of affected nodes or requests so far. The nemesis adds the affected datagrams.
     pub affected: u64,
-    /// The trigger of its step.
-    pub trigger: Option<Trigger>,
+    /// Present if a trigger or the user has chosen its moment: how long it may still wait for a sync.
+    pub sync_timeout_ms: Option<u64>,
     /// Whether its step is from a written schedule.
     pub is_written: bool,
     /// Whether other faults had cut all its links at its start. Their datagrams do not count as its effect.
     pub is_redundant: bool,
-    holds_packets: bool,
-    links: Links,
+    pub holds_packets: bool,
+    pub links: Links,
     /// The counters of all links at the last change of `links`.
-    before: BTreeMap<Link, Counts>,
+    pub before: BTreeMap<Link, Counts>,
     /// Number of datagrams that were affected before that change.
-    datagrams: u64,
+    pub datagrams: u64,
 }
 
 /// Active faults other than the one that acts, in the order of their starts.
@@ -72,43 +77,30 @@ pub(crate) struct Scene<'a> {
 }
 
 impl ActiveFault {
-    /// Creates the fault of a step that starts now. `number`: its position in the schedule.
-    pub fn new(number: usize, step: &Step, targets: Targets, now_ms: u64) -> ActiveFault {
-        let is_missed = targets.nodes.is_empty();
-        let mut extent = Extent::new(step, targets, now_ms);
-        if is_missed {
-            extent.heal_ms = now_ms;
+    /// What the fault does to the cluster now, with these link faults.
+    pub fn effect(&self, links: &Links) -> Effect {
+        Effect::of(self.injection.state(), links)
+    }
+}
+
+impl Effect {
+    /// The effect of a command that stands for a kill, a pause or a partition of these `nodes`.
+    pub fn of_alias(alias: Kind, nodes: &[NodeId], all: &[NodeId]) -> Effect {
+        if alias.affects_only_messages {
+            return Effect::of(None, &cut_off(nodes, all));
         }
-        ActiveFault {
-            step: number,
-            kind: step.fault.kind(),
-            aimed_at: step.fault.blocked_minority(&extent.nodes).to_vec(),
-            injection: if is_missed { Box::new(Missed) } else { step.fault.injection() },
-            extent,
-            took_effect: false,
-        }
+        let state = if alias.restart.is_some() { FaultyState::Down } else { FaultyState::Paused };
+        Effect::of(Some(state), &Links::new())
+    }
+
+    fn of(state: Option<FaultyState>, links: &Links) -> Effect {
+        let cut =
+            links.iter().filter(|(_, faults)| faults.cut).filter_map(|(link, _)| link.nodes());
+        Effect { state, cut: cut.map(|(from, to)| (from.0, to.0)).collect() }
     }
 }
 
 impl Extent {
-    fn new(step: &Step, Targets { nodes, opposite, order }: Targets, now_ms: u64) -> Extent {
-        Extent {
-            nodes,
-            opposite,
-            order,
-            is_written: step.line.is_some(),
-            at_ms: step.at_ms,
-            heal_ms: now_ms + step.heal_ms.saturating_sub(step.at_ms),
-            affected: 0,
-            is_redundant: false,
-            trigger: step.trigger,
-            holds_packets: step.fault.traits().holds_packets,
-            links: Links::new(),
-            before: BTreeMap::new(),
-            datagrams: 0,
-        }
-    }
-
     /// Number of affected datagrams. `counters`: the current counters of all links.
     pub fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
         if self.is_redundant {

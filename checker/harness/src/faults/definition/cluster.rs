@@ -1,10 +1,8 @@
 //! What the nemesis acts on, and what it reports.
 
 use std::io;
-use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::Bottleneck;
 
 use super::Controls;
 use crate::disk::DiskFault;
@@ -72,22 +70,6 @@ pub trait RunClock {
     fn now_ms(&self) -> u64;
     /// Waits until `at_ms`. Returns `false` if the load ends before that.
     fn wait_until(&mut self, at_ms: u64) -> bool;
-    /// Waits for the next successful write, at most for `timeout`. Returns whether there was one.
-    #[doc(hidden)]
-    fn await_write(&mut self, _timeout: Duration) -> bool {
-        true
-    }
-    /// As [`RunClock::await_write`], for a write that was invoked after the start of the latest fault.
-    #[doc(hidden)]
-    fn await_write_after_fault(&mut self, _timeout: Duration) -> bool {
-        true
-    }
-    /// Waits for a write to succeed while links have these limits, and no other fault is active.
-    #[doc(hidden)]
-    fn await_write_through(&mut self, _bottleneck: Bottleneck) {}
-    /// Notes the end of a wait for the event of a trigger.
-    #[doc(hidden)]
-    fn note_wait(&mut self, _event: &'static str, _has_timed_out: bool) {}
 }
 
 /// An event of one step of the plan.

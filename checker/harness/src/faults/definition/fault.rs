@@ -114,11 +114,6 @@ impl Fault {
         }
     }
 
-    /// Whether the fault is aimed at the leader itself or at a follower, and not only placed around it.
-    pub(crate) fn names_leader(&self) -> bool {
-        FaultRequest { kind: self.kind, aim: self.aim }.names_leader()
-    }
-
     /// Returns the same fault, but aimed at a random node if it is aimed at the leader.
     pub fn without_leader(self) -> Fault {
         let aim = self.aim.map(|aim| match aim {
@@ -137,6 +132,23 @@ impl Fault {
     /// Whether the cut links describe the fault better than its nodes do.
     pub fn isolates(&self) -> bool {
         self.traits().isolates
+    }
+
+    /// Whether every system must accept writes during the fault, in the usual time.
+    pub fn is_mild(&self) -> bool {
+        let traits = self.traits();
+        traits.blocks == Blocks::Nothing && !traits.is_severe && traits.bottleneck.is_none()
+    }
+
+    /// Its kind and its aim.
+    pub fn request(&self) -> FaultRequest {
+        FaultRequest { kind: self.kind, aim: self.aim }
+    }
+
+    /// Its description without the parameters.
+    pub fn name(&self) -> String {
+        let aim = self.aim.map(|aim| format!(" {aim}")).unwrap_or_default();
+        format!("{}{aim}{}", self.kind, self.injection().detail())
     }
 
     /// What its number of effects counts, in the plural.
@@ -234,7 +246,7 @@ impl TryFrom<Json> for Fault {
 
 impl Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let aim = self.aim.map(|aim| format!(" {aim}")).unwrap_or_default();
-        write!(f, "{}{aim}{}", self.kind, self.injection().detail())
+        f.write_str(&self.name())?;
+        self.injection().strength().map_or(Ok(()), |strength| write!(f, ": {strength}"))
     }
 }

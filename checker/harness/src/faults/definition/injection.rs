@@ -9,6 +9,7 @@ use quorate_lab::internal::Bottleneck;
 use super::active::{Links, Others, Scene};
 use super::aim::Target;
 use super::controls::Controls;
+use super::struck::FaultyState;
 use crate::proxy::Link;
 
 /// A fault with its state. The nemesis calls `aim`, `await_moment`, `start`, then `tick` and
@@ -19,9 +20,14 @@ pub(crate) trait Injection: Any {
         Traits::default()
     }
 
-    /// The end of its description, after its kind and its aim.
+    /// The name of its variant, to follow its kind and its aim.
     fn detail(&self) -> String {
         String::new()
+    }
+
+    /// Its parameters in words.
+    fn strength(&self) -> Option<String> {
+        None
     }
 
     /// What its number of effects counts, in the plural. That includes the packets on its links.
@@ -70,6 +76,15 @@ pub(crate) trait Injection: Any {
     /// How the fault holds its nodes now.
     fn hold(&self) -> Option<Hold> {
         None
+    }
+
+    /// The state of its nodes, for the record.
+    fn state(&self) -> Option<FaultyState> {
+        match self.hold()? {
+            Hold::Ended => Some(FaultyState::Down),
+            Hold::Paused => Some(FaultyState::Paused),
+            Hold::MayEnd | Hold::Stopped => None,
+        }
     }
 
     /// The time at which the fault needs its next `tick`.
@@ -121,6 +136,8 @@ pub(crate) struct Traits {
     /// Whether the fault makes sense only for a leader.
     pub is_only_for_leader: bool,
     pub blocks: Blocks,
+    /// Whether the fault blocks nothing, but is so strong that a sound system may stall.
+    pub is_severe: bool,
     /// Whether the fault is planned for a short time, because it may stop the whole cluster.
     pub is_short: bool,
     /// Whether the fault ends nodes, so that it waits for the `unconfirmed` nodes of other faults.

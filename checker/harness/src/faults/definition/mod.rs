@@ -12,8 +12,9 @@ mod named;
 mod request;
 mod roles;
 mod shapes;
+mod struck;
 mod supply;
 
 pub(crate) use active::*;
 pub use {aim::*, cluster::*, controls::*, fault::*, injection::*, kind::*};
-pub use {named::*, request::*, roles::*, supply::*};
+pub use {named::*, request::*, roles::*, struck::*, supply::*};

@@ -1,259 +1,248 @@
-//! Executes a schedule: starts each fault, reports when it takes effect, and heals it.
+//! The one loop that executes faults. It performs the actions of a schedule in their order. While an action waits,
+//! the active faults go on, and those whose time is over are healed.
 
 use std::collections::BTreeSet;
 use std::io;
-use std::ops::Range;
+use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
 use crate::faults::definition::{
-    ActiveFault, Cluster, Controls, Event, EventKind, Injection, Links, Others, RunClock, Scene,
-    Target,
+    ActiveFault, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
+    RunClock, Scene, Target,
 };
-use crate::faults::schedule::{Line, Schedule, Step, Trigger};
+use crate::faults::schedule::{Action, Schedule, Step, Wait};
 use crate::proxy::{Link, Proxy};
 
-pub(super) mod targets;
-
-/// How long a fault waits for a leader, or for readings of clocks.
-const AIM_MS: u64 = 1_500;
-/// How long a written step waits for the end of another fault, or of a start.
-const BLOCKED_MS_MAX: u64 = 120_000;
+mod targets;
+mod triggers;
 
 /// Interval of checks for a leader and for first effects.
 const CHECK_MS: u64 = 20;
 
-/// Executes the `steps` of a schedule, and passes events to `events`. Returns when all faults are
-/// healed: after the last one, at the end of the load, or at the first error.
+/// The run around the faults. A list without triggers and [`Wait`]s needs only its clock and `record`.
+pub trait Run: RunClock {
+    /// Records an event. `effect`: the first one of a fault that starts.
+    fn record(&mut self, event: Event, effect: Effect);
+    /// Records that the effect of a fault has changed.
+    fn record_effect(&mut self, _step: usize, _effect: Effect) {}
+    /// Records that the heal of a fault starts.
+    fn record_release(&mut self, _step: usize) {}
+    /// As [`Cluster::leader`].
+    fn leader(&mut self, cluster: &mut dyn Cluster, step: usize) -> Option<NodeId> {
+        cluster.leader(step)
+    }
+    /// Returns whether further faults may follow.
+    fn wait(&mut self, _wait: Wait) -> bool {
+        true
+    }
+    /// Returns whether a write succeeds in time. `is_after_fault`: it must be invoked after the latest fault started.
+    fn await_write(&mut self, _timeout: Duration, _is_after_fault: bool) -> bool {
+        true
+    }
+    /// Notes the end of a wait for the event of a trigger.
+    fn note_wait(&mut self, _event: &'static str, _has_timed_out: bool) {}
+}
+
+/// Performs the `actions` of a schedule, until the end of the load or the first error at most. Then heals all faults.
+/// Returns whether it has performed all actions.
 pub fn execute(
     schedule: &Schedule,
-    steps: Range<usize>,
+    actions: &[Action],
     cluster: &mut dyn Cluster,
     proxy: &Proxy,
-    clock: &mut dyn RunClock,
-    events: &mut dyn FnMut(Event),
-) -> io::Result<()> {
-    let (active, next, steps) = (Vec::new(), steps.start, &schedule.steps[..steps.end]);
+    run: &mut dyn Run,
+) -> io::Result<bool> {
     let mut nemesis = Nemesis {
-        steps,
+        steps: &schedule.steps,
         cluster,
         proxy,
-        clock,
-        events,
-        active,
-        stood_ms: 0,
-        written: WrittenProgress::default(),
+        run,
+        active: Vec::new(),
+        lag_ms: 0,
+        since_ms: 0,
+        leader: None,
+        spared: None,
+        preferred: None,
         is_muted: false,
-        previous_node: None,
     };
-    let ran = nemesis.run(next);
-    ran.and(nemesis.heal_all())
+    let performed = nemesis.perform_all(actions);
+    let healed = nemesis.heal_all();
+    performed.and_then(|is_complete| healed.map(|()| is_complete))
 }
 
 struct Nemesis<'a> {
     steps: &'a [Step],
     cluster: &'a mut dyn Cluster,
     proxy: &'a Proxy,
-    clock: &'a mut dyn RunClock,
-    events: &'a mut dyn FnMut(Event),
+    run: &'a mut dyn Run,
     active: Vec<ActiveFault>,
-    /// For how long the clock of the schedule has stood still, while steps waited for events.
-    stood_ms: u64,
-    written: WrittenProgress,
+    /// How far the clock of the schedule is behind that of the run.
+    lag_ms: i64,
+    /// The time from which the present action has waited.
+    since_ms: u64,
+    /// The result of the latest search for the leader. It holds until the list lets time pass.
+    leader: Option<Option<NodeId>>,
+    /// The node that the next fault should spare.
+    spared: Option<NodeId>,
     /// The node that the latest trigger has preferred.
-    previous_node: Option<NodeId>,
+    preferred: Option<NodeId>,
     /// Whether events are no longer reported, because of a panic.
     is_muted: bool,
 }
 
-/// How far the steps of a written schedule have come. It stays empty for other steps.
-#[derive(Default)]
-struct WrittenProgress {
-    /// How much later than planned the remaining steps start. The clock does not stand still instead, because
-    /// the faults that a step waits for must go on.
-    delay_ms: u64,
-    /// Since when the next step has waited.
-    waiting_since_ms: Option<u64>,
-    /// The planned time at which a step last needed the leader, and the result. Lines without a wait
-    /// between them mean the same leader.
-    leader: Option<(u64, Option<NodeId>)>,
+/// The state of an action after a try.
+enum Status {
+    Done,
+    /// It needs the next try at this time, at the latest.
+    Waits(u64),
+    /// No further action may follow.
+    Stopped,
 }
 
 impl Nemesis<'_> {
-    /// Executes the steps from the position `next` on.
-    fn run(&mut self, mut next: usize) -> io::Result<()> {
+    fn perform_all(&mut self, mut actions: &[Action]) -> io::Result<bool> {
         loop {
-            let now_ms = self.now_ms();
-            self.postpone_after(next, now_ms);
+            let mut now_ms = self.now_ms();
             self.heal_due(now_ms)?;
             for at in 0..self.active.len() {
                 self.call(at, self.now_ms(), |fault, scene| fault.tick(scene))?;
             }
-            while let Some(step) = self.steps.get(next).filter(|step| self.start_ms(step) <= now_ms)
-            {
-                if !self.start(next, step, now_ms)? {
-                    break;
+            let retry_ms = loop {
+                let [action, later @ ..] = actions else { return Ok(true) };
+                match self.perform(action, &mut now_ms)? {
+                    Status::Done => actions = later,
+                    Status::Waits(retry_ms) => break retry_ms,
+                    Status::Stopped => return Ok(false),
                 }
-                next += 1;
-            }
+                self.since_ms = if let Action::At(at_ms) = action { *at_ms } else { now_ms };
+            };
             self.report_effects();
-            let Some(until_ms) = self.next_ms(next, now_ms) else { return Ok(()) };
-            if !self.clock.wait_until(until_ms + self.stood_ms) {
-                return Ok(());
+            let until_ms = self.due_times_ms(now_ms).fold(retry_ms, u64::min);
+            if !self.run.wait_until(until_ms.saturating_add_signed(self.lag_ms)) {
+                return Ok(false);
             }
         }
+    }
+
+    /// `time_ms`: the time of the schedule up to which faults were healed. An action may move it.
+    fn perform(&mut self, action: &Action, time_ms: &mut u64) -> io::Result<Status> {
+        let now_ms = *time_ms;
+        let waited_ms = now_ms.saturating_sub(self.since_ms);
+        match *action {
+            Action::At(at_ms) if now_ms < at_ms => return Ok(Status::Waits(at_ms)),
+            Action::Sleep(ms) if waited_ms < ms => return Ok(Status::Waits(self.since_ms + ms)),
+            Action::At(_) | Action::Sleep(_) => self.leader = None,
+            Action::SetClock(at_ms) => {
+                *time_ms = at_ms;
+                self.set_clock(at_ms);
+            }
+            Action::AwaitTarget { step, blocked_ms, aim_ms } => {
+                let is_blocked = waited_ms < blocked_ms && self.is_blocked(&self.steps[step]);
+                if is_blocked || (waited_ms < aim_ms && !self.has_target(step)) {
+                    return Ok(Status::Waits(now_ms + CHECK_MS));
+                }
+            }
+            Action::SpareLeader => {
+                self.spared = self.run.leader(self.cluster, 0);
+                self.set_clock(now_ms);
+            }
+            Action::Start(step) => self.start(step, now_ms)?,
+            Action::Heal(ref steps) => {
+                for active in self.active.iter_mut().filter(|active| steps.contains(&active.step)) {
+                    active.awaits_line = false;
+                    active.extent.heal_ms = now_ms;
+                }
+                self.heal_due(now_ms)?;
+            }
+            Action::AwaitHeals { timeout_ms } => {
+                if waited_ms < timeout_ms && self.is_healing() {
+                    return Ok(Status::Waits(now_ms + CHECK_MS));
+                }
+            }
+            Action::EndRound if !self.active.is_empty() => return Ok(Status::Waits(u64::MAX)),
+            Action::EndRound => {
+                self.proxy.heal();
+                self.preferred = None;
+                *time_ms = self.now_ms();
+            }
+            Action::AwaitTrigger(trigger) => {
+                let node = trigger.wait(self.proxy, self.run);
+                self.preferred = if trigger.stays { self.preferred.or(node) } else { node };
+                if !self.run.wait_until(0) {
+                    return Ok(Status::Stopped);
+                }
+            }
+            Action::AwaitWrites(trigger) => {
+                self.proxy.note_fault();
+                trigger.hold(self.proxy, self.run);
+                self.set_clock(now_ms);
+            }
+            Action::Await(wait) => {
+                if !self.run.wait(wait) {
+                    return Ok(Status::Stopped);
+                }
+                self.set_clock(now_ms);
+            }
+        }
+        Ok(Status::Done)
     }
 
     /// The time of the schedule.
     fn now_ms(&self) -> u64 {
-        self.clock.now_ms() - self.stood_ms
+        self.run.now_ms().saturating_add_signed(-self.lag_ms)
     }
 
-    fn start_ms(&self, step: &Step) -> u64 {
-        step.at_ms + self.written.delay_ms
+    fn set_clock(&mut self, now_ms: u64) {
+        self.lag_ms = self.run.now_ms() as i64 - now_ms as i64;
     }
 
-    /// If the step at the position `number` is a written one and overdue, delays it and all that follows it
-    /// until `now_ms`.
-    fn postpone_after(&mut self, number: usize, now_ms: u64) {
-        if let Some(step) = self.steps.get(number)
-            && step.line.is_some()
-        {
-            self.postpone(step.at_ms, now_ms.saturating_sub(self.start_ms(step)));
-        }
-    }
-
-    /// Delays all further starts, and the heals that are planned after `planned_ms`.
-    fn postpone(&mut self, planned_ms: u64, delay_ms: u64) {
-        self.written.delay_ms += delay_ms;
-        for active in &mut self.active {
-            let step = &self.steps[active.step];
-            let runs_on = self.written.waiting_since_ms.is_some()
-                && step.line.is_some_and(|line| line.has_duration);
-            if step.heal_ms > planned_ms && !runs_on {
-                active.extent.heal_ms += delay_ms;
-            }
-        }
-    }
-
-    /// Returns the time of the next action; `None` if the plan is finished. `next`: the position of
-    /// the next step.
-    fn next_ms(&self, next: usize, now_ms: u64) -> Option<u64> {
-        let starts = self.steps.get(next).map(|step| {
-            let start_ms = self.start_ms(step);
-            if start_ms > now_ms { start_ms } else { now_ms + CHECK_MS }
-        });
-        let of = |active: &ActiveFault| {
+    /// The times at which the active faults need the loop.
+    fn due_times_ms(&self, now_ms: u64) -> impl Iterator<Item = u64> {
+        let of = move |active: &ActiveFault| {
             // A storm wakes the nemesis often enough.
-            let is_unseen = !active.took_effect && active.extent.trigger.is_none();
+            let is_unseen = !active.took_effect && self.steps[active.step].trigger.is_none();
             let is_unconfirmed = is_unseen || !active.injection.unconfirmed().is_empty();
             let check_ms = is_unconfirmed.then_some(now_ms + CHECK_MS);
-            [Some(active.extent.heal_ms), active.injection.due_ms(now_ms), check_ms]
+            let heal_ms = (!active.awaits_line).then_some(active.extent.heal_ms);
+            [heal_ms, active.injection.due_ms(now_ms), check_ms]
         };
-        self.active.iter().flat_map(of).flatten().chain(starts).min()
+        self.active.iter().flat_map(of).flatten()
     }
 
-    /// Starts a step. `number`: its position in the plan. Returns `false` if the step must wait for
-    /// a target, for readings of clocks, or for the end of another fault.
-    fn start(&mut self, number: usize, step: &Step, now_ms: u64) -> io::Result<bool> {
-        if let Some(line) = step.line {
-            return self.start_written(line, number, step);
-        }
-        if let Some(trigger) = step.trigger {
-            return self.start_after(trigger, number, step, now_ms);
-        }
-        let injection = step.fault.injection();
-        let others = Others(&self.active, &[]);
-        // A killed node would never show the effect of another fault, so wait until it does.
+    /// Whether a heal is under way that needs only time. Other faults may block a change of members.
+    fn is_healing(&self) -> bool {
+        let are_all_healing = self.active.iter().all(|active| active.is_healing);
+        let mut healing = self.active.iter().filter(|active| active.is_healing);
+        healing.any(|active| are_all_healing || active.kind.needs != Needs::Members)
+    }
+
+    /// Whether the fault of a step would hit its aim now.
+    fn has_target(&mut self, number: usize) -> bool {
+        let step = &self.steps[number];
+        // A killed node would never show the effect of another fault, so a drawn fault waits until it does.
         let mut unconfirmed = self.active.iter().flat_map(|other| other.injection.unconfirmed());
-        let hides_effect =
-            injection.traits().ends_nodes && unconfirmed.any(|node| others.let_work(*node));
-        // A leader may not appear at all, so the wait for one is limited.
-        let wants_leader = step.fault.wants_leader();
-        let leader = if wants_leader { self.working_leader(number) } else { None };
-        let has_no_leader = wants_leader && leader.is_none();
-        let is_too_early = (has_no_leader || hides_effect) && now_ms < step.at_ms + AIM_MS;
-        if is_too_early || self.is_blocked(step, &*injection) {
-            return Ok(false);
+        let hides_effect = unconfirmed.any(|node| Others(&self.active, &[]).let_work(*node));
+        if hides_effect && step.line.is_none() && step.fault.traits().ends_nodes {
+            return false;
         }
-
-        self.inject(number, leader, None, now_ms)?;
-        // Waiting for a sync or for the clock of a new node must not shorten the fault.
-        let waited_ms = self.now_ms() - now_ms;
-        self.active.last_mut().expect("it has started").extent.heal_ms += waited_ms;
-        Ok(true)
+        if step.fault.wants_leader() && self.leader.is_none() {
+            self.leader = self.working_leader(number).map(Some);
+            return self.leader.is_some();
+        }
+        true
     }
 
-    /// As [`Nemesis::start`], for a step with a trigger. The clock of the schedule stands still meanwhile.
-    fn start_after(
-        &mut self,
-        trigger: Trigger,
-        number: usize,
-        step: &Step,
-        now_ms: u64,
-    ) -> io::Result<bool> {
-        let injection = step.fault.injection();
-        if step.has_effect() && self.is_blocked(step, &*injection) {
-            return Ok(false);
-        }
-        let mut preferred = trigger.wait(self.proxy, self.clock);
-        if trigger.stays {
-            preferred = self.previous_node.or(preferred);
-        }
-        self.previous_node = preferred;
-        if !self.clock.wait_until(0) {
-            return Ok(false);
-        }
-
-        if step.has_effect() {
-            let needs_leader = step.fault.names_leader()
-                || injection.traits().fixed_target == Some(Target::Leader);
-            let leader = if needs_leader { self.working_leader(number) } else { None };
-            self.inject(number, leader, preferred, now_ms)?;
-        }
-        self.proxy.note_fault();
-        trigger.hold(self.proxy, self.clock);
-        self.stood_ms += self.now_ms() - now_ms;
-        Ok(true)
-    }
-
-    /// As [`Nemesis::start`], for a written step.
-    fn start_written(&mut self, line: Line, number: usize, step: &Step) -> io::Result<bool> {
-        let now_ms = self.now_ms();
-        let waited_ms = now_ms - *self.written.waiting_since_ms.get_or_insert(now_ms);
-        // A heal of an earlier line may take time, as a change of members does. Other faults could block it.
-        let is_healing = !self.active.is_empty()
-            && self.active.iter().all(|active| self.steps[active.step].heal_ms <= step.at_ms);
-        if (is_healing || self.is_blocked(step, &*step.fault.injection()))
-            && waited_ms < BLOCKED_MS_MAX
-        {
-            return Ok(false);
-        }
-
-        let mut leader = None;
-        if step.fault.wants_leader() {
-            if self.written.leader.is_none_or(|(at_ms, _)| at_ms != step.at_ms) {
-                let found = self.working_leader(0);
-                if found.is_none() && waited_ms < line.leader_timeout_ms {
-                    return Ok(false);
-                }
-                self.written.leader = Some((step.at_ms, found));
-            }
-            leader = self.written.leader.and_then(|(_, leader)| leader);
-        }
-
-        self.written.waiting_since_ms = None;
-        self.inject(number, leader, None, self.start_ms(step))?;
-        self.postpone_after(number, self.now_ms());
-        Ok(true)
-    }
-
-    fn working_leader(&mut self, step: usize) -> Option<NodeId> {
-        self.cluster.leader(step).filter(|leader| Others(&self.active, &[]).let_work(*leader))
+    fn working_leader(&mut self, number: usize) -> Option<NodeId> {
+        // Drawn faults take the replication groups in turn, and written ones mean the first.
+        let turn = if self.steps[number].line.is_some() { 0 } else { number };
+        let leader = self.run.leader(self.cluster, turn);
+        leader.filter(|leader| Others(&self.active, &[]).let_work(*leader))
     }
 
     /// Whether a step must wait for the end of another fault, or of a start.
-    fn is_blocked(&self, step: &Step, injection: &dyn Injection) -> bool {
+    fn is_blocked(&self, step: &Step) -> bool {
+        let injection = step.fault.injection();
         let others = Others(&self.active, &[]);
         let controls = self.cluster.controls();
         // Nodes that are down will be restarted, but not before a written step.
@@ -270,24 +259,45 @@ impl Nemesis<'_> {
         are_all_down || collides || is_excluded || is_premature
     }
 
-    /// Reports the start of a step, and applies it to its links and nodes. See [`targets::select`].
+    /// Selects the targets of a step, reports its start, and applies it to its links and nodes.
+    fn start(&mut self, number: usize, now_ms: u64) -> io::Result<()> {
+        let mut step = self.steps[number].clone();
+        let spared = self.spared.take();
+        step.order.sort_by_key(|node| Some(*node) == spared);
+
+        // A trigger has its own node, around which it places a partition.
+        let needs_leader = if step.trigger.is_some() {
+            step.fault.request().names_leader()
+                || step.fault.traits().fixed_target == Some(Target::Leader)
+        } else {
+            step.fault.wants_leader()
+        };
+        let mut leader = None;
+        if needs_leader {
+            leader = self.leader.unwrap_or_else(|| self.working_leader(number));
+            self.leader = Some(leader);
+        }
+        let preferred = step.trigger.and(self.preferred);
+        let others = Others(&self.active, &[]);
+        let targets = targets::select(&step, leader, preferred, others, self.cluster.controls());
+        self.inject(targets::activate(number, &step, targets, now_ms), leader, now_ms)?;
+
+        // Waiting for a sync or for a command must not shorten the fault.
+        if step.line.is_some() || step.awaits_progress {
+            self.set_clock(now_ms);
+        } else if step.trigger.is_none() {
+            let waited_ms = self.now_ms() - now_ms;
+            self.active.last_mut().expect("it has started").extent.heal_ms += waited_ms;
+        }
+        Ok(())
+    }
+
     fn inject(
         &mut self,
-        number: usize,
+        mut active: ActiveFault,
         leader: Option<NodeId>,
-        preferred: Option<NodeId>,
         now_ms: u64,
     ) -> io::Result<()> {
-        let step = &self.steps[number];
-        let targets = targets::select(
-            step,
-            leader,
-            preferred,
-            Others(&self.active, &[]),
-            self.cluster.controls(),
-        );
-        let mut active = ActiveFault::new(number, step, targets, now_ms);
-
         let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
         let (own, events) = (&mut active.extent, Vec::new());
         let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
@@ -300,7 +310,12 @@ impl Nemesis<'_> {
         let links: BTreeSet<Link> =
             first.keys().copied().chain(active.injection.later_links()).collect();
         let (nodes, links) = (active.extent.nodes.clone(), links.into_iter().collect());
-        self.report(active.step, EventKind::Started { nodes, links, leader });
+        active.reported = active.effect(&first);
+        let kind = EventKind::Started { nodes, links, leader };
+        self.run.record(
+            Event { at_ms: self.now_ms(), step: active.step, kind },
+            active.reported.clone(),
+        );
         let at = self.active.len();
         self.active.push(active);
         self.call(at, now_ms, |fault, scene| {
@@ -311,14 +326,18 @@ impl Nemesis<'_> {
 
     /// Heals the faults whose time is over, unless they linger.
     fn heal_due(&mut self, now_ms: u64) -> io::Result<()> {
-        let is_due = |active: &ActiveFault| active.extent.heal_ms <= now_ms;
-        let due = self.active.iter().filter(|active| active.extent.is_written && is_due(active));
-        let written_ms = due.map(|active| self.steps[active.step].heal_ms).max();
-
+        let is_due = |active: &ActiveFault| !active.awaits_line && active.extent.heal_ms <= now_ms;
+        let mut has_written = false;
         for at in 0..self.active.len() {
-            if is_due(&self.active[at])
-                && self.call(at, now_ms, |fault, scene| fault.lingers(scene))?
-            {
+            let active = &mut self.active[at];
+            if !is_due(active) {
+                continue;
+            }
+            has_written |= active.extent.is_written;
+            if !std::mem::replace(&mut active.is_healing, true) {
+                self.run.record_release(active.step);
+            }
+            if self.call(at, now_ms, |fault, scene| fault.lingers(scene))? {
                 self.active[at].extent.heal_ms = now_ms + CHECK_MS;
             }
         }
@@ -327,16 +346,15 @@ impl Nemesis<'_> {
             if let [only] = &self.active[..]
                 && let Some(bottleneck) = only.injection.traits().bottleneck
             {
-                let before_ms = self.now_ms();
-                self.clock.await_write_through(bottleneck);
-                self.stood_ms += self.now_ms() - before_ms;
+                self.run.wait(Wait::WriteThrough(bottleneck));
+                self.set_clock(now_ms);
             }
             self.heal(at)?;
         }
 
         // A slow command that heals must not shorten the wait after it.
-        if let Some(planned_ms) = written_ms {
-            self.postpone(planned_ms, self.now_ms().saturating_sub(now_ms));
+        if has_written {
+            self.set_clock(now_ms);
         }
         Ok(())
     }
@@ -405,14 +423,20 @@ impl Nemesis<'_> {
         let (step, own, events) = (active.step, &mut active.extent, Vec::new());
         let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
         let result = act(&mut *active.injection, &mut scene);
-        scene.events.into_iter().for_each(|kind| self.report(step, kind));
+        let events = scene.events;
+        let effect = active.effect(&active.extent.links);
+        if effect != active.reported && !self.is_muted {
+            active.reported = effect.clone();
+            self.run.record_effect(step, effect);
+        }
+        events.into_iter().for_each(|kind| self.report(step, kind));
         result
     }
 
     fn report(&mut self, step: usize, kind: EventKind) {
         let at_ms = self.now_ms();
         if !self.is_muted {
-            (self.events)(Event { at_ms, step, kind });
+            self.run.record(Event { at_ms, step, kind }, Effect::default());
         }
     }
 }

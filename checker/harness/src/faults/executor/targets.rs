@@ -3,23 +3,16 @@
 use quorate_client::wire::NodeId;
 
 use crate::faults::definition::{
-    Aim, Aims, Blocks, Controls, Injection, NamedNodes, Needs, Others, Traits,
+    ActiveFault, Aim, Aims, Blocks, Controls, Effect, Extent, Injection, NamedNodes, Needs, Others,
+    Traits,
 };
 use crate::faults::schedule::Step;
 
-/// The nodes of a fault.
-#[derive(Default)]
-pub(crate) struct Targets {
-    /// The nodes that it affects. Empty if none is left of those that a user has named.
-    pub nodes: Vec<NodeId>,
-    /// Of a partition of named nodes: the side from which `nodes` are cut off. It is not the smaller one.
-    pub opposite: Vec<NodeId>,
-    /// All nodes, with the targets first.
-    pub order: Vec<NodeId>,
-}
+/// How long a power loss of a written schedule waits for a sync. Its user has chosen the time.
+const WRITTEN_SYNC_TIMEOUT_MS: u64 = 100;
 
 /// Takes the place of a fault that has no node, so that its step is reported as one without an effect.
-pub(crate) struct Missed;
+struct Missed;
 
 impl Injection for Missed {
     fn traits(&self) -> Traits {
@@ -27,6 +20,32 @@ impl Injection for Missed {
     }
 }
 
+/// Creates the fault of a step that starts now. `number`: its position in the schedule. `targets`: from [`select`].
+pub(super) fn activate(number: usize, step: &Step, targets: Extent, now_ms: u64) -> ActiveFault {
+    let is_missed = targets.nodes.is_empty();
+    let lasts_ms = if is_missed { 0 } else { step.heal_ms.saturating_sub(step.at_ms) };
+    let trigger_timeout_ms = step.trigger.map(|trigger| trigger.timeout_ms);
+    ActiveFault {
+        step: number,
+        kind: step.fault.kind(),
+        aimed_at: step.fault.blocked_minority(&targets.nodes).to_vec(),
+        injection: if is_missed { Box::new(Missed) } else { step.fault.injection() },
+        extent: Extent {
+            is_written: step.line.is_some(),
+            at_ms: step.at_ms,
+            heal_ms: now_ms + lasts_ms,
+            sync_timeout_ms: trigger_timeout_ms.or(step.line.and(Some(WRITTEN_SYNC_TIMEOUT_MS))),
+            holds_packets: step.fault.traits().holds_packets,
+            ..targets
+        },
+        took_effect: false,
+        awaits_line: !is_missed && step.line.is_some_and(|line| !line.has_duration),
+        is_healing: false,
+        reported: Effect::default(),
+    }
+}
+
+/// Returns an extent with only the nodes, or an empty one if none is left of those that a user has named.
 /// `leader`: present if the fault depends on it, and one is known. `preferred`: the node of a trigger.
 pub(super) fn select(
     step: &Step,
@@ -34,11 +53,11 @@ pub(super) fn select(
     preferred: Option<NodeId>,
     others: Others<'_>,
     controls: Option<&dyn Controls>,
-) -> Targets {
+) -> Extent {
     let injection = step.fault.injection();
     let is_written = step.line.is_some();
     if is_written && step.fault.wants_leader() && leader.is_none() {
-        return Targets::default();
+        return Extent::default();
     }
 
     let mut order = step.order.clone();
@@ -56,7 +75,7 @@ pub(super) fn select(
             order.sort_by_key(|node| !injection.may_affect(*node, controls));
         }
         let nodes = order[..step.fault.target().of(order.len())].to_vec();
-        Targets { nodes, opposite: Vec::new(), order }
+        Extent { nodes, order, ..Extent::default() }
     };
 
     if is_written {
@@ -81,9 +100,9 @@ fn of_names(
     leader: Option<NodeId>,
     mut order: Vec<NodeId>,
     others: Others<'_>,
-) -> Targets {
+) -> Extent {
     if named.needs_leader() && leader.is_none() {
-        return Targets::default();
+        return Extent::default();
     }
     let faults_at =
         |node: &NodeId| others.iter().filter(|other| other.aimed_at.contains(node)).count();
@@ -99,5 +118,5 @@ fn of_names(
         }
     }
     order.sort_by_key(|node| !nodes.contains(node));
-    Targets { nodes, opposite, order }
+    Extent { nodes, opposite, order, ..Extent::default() }
 }

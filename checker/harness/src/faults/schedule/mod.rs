@@ -1,6 +1,7 @@
 //! When faults start and end.
 
+mod actions;
 mod steps;
 mod trigger;
 
-pub use {steps::*, trigger::*};
+pub use {actions::*, steps::*, trigger::*};

@@ -38,10 +38,12 @@ pub struct Step {
     /// Present if a user has written the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub line: Option<Line>,
+    /// Whether the fault lasts beyond its duration while writes fail. Its heal would hide a missing failover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_progress: bool,
 }
 
-/// The origin of a step in a written schedule. Such a step hits its aim or nothing. If it starts late, all
-/// later starts and heals are as late, so that they keep their order and their distances.
+/// The origin of a step in a written schedule. Such a step hits its aim or nothing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
@@ -51,16 +53,31 @@ pub struct Line {
     pub leader_timeout_ms: u64,
     /// Whether its own duration ends the fault. That runs on while a later step waits, perhaps for this heal.
     pub has_duration: bool,
+    /// The line that heals the fault, if no time passes between an earlier line and that one. Otherwise the heal
+    /// comes before all lines of its time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub healed_by: Option<u32>,
 }
 
 impl Step {
+    /// A step that follows only the clock.
+    pub fn new(at_ms: u64, heal_ms: u64, fault: Fault, order: Vec<NodeId>) -> Step {
+        Step { at_ms, heal_ms, fault, order, trigger: None, line: None, awaits_progress: false }
+    }
+
     /// Whether the step has a fault, and does not [only wait](Trigger::only_waits).
     pub fn has_effect(&self) -> bool {
         !self.trigger.is_some_and(|trigger| trigger.only_waits)
     }
 
+    /// The time of its heal, and the line that orders the heal among the lines of that time.
+    pub fn end(&self) -> (u64, u32) {
+        let line = self.line.and_then(|line| line.healed_by);
+        (self.heal_ms.max(self.at_ms + 1), line.unwrap_or(0))
+    }
+
     /// For how long after its reported start the fault certainly holds its nodes.
-    pub fn holds_ms(&self) -> u64 {
+    pub(super) fn holds_ms(&self) -> u64 {
         // The nemesis may report a start this late, because it first searches for the leader.
         const LATE_START_MS: u64 = 100;
         let early_ms = self.fault.traits().releases_early_ms + LATE_START_MS;

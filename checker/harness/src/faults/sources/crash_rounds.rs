@@ -32,7 +32,7 @@ impl CrashRounds<'_> {
                 let at_ms = round.end_ms() + 1;
                 let order = order.clone();
                 let heal_ms = at_ms + lasts_ms;
-                round.steps.push(Step { at_ms, heal_ms, fault, order, trigger: None, line: None });
+                round.steps.push(Step::new(at_ms, heal_ms, fault, order));
             };
 
             let failover_ms = self.options.interval_ms;

@@ -40,14 +40,7 @@ pub fn draw(seed: u64, options: &Options) -> Schedule {
         let fault = if options.finds_leader { fault } else { fault.without_leader() };
         let mut order = options.nodes.clone();
         random.shuffle(&mut order);
-        steps.push(Step {
-            at_ms,
-            heal_ms: at_ms + lasts_ms,
-            fault,
-            order,
-            trigger: None,
-            line: None,
-        });
+        steps.push(Step::new(at_ms, at_ms + lasts_ms, fault, order));
         let pause_ms = random.u64(interval_ms * 9 / 10..=interval_ms * 11 / 10);
         let overlaps = random.u8(0..OVERLAP_EVERY) == 0;
         at_ms += if overlaps { lasts_ms / 2 } else { pause_ms }.max(1);

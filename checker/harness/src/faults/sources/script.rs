@@ -18,7 +18,7 @@ pub const GAP_MS: u64 = 1_500;
 pub(super) const SHORT_MS: u64 = 1_000;
 
 /// The time for which operations can succeed during a fault.
-const WORKING_MS: u64 = 3_000;
+pub const WORKING_MS: u64 = 3_000;
 
 /// Chooses the faults of a run.
 pub struct Script {
@@ -124,7 +124,7 @@ impl Script {
         order.rotate_left(turn % self.options.nodes.len());
         let is_short = fault.traits().is_short && !self.durations_ms.contains_key(&fault.kind());
         let lasts_ms = if is_short { SHORT_MS } else { self.long_ms(&fault) };
-        Step { at_ms, heal_ms: at_ms + lasts_ms, fault, order, trigger: None, line: None }
+        Step::new(at_ms, at_ms + lasts_ms, fault, order)
     }
 
     /// How long `fault` must last so that operations can succeed during it.

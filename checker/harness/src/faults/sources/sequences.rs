@@ -42,12 +42,8 @@ impl Storm<'_> {
                 order.rotate_left(position);
                 let fault = Fault::new(KILL).at(Target::One);
                 steps.push(Step {
-                    at_ms,
-                    heal_ms: at_ms + OVERLAP_MS,
-                    fault,
-                    order,
                     trigger: Some(at_once),
-                    line: None,
+                    ..Step::new(at_ms, at_ms + OVERLAP_MS, fault, order)
                 });
                 at_ms += GAP_MS_MIN;
             }

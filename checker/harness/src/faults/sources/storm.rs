@@ -398,14 +398,7 @@ impl Storm<'_> {
             only_waits: false,
             stays: false,
         };
-        Step {
-            at_ms: *time_ms.start(),
-            heal_ms: *time_ms.end(),
-            fault,
-            order,
-            trigger: Some(trigger),
-            line: None,
-        }
+        Step { trigger: Some(trigger), ..Step::new(*time_ms.start(), *time_ms.end(), fault, order) }
     }
 
     /// Draws a multiple of the failover time. Returns it in milliseconds, and at least one.

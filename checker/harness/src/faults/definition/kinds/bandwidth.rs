@@ -53,8 +53,8 @@ impl Injection for LimitedLinks {
         Traits { blocks: Blocks::Nothing, bottleneck: Some(self.bottleneck), ..Traits::default() }
     }
 
-    fn detail(&self) -> String {
-        format!(": {}", self.bottleneck)
+    fn strength(&self) -> Option<String> {
+        Some(self.bottleneck.to_string())
     }
 
     fn check(&self) -> Result<(), String> {

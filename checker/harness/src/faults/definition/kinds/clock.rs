@@ -58,12 +58,12 @@ impl Injection for Rate {
         Traits { blocks: Blocks::Nothing, clock: Some(Clock::Monotonic), ..Traits::default() }
     }
 
-    fn detail(&self) -> String {
-        match (self.percent, self.jump_ms) {
-            (percent, 0) => format!(": {percent} %"),
-            (100, jump_ms) => format!(": {jump_ms} ms ahead"),
-            (percent, jump_ms) => format!(": {percent} %, {jump_ms} ms ahead"),
-        }
+    fn strength(&self) -> Option<String> {
+        Some(match (self.percent, self.jump_ms) {
+            (percent, 0) => format!("{percent} %"),
+            (100, jump_ms) => format!("{jump_ms} ms ahead"),
+            (percent, jump_ms) => format!("{percent} %, {jump_ms} ms ahead"),
+        })
     }
 
     fn check(&self) -> Result<(), String> {
@@ -118,8 +118,8 @@ impl Injection for TimeOfDay {
         Traits { blocks: Blocks::Nothing, clock: Some(Clock::TimeOfDay), ..Traits::default() }
     }
 
-    fn detail(&self) -> String {
-        format!(": time of day {:+} s", self.offset_ms as f64 / 1_000.0)
+    fn strength(&self) -> Option<String> {
+        Some(format!("time of day {:+} s", self.offset_ms as f64 / 1_000.0))
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

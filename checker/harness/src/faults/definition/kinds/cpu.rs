@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Hold, Injection, Kind, Row, Scene};
+use super::{FaultyState, Hold, Injection, Kind, Row, Scene};
 
 /// Nodes are stopped for 90 of 100 ms.
 pub const CPU: Kind =
@@ -26,6 +26,10 @@ impl Injection for Cpu {
 
     fn hold(&self) -> Option<Hold> {
         self.is_stopped.then_some(Hold::Stopped)
+    }
+
+    fn state(&self) -> Option<FaultyState> {
+        Some(FaultyState::Slowed)
     }
 
     fn due_ms(&self, now_ms: u64) -> Option<u64> {

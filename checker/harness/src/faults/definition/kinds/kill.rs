@@ -65,9 +65,6 @@ pub const MEMORY: Kind = Kind(&Row {
     ..Row::new("memory", |fault| Ok(Kill::of(fault)))
 });
 
-/// How long a power loss of a written schedule waits for a sync. Its user has chosen the time.
-const WRITTEN_TIMEOUT_MS: u64 = 100;
-
 struct Kill {
     kind: Kind,
     /// Whether the fault has had its chance to strike again, while its nodes recover.
@@ -95,9 +92,7 @@ impl Injection for Kill {
     }
 
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
-        let timeout_ms = scene.own.trigger.map(|trigger| trigger.timeout_ms);
-        if let Some(timeout_ms) = timeout_ms.or(scene.own.is_written.then_some(WRITTEN_TIMEOUT_MS))
-        {
+        if let Some(timeout_ms) = scene.own.sync_timeout_ms {
             if self.kind == POWER_LOSS {
                 stall_syncs(scene, Duration::from_millis(timeout_ms));
             }
@@ -134,8 +129,7 @@ impl Injection for Kill {
         let request = scene.crash_request(self.kind);
         if let Some(controls) = scene.cluster.controls()
             && is_first
-            && scene.own.trigger.is_none()
-            && !scene.own.is_written
+            && scene.own.sync_timeout_ms.is_none()
             && self.kind != MEMORY
             && nodes == scene.working()
             && controls.stop_in_recovery(&nodes, request)?

@@ -76,20 +76,20 @@ impl Injection for LateMessages {
     }
 
     fn traits(&self) -> Traits {
-        Traits { blocks: Blocks::Nothing, ..Traits::default() }
+        Traits { blocks: Blocks::Nothing, is_severe: true, ..Traits::default() }
     }
 
-    fn detail(&self) -> String {
+    fn strength(&self) -> Option<String> {
         let Lateness { latency_ms, ordinary, notable, .. } = self.lateness;
         let [ordinary, notable] = [ordinary, notable].map(|chance| f64::from(chance) / 10.0);
         let shares = match &self.only {
             Some(numbers) => counted(numbers.len() as u64, "message"),
             None => format!("{notable} % of notable and {ordinary} % of other messages"),
         };
-        match self.late {
-            Late::Original => format!(": latency up to {latency_ms} ms, {shares} late"),
-            Late::Copy => format!(": late copies of {shares}"),
-        }
+        Some(match self.late {
+            Late::Original => format!("latency up to {latency_ms} ms, {shares} late"),
+            Late::Copy => format!("late copies of {shares}"),
+        })
     }
 
     fn check(&self) -> Result<(), String> {

@@ -43,6 +43,9 @@ const VARIANT: &str = "weather";
 /// more, TCP backs off until no operation succeeds.
 const DAMAGE_MAX: u16 = 50;
 
+/// A drawn delay, and its jitter, are each below this time.
+const DELAY_MS_END: u16 = 40;
+
 /// The lowest probabilities, per mille, with which a chosen and a repeated fault reset a connection. Under
 /// a light load, the drawn probability may hit no packet in all repetitions.
 const CHOSEN_RESET_MIN: u16 = 10;
@@ -89,11 +92,13 @@ impl Injection for FaultyLinks {
     }
 
     fn traits(&self) -> Traits {
-        Traits { blocks: Blocks::Nothing, ..Traits::default() }
+        let LinkFaults { loss, corrupt, delay_ms, jitter_ms, .. } = self.link_faults;
+        let is_severe = loss.max(corrupt) > DAMAGE_MAX || delay_ms.max(jitter_ms) >= DELAY_MS_END;
+        Traits { blocks: Blocks::Nothing, is_severe, ..Traits::default() }
     }
 
-    fn detail(&self) -> String {
-        format!(": {}", self.link_faults)
+    fn strength(&self) -> Option<String> {
+        Some(self.link_faults.to_string())
     }
 
     fn aim(&mut self, scene: &Scene<'_>) -> Links {
@@ -115,7 +120,11 @@ fn link_faults(kind: Kind, random: &mut Rng) -> LinkFaults {
     let none = LinkFaults::NONE;
     match kind.name {
         "loss" => LinkFaults { loss: random.u16(30..300), burst_max: random.u16(1..=10), ..none },
-        "delay" => LinkFaults { delay_ms: random.u16(2..40), jitter_ms: random.u16(0..40), ..none },
+        "delay" => LinkFaults {
+            delay_ms: random.u16(2..DELAY_MS_END),
+            jitter_ms: random.u16(0..DELAY_MS_END),
+            ..none
+        },
         "duplicate" => {
             LinkFaults { duplicate: random.u16(50..500), replay: random.u16(10..200), ..none }
         }

@@ -5,7 +5,7 @@ use std::io;
 use quorate_client::wire::NodeId;
 
 use super::kill::RESTART_ALL;
-use super::{Fault, Hold, Injection, Kind, Row, Scene, Target, Traits, few, in_turn};
+use super::{Fault, FaultyState, Hold, Injection, Kind, Row, Scene, Target, Traits, few, in_turn};
 use crate::faults::definition::Restart;
 
 /// Nodes get SIGTERM, and SIGKILL if they still run after a grace period.
@@ -41,6 +41,7 @@ pub fn in_place_of(fault: &Fault) -> Fault {
 struct Terminate {
     /// The nodes that may still run.
     stopping: Vec<NodeId>,
+    have_ended: bool,
 }
 
 impl Injection for Terminate {
@@ -61,6 +62,10 @@ impl Injection for Terminate {
         Some(Hold::Ended)
     }
 
+    fn state(&self) -> Option<FaultyState> {
+        Some(if self.have_ended { FaultyState::Down } else { FaultyState::Stopping })
+    }
+
     fn due_ms(&self, now_ms: u64) -> Option<u64> {
         (!self.stopping.is_empty()).then_some(now_ms + POLL_INTERVAL_MS)
     }
@@ -68,6 +73,7 @@ impl Injection for Terminate {
     fn tick(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         if scene.controls()?.have_terminated(&self.stopping) {
             self.stopping.clear();
+            self.have_ended = true;
         }
         Ok(())
     }

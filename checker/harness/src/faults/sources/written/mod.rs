@@ -49,6 +49,12 @@ pub struct WrittenFault {
     heal_ms: Option<u64>,
     /// See [`Line::has_duration`].
     has_duration: bool,
+    /// See [`Line::healed_by`].
+    #[serde(skip)]
+    healed_by: Option<u32>,
+    /// The same as the number of earlier faults and heals, for the identity of the test.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    healed_after: Option<usize>,
 }
 
 /// A mistake in a schedule.
@@ -84,6 +90,7 @@ impl WrittenSchedule {
                 number: written.line,
                 leader_timeout_ms,
                 has_duration: written.has_duration,
+                healed_by: written.healed_by,
             }),
             ..step
         });
@@ -94,8 +101,9 @@ impl WrittenSchedule {
 
     /// The earlier faults that are active when the fault at `position` starts.
     pub fn active_at(&self, position: usize) -> impl Iterator<Item = &WrittenFault> {
-        let at_ms = self.faults[position].at_ms;
-        self.faults[..position].iter().filter(move |earlier| earlier.is_active_at(at_ms))
+        let WrittenFault { at_ms, line, .. } = self.faults[position];
+        let earlier = self.faults[..position].iter();
+        earlier.filter(move |fault| fault.is_active_at(at_ms) || fault.healed_by > Some(line))
     }
 }
 

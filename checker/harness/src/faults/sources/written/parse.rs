@@ -55,6 +55,7 @@ impl WrittenSchedule {
             roles,
             schedule: WrittenSchedule::default(),
             open_restarts: Vec::new(),
+            times_ms: Vec::new(),
         };
         let skipped = usize::from(stated_nodes(text)?.is_some());
         for (line, instruction) in instructions(text).skip(skipped) {
@@ -79,6 +80,8 @@ struct Parser<'a> {
     schedule: WrittenSchedule,
     /// The lines with a `restart-all` that has no duration. It ends by itself, but a line may also heal it.
     open_restarts: Vec<u32>,
+    /// The time of each fault and heal so far.
+    times_ms: Vec<u64>,
 }
 
 impl Parser<'_> {
@@ -95,7 +98,7 @@ impl Parser<'_> {
             ("wait", time) => {
                 self.schedule.end_ms = self.time_after(time.trim_start_matches("for "))?
             }
-            ("heal", selection) => self.heal(selection)?,
+            ("heal", selection) => self.heal(line, selection)?,
             ("nodes", _) => {
                 return Err(String::from("`nodes` must be the first line; move it there"));
             }
@@ -139,12 +142,15 @@ impl Parser<'_> {
             at_ms,
             heal_ms,
             has_duration: heal_ms.is_some(),
+            healed_by: None,
+            healed_after: None,
         });
+        self.times_ms.push(at_ms);
         Ok(())
     }
 
     /// `selection`: nothing or `all`; or a kind, an aim, or both, as the line of the fault has them.
-    fn heal(&mut self, selection: &str) -> Result<(), String> {
+    fn heal(&mut self, line: u32, selection: &str) -> Result<(), String> {
         let (first, rest) = split_word(selection);
         let kind = self.kinds.get(first).copied();
         let aim = aim_text(if kind.is_some() { rest } else { selection });
@@ -176,10 +182,15 @@ impl Parser<'_> {
             if fault.is_active_at(heal_ms) {
                 fault.heal_ms = Some(heal_ms);
                 fault.has_duration = false;
+                if self.times_ms.last() == Some(&heal_ms) {
+                    fault.healed_by = Some(line);
+                    fault.healed_after = Some(self.times_ms.len());
+                }
             }
             self.open_restarts.retain(|line| *line != fault.line);
         }
         self.schedule.end_ms = heal_ms;
+        self.times_ms.push(heal_ms);
         Ok(())
     }
 

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
-use super::rules::{self, Rule};
 use crate::described::Source;
-use crate::faults::{Kind, Needs};
+use crate::faults::{FaultRequest, Kind, Needs};
 use crate::nodes::CommandKind;
-use crate::plan::Plan;
+use crate::plan::{Claim, Plan};
 use crate::verdict::coverage::OK_MIN;
+use crate::verdict::many::rules::{self, Rule};
 
 /// What a whole search must cover.
 #[derive(Clone, Serialize, Deserialize)]
@@ -32,6 +32,11 @@ pub(crate) struct Requirements {
     /// The roles that a fault must take down or cut off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     roles: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    claims: Vec<Claim>,
+    /// The kinds that the system claims to survive. One without a claim above is only named if no seed tests it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub survivable: Vec<FaultRequest>,
 }
 
 /// What the seeds have covered together.
@@ -43,6 +48,7 @@ pub(crate) struct Covered {
     pub faults: BTreeMap<Kind, u64>,
     /// The roles that those faults have taken down or cut off.
     pub roles: BTreeSet<String>,
+    pub claims: Vec<Claim>,
     /// Whether the nodes send messages to each other, or should.
     pub needs_links: bool,
     /// The test commands, each with whether it has run to its end under the faults of the test.
@@ -61,7 +67,14 @@ impl Requirements {
         if !outline.outage_kinds().is_empty() {
             roles.extend(outline.roles().all().iter().map(|role| role.name.clone()));
         }
+        let mut survivable = outline.survivable(outline.requests().collect());
+        survivable.retain(|request| {
+            outline.workload.has_clients()
+                && outline.test_of(Claim { request: *request, node: None }, 0).awaits_progress
+        });
         Requirements {
+            claims: outline.claims(),
+            survivable,
             roles,
             kinds: outline.nemesis.clone(),
             named_kinds: outline.named_kinds(),
@@ -81,45 +94,41 @@ impl Covered {
     }
 }
 
-/// Each rule that the search breaks, with its remedy.
-pub(super) fn gaps(requirements: &Requirements, covered: &Covered) -> Vec<(Rule, String)> {
-    let mut gaps = Vec::new();
-    if let Some((function, count)) = covered.successes.iter().find(|(_, count)| **count < OK_MIN) {
-        let operations = counted(*count, &format!("{function} operation"));
-        gaps.push((
-            rules::FEW_SUCCESSES,
-            format!("only {operations} succeeded; search for longer, or check the client"),
-        ));
-    }
+type Gap = Option<(Rule, String)>;
+
+pub(super) fn few_successes(_: &Requirements, covered: &Covered) -> Gap {
     if covered.has_driver_succeeded == Some(false) {
         let reason =
             "no driver succeeded in any seed; if they need longer, raise `command_timeout`";
-        gaps.push((rules::FEW_SUCCESSES, reason.to_string()));
+        return Some((rules::FEW_SUCCESSES, reason.to_string()));
     }
-    if requirements.needs_overlap && covered.overlapping < OK_MIN {
-        let reason = "too few operations overlapped; raise --rate or --concurrency";
-        gaps.push((rules::NO_OVERLAP, reason.to_string()));
-    }
-
-    if let Some(what) = missing_fault(requirements, covered) {
-        let mut reason = format!(
-            "no {what} had an effect in a valid seed; search for longer, or change --nemesis or --time-limit"
-        );
-        if missing_kind(requirements, covered).is_some_and(|kind| kind.needs == Needs::Disks) {
-            reason += "; it affects only files in the data directories of the nodes";
-        }
-        gaps.push((rules::FAULT_MISSING, reason));
-    } else {
-        gaps.extend(missing_ending(covered, "no seed with a fault"));
-    }
-    if covered.has_reached_assertion == Some(false) {
-        let reason = "no assertion was reached; check that the system serves, or search for longer";
-        gaps.push((rules::NOTHING_REACHED, reason.to_string()));
-    }
-    gaps
+    let (function, count) = covered.successes.iter().find(|(_, count)| **count < OK_MIN)?;
+    let operations = counted(*count, &format!("{function} operation"));
+    let reason = format!("only {operations} succeeded; search for longer, or check the client");
+    Some((rules::FEW_SUCCESSES, reason))
 }
 
-pub(super) fn missing_ending(covered: &Covered, seeds: &str) -> Option<(Rule, String)> {
+pub(super) fn no_overlap(search: &Requirements, covered: &Covered) -> Gap {
+    let reason = "too few operations overlapped; raise --rate or --concurrency".to_string();
+    (search.needs_overlap && covered.overlapping < OK_MIN).then_some((rules::NO_OVERLAP, reason))
+}
+
+pub(super) fn untested_claim(search: &Requirements, covered: &Covered) -> Gap {
+    let mut untested = search.claims.iter().filter(|claim| !covered.claims.contains(claim));
+    // Another rule reports a kind without an effect.
+    let claim = untested.find(|claim| covered.faults.contains_key(&claim.request.kind))?;
+    let reason = format!(
+        "no valid seed has tested progress during {claim}; search for longer, or from --seed 1"
+    );
+    Some((rules::AIM_UNTESTED, reason))
+}
+
+pub(super) fn nothing_reached(_: &Requirements, covered: &Covered) -> Gap {
+    let reason = "no assertion was reached; check that the system serves, or search for longer";
+    (covered.has_reached_assertion == Some(false)).then(|| (rules::NOTHING_REACHED, reason.into()))
+}
+
+pub(crate) fn missing_ending(covered: &Covered, seeds: &str) -> Option<(Rule, String)> {
     let is_ending = |name: &&str| CommandKind::of(name).is_some_and(CommandKind::is_ending);
     let name = covered.unfinished_commands().find(is_ending)?;
     let reason = format!(
@@ -136,15 +145,19 @@ fn missing_kind(requirements: &Requirements, covered: &Covered) -> Option<Kind> 
     required.find(|kind| !covered.faults.contains_key(kind)).copied()
 }
 
-fn missing_fault(requirements: &Requirements, covered: &Covered) -> Option<String> {
-    match missing_kind(requirements, covered) {
-        Some(kind) => Some(format!("{kind} fault")),
-        None if covered.faults.is_empty() && !requirements.kinds.is_empty() => {
-            Some(String::from("fault"))
-        }
-        None => {
-            let role = requirements.roles.iter().find(|role| !covered.roles.contains(*role))?;
-            Some(format!("fault of the role {role}"))
-        }
+pub(super) fn missing_fault(search: &Requirements, covered: &Covered) -> Gap {
+    let kind = missing_kind(search, covered);
+    let what = match (kind, search.roles.iter().find(|role| !covered.roles.contains(*role))) {
+        (Some(kind), _) => format!("{kind} fault"),
+        _ if covered.faults.is_empty() && !search.kinds.is_empty() => String::from("fault"),
+        (_, Some(role)) => format!("fault of the role {role}"),
+        _ => return missing_ending(covered, "no seed with a fault"),
+    };
+    let mut reason = format!(
+        "no {what} had an effect in a valid seed; search for longer, or change --nemesis or --time-limit"
+    );
+    if kind.is_some_and(|kind| kind.needs == Needs::Disks) {
+        reason += "; it affects only files in the data directories of the nodes";
     }
+    Some((rules::FAULT_MISSING, reason))
 }

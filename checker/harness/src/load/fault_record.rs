@@ -1,0 +1,96 @@
+//! The record of a fault in `results.json`.
+
+use serde::{Deserialize, Serialize};
+
+use super::Tally;
+use crate::faults::{Kind, Struck};
+
+/// A fault of the schedule and its effect. Times are nanoseconds since the start of the run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FaultRecord {
+    /// The kind of the fault.
+    pub kind: Kind,
+    /// The fault with its parameters and targets.
+    pub what: String,
+    /// The same as data. Releases before 0.7 did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub struck: Option<Struck>,
+    /// The time at which the fault started.
+    #[serde(rename = "begun_ns")]
+    pub started: u64,
+    /// The time at which the fault was healed; `None` if it was not.
+    #[serde(rename = "healed_ns")]
+    pub healed: Option<u64>,
+    /// The time for which, while the fault was active, each group had a node that reached a quorum
+    /// in both directions. Takes all active faults into account.
+    pub quorum_ns: u64,
+    /// Number of its effects.
+    #[serde(rename = "touched")]
+    pub affected: u64,
+    /// What `affected` counts, in the plural; empty if that is not known.
+    #[serde(rename = "touched_unit", default)]
+    pub affected_unit: String,
+    /// Successful operations while the fault was active.
+    #[serde(skip)]
+    pub ok: Tally,
+    /// Time of the first successful write after the start. That write may have been performed
+    /// before the fault took effect: see `write_outage_ns`.
+    #[serde(rename = "written_ns")]
+    pub written: Option<u64>,
+    /// The longest time without a successful write that began while the fault was active.
+    #[serde(rename = "unwritten_ns")]
+    pub write_outage_ns: u64,
+    /// Whether another fault was active in that time. Releases before 0.6 did not store it.
+    #[serde(rename = "unwritten_is_shared", default, skip_serializing_if = "Option::is_none")]
+    pub(super) is_outage_shared: Option<bool>,
+}
+
+/// The fault as it has struck: `1.250 to 4.000 s  kill one: n2`.
+impl std::fmt::Display for FaultRecord {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let seconds = |time_ns: u64| time_ns as f64 / 1e9;
+        match self.healed {
+            Some(healed) => write!(f, "{:.3} to {:.3} s", seconds(self.started), seconds(healed))?,
+            None => write!(f, "from {:.3} s", seconds(self.started))?,
+        }
+        write!(f, "  {}", self.what)
+    }
+}
+
+impl FaultRecord {
+    /// Creates the record of a fault that has had no effect yet.
+    pub fn new(kind: Kind, what: String, started: u64) -> FaultRecord {
+        let (healed, quorum_ns, affected, ok, written, write_outage_ns) = Default::default();
+        FaultRecord {
+            kind,
+            what,
+            struck: None,
+            started,
+            healed,
+            quorum_ns,
+            affected,
+            affected_unit: String::new(),
+            ok,
+            written,
+            write_outage_ns,
+            is_outage_shared: Some(false),
+        }
+    }
+
+    /// Whether no other fault can have caused its write outage. `all`: the faults of its run, with itself.
+    #[doc(hidden)]
+    pub fn caused_outage_alone(&self, all: &[FaultRecord]) -> bool {
+        if let Some(is_shared) = self.is_outage_shared {
+            return !is_shared;
+        }
+        // An outage starts while its fault is active.
+        let end_ns = |fault: &FaultRecord| {
+            fault.healed.map_or(u64::MAX, |healed| healed.saturating_add(fault.write_outage_ns))
+        };
+        all.iter()
+            .filter(|other| other.started <= end_ns(self) && self.started <= end_ns(other))
+            .count()
+            == 1
+    }
+}

@@ -1,0 +1,111 @@
+//! The one rule for progress: while the active faults are among those that the system claims to survive, no gap
+//! between successful writes may be too long. Each claim also needs a fault that has lasted long enough to show that.
+
+use super::{Gap, QUORUM_NS_MIN, Remedy, left_out};
+use crate::faults::FaultRequest;
+use crate::plan::{Claim, Policy};
+use crate::verdict::record::{InjectedFault, LoadRecord, WriteGap};
+use crate::verdict::rules::AIM_UNTESTED;
+
+/// The longest gap that breaks the rule. If drawn faults have overlapped, or left no time to recover, their claims
+/// only count as untested.
+pub(crate) fn too_long_gap<'a>(policy: &Policy, load: &'a LoadRecord) -> Option<&'a WriteGap> {
+    let limit_ns = policy.write_gap_max_ns();
+    let is_too_long = |gap: &&WriteGap| {
+        let is_certain = gap.proven_ns > limit_ns && !gap.follows_heal;
+        if policy.load.written_lines.is_some() {
+            // No further fault can settle a doubt.
+            return is_certain || (gap.length_ns() > limit_ns && !gap.ends_with_write);
+        }
+        is_certain && load.faults_during(&gap.time_ns).len() == 1 && !policy.has_fixed_length
+    };
+    load.write_gaps.iter().filter(is_too_long).max_by_key(|gap| gap.length_ns())
+}
+
+/// The claims that a run has not tested: those of its faults, and those of its plan. In a sum over a kind, the kill
+/// of a follower would make up for that of a leader which is never replaced.
+pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
+    // The workload has no writes, or another rule reports that none succeeds.
+    if load.availability.writes.served == 0 {
+        return Vec::new();
+    }
+    let mut gaps: Vec<Gap> = Vec::new();
+    let mut require = |claim: Claim, faults: &[InjectedFault], lack: &str| {
+        let remedy = Remedy::TestAim(claim);
+        let is_proven = faults.iter().any(|fault| proves(fault, claim, policy, load));
+        if !is_proven && gaps.iter().all(|gap| gap.remedy != remedy) {
+            gaps.push(Gap { rule: AIM_UNTESTED, reason: format!("{lack} during {claim}"), remedy });
+        }
+    };
+    for (at, fault) in load.faults.iter().enumerate().filter(|(_, fault)| is_claimed(fault, policy))
+    {
+        // A system may fail over only once, so no earlier fault makes up for a long gap.
+        let is_suspect = fault.open_gap_ns >= QUORUM_NS_MIN || has_long_gap(fault, policy, load);
+        let faults = &load.faults[if is_suspect { at } else { 0 }..];
+        require(claim_of(fault, policy), faults, "no write succeeded in time");
+    }
+    let left_out = left_out(policy, load);
+    for &claim in &policy.load.claims {
+        // Another rule reports a kind without an effect.
+        let kind = claim.request.kind;
+        let has_struck =
+            load.faults.iter().any(|fault| fault.record.kind == kind && fault.has_struck());
+        if has_struck && left_out.iter().all(|(other, _)| *other != kind) {
+            require(claim, &load.faults, "progress was not tested");
+        }
+    }
+    gaps
+}
+
+/// The claims that a seed has proven for its search. The faults of storms are too short for that.
+pub(crate) fn proven_claims(policy: &Policy, load: &LoadRecord) -> Vec<Claim> {
+    let mut proven = Vec::new();
+    for (fault, _) in load.faults.iter().zip(&load.steps).filter(|(_, step)| step.awaits_progress) {
+        let of_kind = Claim { request: fault.record.kind.into(), node: None };
+        let claims = policy.load.claims.iter().copied().chain([of_kind]);
+        proven.extend(claims.filter(|claim| proves(fault, *claim, policy, load)));
+    }
+    proven
+}
+
+/// Whether a fault is one of `claim`, and writes have succeeded until its end.
+fn proves(fault: &InjectedFault, claim: Claim, policy: &Policy, load: &LoadRecord) -> bool {
+    let is_leader_claim = claim.request == FaultRequest::of_one_node(claim.request.kind, true);
+    let leader = fault.record.struck.as_ref().and_then(|struck| struck.leader);
+    let node = if is_leader_claim { leader } else { claim.node };
+    let has_hit_node = node.is_some_and(|node| fault.minority.contains(&node));
+    let has_aim = has_hit_node || (claim.node.is_none() && claim.request.is_met_by(&fault.fault));
+
+    fault.record.kind == claim.request.kind
+        && has_aim
+        && is_claimed(fault, policy)
+        && fault.writes.first_ok_ns.is_some_and(|time_ns| time_ns <= fault.held_until_ns)
+        && fault.open_gap_ns == 0
+        && !has_long_gap(fault, policy, load)
+}
+
+fn has_long_gap(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
+    let mut gaps = load.write_gaps.iter().filter(|gap| fault.overlaps(&gap.time_ns));
+    gaps.any(|gap| gap.proven_ns > policy.write_gap_max_ns())
+}
+
+/// Whether a fault has hit its aim, and the system claims to accept writes during it.
+fn is_claimed(fault: &InjectedFault, policy: &Policy) -> bool {
+    let request = fault.fault.request();
+    policy.load.survivable.contains(&request)
+        && fault.has_struck()
+        && (fault.found_leader || !request.names_leader())
+        && policy.client_nodes.iter().any(|node| !fault.minority.contains(node))
+        && policy.roles.can_spare(&fault.minority)
+}
+
+/// The claim of a fault of a random node names that node, if the system may depend on it: it may be an unknown
+/// leader, or the fault has lasted long enough for a write.
+fn claim_of(fault: &InjectedFault, policy: &Policy) -> Claim {
+    let request = fault.fault.request();
+    let is_random = request == FaultRequest::of_one_node(request.kind, false);
+    let is_suspect = !policy.load.finds_leader || fault.record.quorum_ns >= QUORUM_NS_MIN;
+    let names_node =
+        (request.kind.needs_failover || policy.has_outside_faults) && is_random && is_suspect;
+    Claim { request, node: if names_node { fault.minority.first().copied() } else { None } }
+}
