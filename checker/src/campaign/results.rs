@@ -100,6 +100,10 @@ impl CampaignResults {
     pub fn summary_line(&self, decision: &Decision) -> String {
         summary_line(decision, self.findings.counts())
     }
+
+    pub fn totals(&self) -> String {
+        totals(self.findings.counts())
+    }
 }
 
 pub(super) fn describe_gaps(decision: &Decision) -> String {
@@ -117,6 +121,10 @@ pub(super) fn summary_line(
     decision: &Decision,
     counts: impl Iterator<Item = (&'static str, u64)>,
 ) -> String {
+    format!("{} · {}", decision.word(), totals(counts))
+}
+
+fn totals(counts: impl Iterator<Item = (&'static str, u64)>) -> String {
     let mut totals: Vec<(&str, u64)> = Vec::new();
     for (word, count) in counts.filter(|(_, count)| *count > 0) {
         match totals.iter_mut().find(|(known, _)| *known == word) {
@@ -127,7 +135,7 @@ pub(super) fn summary_line(
     let seeds = counted(totals.iter().map(|(_, count)| count).sum(), "seed");
     let parts = Vec::from_iter(totals.iter().map(|(word, count)| format!("{count} {word}")));
     let colon = if parts.is_empty() { "" } else { ": " };
-    format!("{} · {seeds}{colon}{}", decision.word(), parts.join(", "))
+    format!("{seeds}{colon}{}", parts.join(", "))
 }
 
 #[cfg(test)]

@@ -107,11 +107,10 @@ impl KeyType for Object {
     }
 
     fn explain(history: &History, at: usize, found: &Classified) -> verdicts::Violation {
-        let mut violation = found.violation.clone();
-        quorate_consistency::internal::add_failed_insertion(
+        let violation = quorate_consistency::internal::add_failed_insertion(
             history,
             &history.objects[at],
-            &mut violation,
+            found,
         );
         let sentence = prefix(Object::name(history, at)) + &violation.sentence;
         let rows = violation.operations;

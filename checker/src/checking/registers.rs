@@ -97,6 +97,7 @@ impl KeyType for Register {
                 Cause::Stale | Cause::LostWrite => violation.conflicting,
                 _ => None,
             },
+            is_permanent: explainer(history, at).lost_value(violation).is_some(),
             shows_at: violation.shows_at(),
             ..verdicts::Violation::new(
                 violation.cause.name(),

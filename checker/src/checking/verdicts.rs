@@ -99,6 +99,8 @@ pub struct Violation {
     pub conflicting: Option<usize>,
     /// The index of the write that the offending operation lacks, if that is the violation.
     pub missed_write: Option<usize>,
+    /// Of a stale read: whether the newer value never came back.
+    pub is_permanent: bool,
     /// The rank of the event at which the violation becomes apparent.
     pub shows_at: Rank,
     /// The steps from the operations to the contradiction, one sentence each. May be empty.
@@ -140,6 +142,7 @@ impl Violation {
             offending,
             conflicting,
             missed_write: None,
+            is_permanent: false,
             shows_at,
             reasons,
             cycles: Vec::new(),

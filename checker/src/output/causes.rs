@@ -5,9 +5,9 @@ use std::path::Path;
 use quorate_terminal::printable::printable;
 
 use super::Output;
-use super::excerpts::{fatal_message, stable_words};
-use super::sentences::is_exit_code;
+use super::excerpts::stable_words;
 use crate::checking::{CheckedFile, Violation};
+use crate::nodes::{Exit, error_in_tail};
 use crate::plan::Policy;
 use crate::storage::Cause;
 use crate::verdict::record::{Fact, RunRecord};
@@ -23,14 +23,14 @@ pub(crate) const LOST_DATA: &str = "lost-data";
 pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> String {
     let words = |message: &str| stable_words(message, run);
     let detail = match fact {
-        Fact::NodeExited { status, log_tail, .. } => {
-            match fatal_message(log_tail, is_exit_code(status)) {
+        Fact::NodeExited { exit: Exit(status), log_tail, .. } => {
+            match error_in_tail(log_tail, status.code().is_some()) {
                 Some(message) => format!("{status}: {}", words(&message)),
-                None => status.clone(),
+                None => status.to_string(),
             }
         }
-        Fact::NodeNotReady { error, .. } | Fact::StartFailed { error, .. } => {
-            words(&fatal_message(error, false).unwrap_or_default())
+        Fact::NodeNotReady { fatal_message, .. } | Fact::StartFailed { fatal_message, .. } => {
+            words(fatal_message.as_deref().unwrap_or_default())
         }
         Fact::Alarm { line, .. } => words(line),
         Fact::AssertionFailed { assertion, .. } => assertion.id.clone(),
@@ -47,9 +47,7 @@ pub(crate) fn cause_so_far(fact: &Fact, policy: &Policy, run: &Path) -> String {
 }
 
 fn cause_of_violation(violation: &Violation) -> String {
-    // The explanation of a stale read says so if the write never came back.
-    let is_loss = KINDS_OF_LOSS.contains(&violation.kind.as_str())
-        || violation.sentence.contains(" was lost: ");
+    let is_loss = KINDS_OF_LOSS.contains(&violation.kind.as_str()) || violation.is_permanent;
     format!("{} {}", rules::VIOLATION.name, if is_loss { LOST_DATA } else { &violation.kind })
 }
 

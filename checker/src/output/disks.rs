@@ -22,10 +22,7 @@ pub(super) fn likely_causes(disks: &Disks, plan: &Plan, failed: Option<u16>) -> 
             "a possible cause: the power loss of n{node} at {:.3} s{call}",
             *time_ns as f64 / 1e9
         )];
-        // Lost bytes come first. Many programs create and remove files only to test their directories.
-        let mut changes = undone.changes.clone();
-        changes.sort_by_key(|change| change.ends_with(" is undone"));
-        lines.extend(first(&changes));
+        lines.extend(first(&undone.changes));
 
         // The damage of an earlier power loss may show only after a later one.
         let is_earlier = |other: &&PowerLoss| {

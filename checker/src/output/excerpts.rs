@@ -1,27 +1,14 @@
-//! Reads the last lines of a log, which a finding quotes: their fatal message, and their times.
+//! Reads the last lines of a log, which a finding quotes: their stable words, and their times.
 
 use std::path::Path;
 use std::time::SystemTime;
 
-use super::sentences::is_exit_code;
-use crate::nodes::error_in_tail;
 use crate::report::dated;
 
 /// The most characters of a message that a sentence quotes.
 pub(super) const QUOTED_CHARS_MAX: usize = 300;
 /// The most words of a cause. A limit in characters would depend on the lengths of paths and numbers.
 const STABLE_WORDS_MAX: usize = 60;
-
-/// The error that most likely says why a node has ended. `log_tail` may be quoted within the error of a
-/// start. `has_exit_code`: whether the node has ended itself, in which case it has probably said why.
-pub(super) fn fatal_message(log_tail: &str, has_exit_code: bool) -> Option<String> {
-    let Some((failure, quoted)) = log_tail.split_once("its last log lines:\n") else {
-        return error_in_tail(log_tail, has_exit_code);
-    };
-    let quoted = quoted.rsplit_once("\n  whole log: ").map_or(quoted, |(lines, _)| lines);
-    let has_exited = failure.contains("ended unexpectedly") && is_exit_code(failure);
-    error_in_tail(quoted, has_exited && quoted != "none").or_else(|| error_in_tail(failure, false))
-}
 
 /// The words of a message, without directories, the name of a thread, and numbers other than lines of source
 /// code. These differ between two crashes with one cause.
@@ -86,6 +73,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::nodes::error_in_tail;
     use crate::nodes::tail_of_log;
 
     const CLOSED: &str = "the pool is closed";
@@ -122,7 +110,7 @@ mod tests {
     }
 
     fn message_of(log: &str) -> String {
-        fatal_message(&tail_of_log(log), true).unwrap_or_default()
+        error_in_tail(&tail_of_log(log), true).unwrap_or_default()
     }
 
     fn cause_of(log: &str) -> String {
@@ -171,7 +159,7 @@ mod tests {
                 status: Default::default(),
                 log: format!("{}\n  whole log: node.log", tail_of_log(&log)),
             };
-            assert_eq!(fatal_message(&error.to_string(), false), Some(message_of(&log)));
+            assert_eq!(error.fatal_message(), Some(message_of(&log)));
         }
     }
 
@@ -208,7 +196,7 @@ mod tests {
         let cause = |lines: &[&str], has_exit_code| {
             let dated =
                 Vec::from_iter(lines.iter().map(|line| format!("2027-01-15T00:00:01.5Z {line}")));
-            fatal_message(&dated.join("\n"), has_exit_code)
+            error_in_tail(&dated.join("\n"), has_exit_code)
                 .map(|message| stable_words(&message, Path::new("my store/run")))
         };
         for (lines, has_exit_code, expected) in [
@@ -242,7 +230,7 @@ mod tests {
     #[test]
     fn cause_does_not_depend_on_the_length_of_the_directory() {
         for dir in ["short", &"long/".repeat(80)] {
-            let message = fatal_message(&format!("fatal: {dir}/wal has a bad sum"), true).unwrap();
+            let message = error_in_tail(&format!("fatal: {dir}/wal has a bad sum"), true).unwrap();
             assert_eq!(stable_words(&message, Path::new(dir)), "fatal wal has a bad sum");
         }
     }

@@ -22,6 +22,10 @@ impl Output<'_> {
             plan.command.clone()
         };
         let causes = self.causes();
+        let restarts = record.events.iter().filter_map(|event| match &event.fact {
+            Fact::FinalRestart(restart) => Some((event.time_ns, restart.clone())),
+            _ => None,
+        });
         Results {
             verdict: outcome.verdict,
             exit_code: if outcome.is_accepted() { 0 } else { outcome.verdict.code() },
@@ -50,6 +54,7 @@ impl Output<'_> {
             final_reads: record.final_reads,
             replicas_compared: record.has(&Fact::ReplicasCompared),
             faults: record.fault_records(),
+            final_restarts: Some(restarts.collect()),
             outages: self.outages(),
             assertions: record.assertions.clone(),
             commands: record.commands.clone(),

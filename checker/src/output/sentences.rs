@@ -1,8 +1,9 @@
 //! The sentence for each finding.
 
-use super::excerpts::{QUOTED_CHARS_MAX, fatal_message, on_clock_of_history};
+use super::excerpts::{QUOTED_CHARS_MAX, on_clock_of_history};
 use super::{Output, seconds};
 use crate::described::COMMANDS_LOG;
+use crate::nodes::{Exit, error_in_tail};
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault};
 use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
@@ -45,21 +46,21 @@ impl Output<'_> {
         let timeout_s = self.policy.recovery_timeout.as_secs();
         match fact {
             Fact::StartFailed { error, .. } => format!("the load did not start: {error}"),
-            Fact::NodeExited { node, status, log_tail } => {
+            Fact::NodeExited { node, exit: exit @ Exit(status), log_tail } => {
                 let is_after_load = self
                     .record
                     .time_of(&Fact::LoadEnded)
                     .is_some_and(|end_ns| end_ns < finding.time_ns);
                 let when = if is_after_load { "after" } else { "during" };
-                let why = match fatal_message(log_tail, is_exit_code(status)) {
+                let why = match error_in_tail(log_tail, status.code().is_some()) {
                     Some(message) => format!("its log says: {message:.QUOTED_CHARS_MAX$}"),
                     None => String::from("see its log"),
                 };
-                let signal = crash_signal(status)
+                let signal = crash_signal(status.code())
                     .map(|name| format!(", probably {name}"))
                     .unwrap_or_default();
                 let role = self.policy.roles.suffix(&[*node]);
-                if self.record.has(&Fact::SupervisedExit { node: *node, status: status.clone() }) {
+                if self.record.has(&Fact::SupervisedExit { node: *node, exit: *exit }) {
                     return format!(
                         "node {node}{role} is in a crash loop: it still exits after {timeout_s} s without a fault: {status}{signal}; {why}"
                     );
@@ -329,11 +330,6 @@ impl Output<'_> {
     }
 }
 
-/// Whether the status of a process that has ended is a code, and not a signal.
-pub(super) fn is_exit_code(status: &str) -> bool {
-    !status.contains("signal")
-}
-
 /// Whether a faster system or machine would have closed a gap.
 pub(super) fn lacks_successes(gap: &Gap) -> bool {
     match gap.remedy {
@@ -344,11 +340,10 @@ pub(super) fn lacks_successes(gap: &Gap) -> bool {
 }
 
 /// The signal of a crash, which shells and the sandbox report as the exit code 128 plus its number.
-fn crash_signal(status: &str) -> Option<&'static str> {
+fn crash_signal(code: Option<i32>) -> Option<&'static str> {
     use signal_hook::consts::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
 
-    let code: u8 = status.strip_prefix("exit status: ")?.parse().ok()?;
-    let signal = i32::from(code) - 128;
+    let signal = code? - 128;
     let is_crash = [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV].contains(&signal);
     if is_crash { signal_hook::low_level::signal_name(signal) } else { None }
 }
@@ -359,9 +354,9 @@ mod tests {
 
     #[test]
     fn only_exit_codes_of_crashes_get_a_signal() {
-        assert_eq!(crash_signal("exit status: 139"), Some("SIGSEGV"));
-        assert_eq!(crash_signal("exit status: 134"), Some("SIGABRT"));
-        for status in ["exit status: 11", "exit status: 130", "signal: 11 (SIGSEGV)"] {
+        assert_eq!(crash_signal(Some(139)), Some("SIGSEGV"));
+        assert_eq!(crash_signal(Some(134)), Some("SIGABRT"));
+        for status in [Some(11), Some(130), None] {
             assert_eq!(crash_signal(status), None);
         }
     }

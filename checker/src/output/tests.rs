@@ -81,7 +81,8 @@ fn outage_has_its_start_and_its_fault_even_if_it_has_ended() {
 
 #[test]
 fn log_of_a_crashed_node_is_not_part_of_the_main_reason() {
-    let exit = Fact::NodeExited { node: 2, status: String::new(), log_tail: String::from("a\nb") };
+    let exit =
+        Fact::NodeExited { node: 2, exit: Default::default(), log_tail: String::from("a\nb") };
     let lines = lines(&record(&[(5, exit)]));
     assert_eq!(
         (lines[0].lines().count(), &*lines[1]),

@@ -19,8 +19,8 @@ use super::test_commands::CommandRunner;
 use crate::assertions::Assertions;
 use crate::client::{Access, Client};
 use crate::load::{Padded, Recorder, Sizes};
-use crate::nodes::Nodes;
 use crate::nodes::subject::Profile;
+use crate::nodes::{Exit, Nodes};
 use crate::plan::{Plan, Policy};
 use crate::proxy::Proxy;
 use crate::verdict::record::Fact;
@@ -98,7 +98,7 @@ impl RunContext<'_> {
     pub fn record_exits(&self) {
         for (id, status) in self.nodes.ended() {
             let log_tail = self.nodes.log_tail(id);
-            self.add_failure(Fact::NodeExited { node: id.0, status: status.to_string(), log_tail });
+            self.add_failure(Fact::NodeExited { node: id.0, exit: Exit(status), log_tail });
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use quorate_lab::internal::lock::lock;
 
 use crate::load::Recorder;
-use crate::nodes::NodeEvent;
+use crate::nodes::{Exit, NodeEvent};
 use crate::verdict::record::{Event, Fact};
 
 /// The facts so far. Clones share them.
@@ -64,14 +64,14 @@ impl Facts {
             NodeEvent::Exited(id, status) => {
                 self.add(Fact::NodeExited {
                     node: id.0,
-                    status: status.to_string(),
+                    exit: Exit(status),
                     log_tail: String::new(),
                 });
             }
             NodeEvent::SupervisedExit(id, status) => {
                 self.recorder
                     .note(&format!("{id} has ended with {status}; its supervisor starts it again"));
-                self.add(Fact::SupervisedExit { node: id.0, status: status.to_string() });
+                self.add(Fact::SupervisedExit { node: id.0, exit: Exit(status) });
             }
             NodeEvent::Unresponsive(id) => self.add(Fact::NodeUnresponsive { node: id.0 }),
             NodeEvent::GivenUp(id, cause) => self.add(Fact::NodeGivenUp { node: id.0, cause }),

@@ -8,6 +8,7 @@ use quorate_lab::internal::lock::lock;
 
 use super::context::RunContext;
 use crate::nodes;
+use crate::nodes::Exit;
 use crate::output::cause_so_far;
 use crate::verdict::record::Fact;
 
@@ -72,11 +73,8 @@ impl RunContext<'_> {
         if !self.policy.accepts_causes || is_hopeless {
             return None;
         }
-        let fact = Fact::NodeExited {
-            node: id.0,
-            status: status.to_string(),
-            log_tail: self.nodes.log_tail(id),
-        };
+        let fact =
+            Fact::NodeExited { node: id.0, exit: Exit(status), log_tail: self.nodes.log_tail(id) };
         self.accepts(&self.cause_of(&fact)).then_some(fact)
     }
 }

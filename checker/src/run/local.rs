@@ -147,7 +147,7 @@ fn record_failed_start(
     }
     let history = dir.history();
     File::create(&history).map_err(Error::file(&history))?;
-    let mut record = RunRecord::of_failed_start(error.to_string(), true);
+    let mut record = RunRecord::of_failed_start(&error, true);
     record.started_at = Some(SystemTime::now());
     add_to_record(reported, &mut record);
     Ok(record)

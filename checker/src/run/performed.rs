@@ -72,7 +72,7 @@ impl From<Error> for FailedRun {
         }
         let is_of_node =
             matches!(error, Error::Cluster(Ended { .. } | NotReady { .. } | InitFailed(_)));
-        let record = RunRecord::of_failed_start(error.to_string(), is_of_node);
+        let record = RunRecord::of_failed_start(&error, is_of_node);
         FailedRun { error, record: Some(Box::new(record)) }
     }
 }

@@ -33,6 +33,7 @@ mod copy;
 mod determinism;
 mod disks;
 mod error;
+mod final_restarts;
 mod label;
 mod plan_file;
 mod results;
@@ -53,9 +54,6 @@ pub(crate) const LEADERS: &str = "leaders.jsonl";
 const RECORD: &str = "record.json";
 pub(crate) const REPORT: &str = "report.html";
 pub(crate) const TIMELINE: &str = "timeline.txt";
-
-/// In a note of the history, stands between the kind of a restart before the final reads and its nodes.
-pub(crate) const FINAL_RESTART: &str = " before the final reads: ";
 
 /// The directory of one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -135,20 +133,6 @@ impl RunDir {
     /// The path of the history.
     pub fn history(&self) -> PathBuf {
         self.0.join(HISTORY)
-    }
-
-    /// The restarts before the final reads that preceded the failure in `results`, each with its time. They are
-    /// no faults of the schedule, but may have caused the failure as well.
-    pub(crate) fn final_restarts(&self, results: &Results) -> Vec<String> {
-        let failure_ns = results.failure_ns().unwrap_or(u64::MAX);
-        let describe = |line: String| {
-            let event: serde_json::Value = serde_json::from_str(&line).ok()?;
-            let time_ns = event["time"].as_u64().filter(|time_ns| *time_ns <= failure_ns)?;
-            Some(format!("{:.3} s  {}", time_ns as f64 / 1e9, event["value"].as_str()?))
-        };
-        let history = fs::File::open(self.history()).map(io::BufReader::new);
-        let lines = history.into_iter().flat_map(io::BufRead::lines).map_while(Result::ok);
-        lines.filter(|line| line.contains(FINAL_RESTART)).filter_map(describe).collect()
     }
 
     /// The path of the record of leaders.

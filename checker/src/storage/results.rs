@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::error::{Error, read};
 use crate::load::{FaultRecord, Tally, Totals};
 use crate::verdict::Verdict;
-use crate::verdict::record::{AssertionRecord, CommandRecord};
+use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart};
 
 pub const RESULTS: &str = "results.json";
 
@@ -53,6 +53,8 @@ pub struct Results {
     pub replicas_compared: bool,
     /// All faults of the run, with their effects.
     pub faults: Vec<FaultRecord>,
+    /// Each with its time. Releases before 0.7 lack the key.
+    pub(crate) final_restarts: Option<Vec<(u64, FinalRestart)>>,
     /// In a running cluster: the outages that clients saw.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<Outage>>,

@@ -353,6 +353,7 @@ mod tests {
             fault
         });
         let results = Results {
+            final_restarts: None,
             supervised_exits: Default::default(),
             cause: None,
             causes: Vec::new(),

@@ -112,14 +112,10 @@ impl<'a> TestView<'a> {
         let assertions_more = assertions.len().saturating_sub(SHOWN_ASSERTIONS_MAX);
         assertions.truncate(SHOWN_ASSERTIONS_MAX);
 
-        let line = results.summary_line(&decision);
         TestView {
             title: test.title(),
             verdict: decision.word(),
-            totals: line
-                .split_once(" · ")
-                .map(|(_, totals)| totals.to_string())
-                .unwrap_or_default(),
+            totals: results.totals(),
             command: &test.header.command,
             journals: format!(
                 "{}, up to {}",

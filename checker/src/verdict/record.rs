@@ -12,10 +12,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::assertions::Assertion;
 use crate::client::Mistake;
+use crate::error::Error;
 use crate::faults::Idle;
 use crate::faults::{Effect, Fault, Kind, Step, Struck};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
-use crate::nodes::{CommandKind, Messages};
+use crate::nodes::{CommandKind, Exit, Messages, error_in_tail};
 use crate::storage::Disks;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -117,16 +118,19 @@ pub(crate) enum Fact {
     StartFailed {
         error: String,
         is_of_node: bool,
+        fatal_message: Option<String>,
     },
     NodeExited {
         node: u16,
-        status: String,
+        #[serde(flatten)]
+        exit: Exit,
         log_tail: String,
     },
     /// A node has exited in a way that the field `restart` of its description allows.
     SupervisedExit {
         node: u16,
-        status: String,
+        #[serde(flatten)]
+        exit: Exit,
     },
     /// A node did not serve after a failure of its disk, and was restarted.
     NodeUnresponsive {
@@ -173,6 +177,7 @@ pub(crate) enum Fact {
     /// A node did not become ready after the load.
     NodeNotReady {
         node: u16,
+        fatal_message: Option<String>,
         error: String,
     },
     NodeGivenUp {
@@ -270,6 +275,7 @@ pub(crate) enum Fact {
     ClientUnreliable,
 
     // The final checks.
+    FinalRestart(FinalRestart),
     /// The final reader of this node has read every key.
     FinalReadsDone {
         node: u16,
@@ -326,6 +332,13 @@ impl Fact {
     pub fn is_of_unfinished_command(&self) -> bool {
         matches!(self, Fact::TestCommandNotStarted { .. } | Fact::TestCommandTimedOut { .. })
     }
+}
+
+/// A restart before the final reads.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct FinalRestart {
+    pub kind: Kind,
+    pub nodes: Vec<u16>,
 }
 
 /// A final operation that failed in all its tries.
@@ -506,9 +519,17 @@ impl InjectedFault {
 
 impl RunRecord {
     /// The record of a run whose load did not start.
-    pub fn of_failed_start(error: String, is_of_node: bool) -> RunRecord {
+    pub fn of_failed_start(error: &Error, is_of_node: bool) -> RunRecord {
+        let fatal_message = match error {
+            Error::Cluster(error) => error.fatal_message(),
+            error => error_in_tail(&error.to_string(), false),
+        };
         let mut record = RunRecord::default();
-        record.add_at_end(Fact::StartFailed { error, is_of_node });
+        record.add_at_end(Fact::StartFailed {
+            error: error.to_string(),
+            is_of_node,
+            fatal_message,
+        });
         record
     }
 

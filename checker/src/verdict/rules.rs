@@ -196,6 +196,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::MachineOverloaded { .. }
         | Fact::NodeStarved { .. }
         | Fact::FinalReadsDone { .. }
+        | Fact::FinalRestart(_)
         | Fact::FinalWritesDone
         | Fact::ReplicasNotCompared { .. }
         | Fact::ReplicasCompared => return None,

@@ -122,7 +122,7 @@ impl<'a> Explainer<'a> {
                 }
             ),
             (Cause::WentBack | Cause::Stale, Some(other)) => {
-                let loss = self.loss(offending, other);
+                let loss = self.loss(violation);
                 format!("{saw}, although {}{loss}", self.before(offending, other))
             }
             (Cause::LostWrite, Some(other)) => format!(
@@ -146,7 +146,7 @@ impl<'a> Explainer<'a> {
                 format!(
                     "{saw}, although {}; neither value was written twice{}",
                     self.before(offending, other),
-                    self.loss(offending, other)
+                    self.loss(violation)
                 )
             }
             _ => format!("{saw}, but no order of these operations explains this result"),
@@ -172,10 +172,20 @@ impl<'a> Explainer<'a> {
         found.map(|(_, write)| write)
     }
 
-    /// The end of a sentence that calls the value of `newer` lost. Empty if it may be merely late.
-    fn loss(&self, offending: &Operation, newer: &Operation) -> String {
-        let lost = lost::registers::lost_value(self.history, self.key, offending, newer);
-        match lost {
+    /// The newer value that a stale read lacks, unless it may be merely late.
+    #[doc(hidden)]
+    pub fn lost_value(&self, violation: &Violation) -> Option<Value> {
+        if !matches!(violation.cause, Cause::WentBack | Cause::Stale | Cause::Interleaved) {
+            return None;
+        }
+        let offending = &violation.evidence[violation.offending].operation;
+        let newer = &violation.evidence[violation.conflicting?].operation;
+        lost::registers::lost_value(self.history, self.key, offending, newer)
+    }
+
+    /// The end of a sentence that calls that value lost, if there is one.
+    fn loss(&self, violation: &Violation) -> String {
+        match self.lost_value(violation) {
             None => String::new(),
             Some(Value::MISSING) => String::from("; the delete was lost: the key came back"),
             Some(value) => format!(
@@ -238,15 +248,16 @@ impl<'a> Explainer<'a> {
 pub fn add_failed_insertion(
     history: &History,
     object: &ObjectHistory,
-    violation: &mut objects::Violation,
-) {
+    found: &crate::internal::Classified,
+) -> objects::Violation {
+    let mut violation = found.violation.clone();
     let explain = |failed: &Operation<Done>| {
         let Data::One(value) = failed.action.data else { return None };
         let function = failed.action.function.name();
+        if found.failed_element != Some(value) {
+            return None;
+        }
         let value = history.values.shown(value);
-        violation
-            .sentence
-            .strip_suffix(&format!(" returned {value}, the {function} of which failed"))?;
 
         let Operation { process, invoke, .. } = *failed;
         let mut completions = history.events.failures.of_objects.iter();
@@ -259,6 +270,7 @@ pub fn add_failed_insertion(
         violation.sentence += &failure(&history.events, row.complete);
         violation.operations.push(row);
     }
+    violation
 }
 
 /// The end of a sentence about an operation that has failed at `complete`, and yet had an effect.

@@ -69,6 +69,8 @@ pub struct Classified {
     pub violation: Violation,
     /// The invocation of the write that the offending operation lacks, if that is the violation.
     pub missed_write: Option<Rank>,
+    /// The element that was returned although its insertion has failed.
+    pub(crate) failed_element: Option<crate::history::Value>,
 }
 
 /// A [`Verdict`] with the kind of each violation.
@@ -242,7 +244,12 @@ fn verify<S: Object>(
         let is_offending = |call: &CallOf<S>| Some((call.invoked, call.process)) == offending;
         let offending = one.calls.iter().rposition(is_offending).unwrap_or(0);
         let violation = Violation { sentence: one.sentence, operations, offending };
-        Ok(Classified { cause: one.cause, violation, missed_write: one.missed_write.map(rank) })
+        Ok(Classified {
+            cause: one.cause,
+            violation,
+            missed_write: one.missed_write.map(rank),
+            failed_element: one.failed_element,
+        })
     });
     Ok(ClassifiedVerdict::Invalid { violations: violations.collect::<Result<_, _>>()?, omitted })
 }

@@ -222,6 +222,8 @@ impl Search<'_> {
                     (Cause::UnexpectedElement, "which was never enqueued")
                 };
                 self.add(cause, format!("{dequeue} returned {name}, {why}"), vec![at]);
+                let added = self.found.last_mut().expect("it was added");
+                added.failed_element = was_refused.then_some(value);
                 continue;
             };
             let Some(place) = place else { continue };

@@ -47,11 +47,13 @@ pub(super) struct Contradiction<S: SequentialSpec> {
     pub calls: Vec<CallOf<S>>,
     /// The invocation of the write that the last call lacks, if that is the violation.
     pub missed_write: Option<u64>,
+    /// The element that was returned although its insertion has failed.
+    pub failed_element: Option<crate::history::Value>,
 }
 
 impl<S: SequentialSpec<Op: Clone, Ret: Clone>> Contradiction<S> {
     pub fn new(cause: Cause, sentence: String, calls: Vec<CallOf<S>>) -> Contradiction<S> {
-        Contradiction { cause, sentence, calls, missed_write: None }
+        Contradiction { cause, sentence, calls, missed_write: None, failed_element: None }
     }
 
     /// Creates a contradiction between `calls` that no rule names.

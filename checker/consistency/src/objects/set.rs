@@ -164,6 +164,8 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
                     };
                     let sentence = format!("{} returned {name}, {why}", self.name(at));
                     self.add(cause, sentence, &[*value], &[at]);
+                    let added = self.contradictions.last_mut().expect("it was added");
+                    added.failed_element = was_refused.then_some(*value);
                     continue;
                 };
                 if element.seen.replace(place) == Some(place) {

@@ -51,6 +51,17 @@ pub enum Error {
 }
 
 impl Error {
+    /// The words before the quoted log; empty without one.
+    pub(super) fn headline(&self) -> String {
+        match self {
+            Error::Ended { id, status, .. } => {
+                format!("node {} ended unexpectedly: {status}; ", id.0)
+            }
+            Error::NotReady { id, why, .. } => format!("node {} is not ready: {why}; ", id.0),
+            _ => String::new(),
+        }
+    }
+
     /// Returns a function for `map_err` that adds `path`, a file or program, to an error.
     #[doc(hidden)]
     pub fn io(path: &Path) -> impl Fn(io::Error) -> Error {
@@ -66,13 +77,10 @@ impl fmt::Display for Error {
             Error::InitFailed(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
             Error::Socket(error) => write!(f, "no socket for the cluster: {error}"),
-            Error::Ended { id, status, log } => {
-                write!(f, "node {} ended unexpectedly: {status}; its last log lines:\n{log}", id.0)
-            }
             Error::Cancelled => write!(f, "interrupted before all nodes replied"),
-            Error::NotReady { id, why, log } => {
+            Error::Ended { log, .. } | Error::NotReady { log, .. } => {
                 let log = if log.is_empty() { "none" } else { log };
-                write!(f, "node {} is not ready: {why}; its last log lines:\n{log}", id.0)
+                write!(f, "{}its last log lines:\n{log}", self.headline())
             }
             Error::Sandbox(error) => write!(f, "{error}"),
         }

@@ -23,6 +23,24 @@ const SEARCHED_BYTES: u64 = 1 << 20;
 /// The line between an error and the last lines of its log.
 const GAP: &str = "...";
 
+/// Separates the lines of a log from its path, in the one field that the released [`Error`] has for both.
+const WHOLE_LOG: &str = "\n  whole log: ";
+
+impl Error {
+    /// The message that most likely says why a node did not start.
+    #[doc(hidden)]
+    pub fn fatal_message(&self) -> Option<String> {
+        let (log, has_exit_code) = match self {
+            Error::Ended { status, log, .. } => (log, status.code().is_some()),
+            Error::NotReady { log, .. } => (log, false),
+            _ => return error_in_tail(&self.to_string(), false),
+        };
+        let tail = log.rsplit_once(WHOLE_LOG).map_or(&log[..], |(tail, _)| tail);
+        error_in_tail(tail, has_exit_code && tail != "none")
+            .or_else(|| error_in_tail(&self.headline(), false))
+    }
+}
+
 impl<S: System + ?Sized> Nodes<S> {
     /// The last lines of a node's log. If they lack its fatal error, that comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
@@ -65,7 +83,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let tail = self.log_tail(id);
         let tail = if tail.is_empty() { "none" } else { &tail };
         let advice = advice.map_or(String::new(), |advice| format!("\n  {advice}"));
-        format!("{tail}{advice}\n  whole log: {}", files::log(&self.dir, id).display())
+        format!("{tail}{advice}{WHOLE_LOG}{}", files::log(&self.dir, id).display())
     }
 }
 

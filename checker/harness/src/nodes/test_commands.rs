@@ -24,8 +24,6 @@ pub struct TestCommands {
     pub variables: Vec<(&'static str, String)>,
     /// How long the checker waits for the end of a command while no fault is active.
     pub timeout: Duration,
-    /// Whether each fault waits until no command runs.
-    pub delay_faults: bool,
 }
 
 /// One executable file.

@@ -381,13 +381,14 @@ impl Files {
         self.evict();
         // File systems write their journals in order.
         let kept = if steps.is_empty() || random.bool() { 0 } else { random.usize(..steps.len()) };
+        let mut of_names = Vec::new();
         for step in &steps[kept..] {
             let what = format!("{} is undone", self.describe(step));
             let why = step
                 .is_committed
                 .then(|| format!("{what}, although a later sync commits the journal"));
             undone.beyond_ext4.extend(why);
-            undone.changes.push(what);
+            of_names.push(what);
         }
         for change in steps[kept..].iter().flat_map(|step| &step.changes).rev() {
             self.replace(&change.name, change.old);
@@ -414,6 +415,8 @@ impl Files {
             file.contents.lose_power(survivors, random);
             undone.add_file(&path, &before, &file.contents, std::mem::take(&mut file.has_replaced));
         }
+        // Lost bytes come first. Many programs create and remove files only to test their directories.
+        undone.changes.extend(of_names);
         undone
     }
 

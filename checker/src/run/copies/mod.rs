@@ -17,7 +17,7 @@ use super::context::RunContext;
 use crate::faults::Kind;
 use crate::faults::kinds::kill::KILL;
 use crate::interrupts::Interrupts;
-use crate::nodes::{self, LoneStart};
+use crate::nodes::{self, Exit, LoneStart};
 use crate::plan::FinalCrash;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;
@@ -228,7 +228,7 @@ impl Tester<'_> {
             LoneStart::Exited(status) => {
                 let exit = Fact::NodeExited {
                     node: id.0,
-                    status: status.to_string(),
+                    exit: Exit(status),
                     log_tail: nodes.log_tail(id),
                 };
                 Some(self.context.cause_of(&exit))

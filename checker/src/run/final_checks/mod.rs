@@ -243,8 +243,11 @@ impl FinalChecks<'_> {
             Ok(()) => return Ok(self.has_enough_nodes()),
             Err(nodes::Error::Ended { .. }) => self.context.record_exits(),
             Err(error @ nodes::Error::NotReady { id, .. }) => {
-                self.context
-                    .add_failure(Fact::NodeNotReady { node: id.0, error: error.to_string() });
+                self.context.add_failure(Fact::NodeNotReady {
+                    node: id.0,
+                    fatal_message: error.fatal_message(),
+                    error: error.to_string(),
+                });
             }
             Err(nodes::Error::Cancelled) => {}
             Err(error) => return Err(error.into()),

@@ -10,7 +10,7 @@ use crate::faults::{Aim, Kind, NodeName, Target};
 use crate::plan::Plan;
 use crate::run::context::RunContext;
 use crate::run::seccomp;
-use crate::storage::FINAL_RESTART;
+use crate::verdict::record::{Fact, FinalRestart};
 
 /// Returns whether the nodes are ready again.
 pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
@@ -47,8 +47,9 @@ fn restart(checks: &FinalChecks<'_>, kind: Kind, ids: &[NodeId]) -> Result<bool,
     seccomp::record_if_inexact(checks.context, kind, recorder.now_ns());
     let at_once = if hits_all_nodes(plan, kind) { ids.len() } else { 1 };
     for ids in ids.chunks(at_once) {
-        let names: Vec<String> = ids.iter().map(|NodeId(id)| format!("n{id}")).collect();
-        recorder.note(&format!("{kind}{FINAL_RESTART}{}", names.join(" ")));
+        let restart = FinalRestart { kind, nodes: ids.iter().map(|id| id.0).collect() };
+        recorder.note(&restart.to_string());
+        checks.context.facts.add(Fact::FinalRestart(restart));
         if kind == POWER_LOSS {
             nodes.lose_power_now(ids).map_err(Error::io("a disk"))?;
         } else if kind.is_orderly_stop() {

@@ -16,7 +16,7 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (exited(node), Crashed),
         (Fact::NodeUnresponsive { node }, Crashed),
         (Fact::NodeSilent { node, since_ns: 0, error: text(), log_tail: text() }, Crashed),
-        (Fact::NodeNotReady { node, error: text() }, Crashed),
+        (Fact::NodeNotReady { node, fatal_message: None, error: text() }, Crashed),
         (Fact::WritesStalled { since_ns: 0, error: text() }, Crashed),
         (
             Fact::LinksCongested {
@@ -35,7 +35,7 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::ReplicaDoesNotVote { node, group: 0 }, Crashed),
         (Fact::MemberChangeUnfinished { node }, Crashed),
         (Fact::BudgetExceeded { what: text() }, Unknown),
-        (Fact::StartFailed { error: text(), is_of_node: true }, Vacuous),
+        (Fact::StartFailed { error: text(), is_of_node: true, fatal_message: None }, Vacuous),
         (Fact::NodeGivenUp { node, cause: POWER_LOSS }, Vacuous),
         (Fact::CommandFailed { error: text() }, Vacuous),
         (Fact::FunctionStalled { function: text() }, Vacuous),

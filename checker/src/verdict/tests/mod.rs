@@ -116,7 +116,7 @@ pub(crate) fn history(verdict: Verdict) -> HistoryVerdict {
 }
 
 pub(crate) fn exited(node: u16) -> Fact {
-    Fact::NodeExited { node, status: String::from("exit status: 1"), log_tail: String::new() }
+    Fact::NodeExited { node, exit: Default::default(), log_tail: String::new() }
 }
 
 pub(crate) fn disk_failed(node: u16) -> Fact {

@@ -264,7 +264,6 @@ impl Config {
             dir,
             variables: vec![("NODES", self.names.names().join(",")), ("SETTINGS", settings)],
             timeout: description.command_timeout().unwrap_or(TIMEOUT),
-            delay_faults: description.delays_faults(),
         }))
     }
 }
