@@ -179,7 +179,7 @@ impl Contents {
             }
         }
         let system = self.system(&plan);
-        RunDir::at(&to.join(RUN)).write_plan(&plan.for_bundle(system))
+        RunDir::at(&to.join(RUN)).write_plan(&plan.with_system(system))
     }
 
     /// Returns the files of the bundle and those that it leaves out, as indented lists of Markdown.

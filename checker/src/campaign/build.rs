@@ -103,7 +103,7 @@ impl Build {
         Build {
             surveyed: base.files_of(&calls),
             variables: calls.environment,
-            version: Plan::read(dir.path()).ok().and_then(|plan| plan.system_version),
+            version: Plan::read(dir.path()).ok().and_then(|plan| plan.system_version.clone()),
             machine: blake3::hash(&boot).to_hex()[..8].to_string(),
             ..Build::default()
         }

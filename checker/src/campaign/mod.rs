@@ -105,7 +105,7 @@ impl Campaign {
         let requested = test.requested(*seed);
         passwords::learn_from_plan(&requested);
         let mut junit = Junit::new(self.output.junit.as_deref(), &requested);
-        let first = Row::planned(*seed, requested.command);
+        let first = Row::planned(*seed, requested.command.clone());
         junit.start(std::slice::from_ref(&first))?;
 
         let machine = doctor::machine_for_test(test);

@@ -167,11 +167,7 @@ impl Plan {
             // The caller may lack the subcommand that probes the sandbox.
             ..doctor::machine(&self.current(), false)
         };
-        let mut plan = self.select_faults(&machine)?;
-        if plan.is_new() {
-            plan.schedule = crate::faults::draw(plan.seed, &plan.options(ids));
-        }
-        plan.consistency = plan.promised_level();
+        let plan = self.select_faults(&machine)?.with_drawn_faults(ids);
         let library = if plan.sets_rates() { Library::find() } else { None };
         self.test = Test::of(plan).expect("it has no other kinds than before");
         Ok(library)
@@ -225,7 +221,7 @@ impl Plan {
     fn current(&self) -> plan::Plan {
         let Plan { test, is_lenient, node_bin, starts, .. } = self.clone();
         let original = OriginalRun { starts, ..OriginalRun::default() };
-        plan::Plan { is_all: is_lenient, node_bin, original, ..test.current() }
+        test.current().with_options(is_lenient, node_bin, original)
     }
 
     fn select_faults(&self, machine: &Machine) -> Result<plan::Plan, Error> {

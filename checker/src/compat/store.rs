@@ -101,22 +101,19 @@ impl Test {
 
     // Both types have the same stored form. The paths of a system need not be text, as JSON requires.
 
-    pub(super) fn of(mut plan: Plan) -> serde_json::Result<Test> {
-        if plan.is_all {
-            plan.nemesis.retain(|kind| Kind::deserialize(json!(kind)).is_ok());
-        }
-        let system = plan.system.take();
-        let workload = Workload::deserialize(json!(std::mem::take(&mut plan.workload)));
-        Ok(Test {
-            system,
-            workload: workload.unwrap_or_default(),
-            ..Test::deserialize(json!(plan))?
-        })
+    pub(super) fn of(plan: Plan) -> serde_json::Result<Test> {
+        let mut kinds = plan.nemesis.clone();
+        kinds.retain(|kind| !plan.is_all || Kind::deserialize(json!(kind)).is_ok());
+        let system = plan.system.clone();
+        let mut stored = json!(plan.with_system(None));
+        stored["nemesis"] = json!(kinds);
+        stored["workload"] = json!(Workload::deserialize(&stored["workload"]).unwrap_or_default());
+        Ok(Test { system, ..Test::deserialize(stored)? })
     }
 
     pub(super) fn current(&self) -> Plan {
         let plan = Plan::deserialize(json!(Test { system: None, ..self.clone() }));
-        Plan { system: self.system.clone(), ..plan.expect("settings can store any test") }
+        plan.expect("settings can store any test").with_system(self.system.clone())
     }
 }
 

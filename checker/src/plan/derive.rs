@@ -1,9 +1,9 @@
-//! Derives the plan of one run from that of another. No code outside `plan/` changes a plan;
-//! `tests/runs/borders.rs` checks that.
+//! Derives the plan of one run from that of another. No code outside `plan/` can change a plan.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use quorate_client::wire::NodeId;
 use quorate_systems::described::Source;
 
 use super::{FinalCrash, OriginalRun, Plan, Purpose, Replay, Test};
@@ -154,9 +154,35 @@ impl Plan {
         Plan { system_version, ..self.clone() }
     }
 
-    /// `system`: its own, with the files inside.
-    pub(crate) fn for_bundle(self, system: Option<Source>) -> Plan {
+    /// `system`: its own in another form, such as with the files inside.
+    pub(crate) fn with_system(self, system: Option<Source>) -> Plan {
         Plan { system, ..self }
+    }
+
+    /// Adds what a user's program passes beside the stored test.
+    pub(crate) fn with_options(
+        self,
+        is_all: bool,
+        node_bin: Option<PathBuf>,
+        original: OriginalRun,
+    ) -> Plan {
+        Plan { is_all, node_bin, original, ..self }
+    }
+
+    /// Completes the plan of a user's program, which gets only random faults.
+    pub(crate) fn with_drawn_faults(mut self, ids: &[NodeId]) -> Plan {
+        if self.is_new() {
+            self.schedule = crate::faults::draw(self.seed, &self.options(ids));
+        }
+        Plan { consistency: self.promised_level(), ..self }
+    }
+
+    /// The same plan with other values of some stored fields.
+    #[cfg(test)]
+    pub(crate) fn with(&self, mut fields: serde_json::Value) -> Plan {
+        let mut stored = self.json();
+        stored.as_object_mut().expect("a map").append(fields.as_object_mut().expect("a map"));
+        serde_json::from_value(stored).expect("a plan")
     }
 
     /// Without the fields in which an exact replay may differ, because the guest's reads are compared.

@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn lane_follows_from_the_process_number() {
-        let test = Plan { nodes: 3, concurrency: 6, ..Plan::default() };
+        let test = Plan::default().with(serde_json::json!({"nodes": 3, "concurrency": 6}));
         assert_eq!(lanes(&test).len(), 9);
         for (process, expected) in
             [(4, 4), (16, 4), (FINAL_READERS + 2, 8), (CONTRADICTION_READERS + 16, 4)]

@@ -214,7 +214,8 @@ mod tests {
         for seed in [1, 2] {
             let dir = RunDir::create(store.path(), "kill").expect("it can be made");
             dir.make_latest(store.path()).expect("it can be linked");
-            dir.write_plan(&Plan { seed, ..Plan::default() }).expect("it can be written");
+            dir.write_plan(&Plan::default().with(serde_json::json!({"seed": seed})))
+                .expect("it can be written");
             let test = Plan::read(&store.path().join("latest")).expect("it was written");
             assert_eq!(test.seed, seed);
         }

@@ -345,7 +345,7 @@ mod tests {
         let dir = store.join("kill").join(name);
         fs::create_dir_all(dir.join("nodes")).expect("a directory");
         let (seed, nodes, partitions, nemesis) = (7, 3, 4, vec![KILL]);
-        let test = Plan { seed, nodes, partitions, nemesis, ..Plan::default() };
+        let test = Plan::default().with(serde_json::json!({"seed": seed, "nodes": nodes, "partitions": partitions, "nemesis": nemesis}));
         fs::write(dir.join("test.json"), test.json().to_string()).expect("a file");
         let faults = faults.iter().map(|&(what, affected, ms)| {
             let mut fault = FaultRecord::new(KILL, what.to_string(), 0);
@@ -411,7 +411,7 @@ mod tests {
         let set = ["reads=serializable", "flags=--a\n--b"].map(String::from);
         let system = Some(crate::described::Source::read("etcd", &set).expect("it is built in"));
         let test =
-            Plan { system, workload: &crate::workloads::transactions::APPEND, ..Plan::default() };
+            Plan::default().with(serde_json::json!({"workload": "append"})).with_system(system);
         let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
         let text = Summary::read(store.path(), false).expect("a run").to_string();

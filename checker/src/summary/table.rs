@@ -6,7 +6,6 @@ use std::fmt::{self, Write as _};
 use quorate_terminal::counted;
 
 use super::Run;
-use crate::plan::Plan;
 
 pub(super) struct Table<'a>(pub &'a [&'a Run]);
 
@@ -81,7 +80,9 @@ impl fmt::Display for Table<'_> {
             let settings = Vec::from_iter(label.settings.iter().cloned().chain(schedule)).join(" ");
             let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
             let names = names.trim_end();
-            let Plan { nodes, partitions, seed, .. } = test;
+            let nodes = test.nodes;
+            let partitions = test.partitions;
+            let seed = test.seed;
             let Some(results) = results else {
                 writeln!(
                     f,

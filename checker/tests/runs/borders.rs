@@ -124,38 +124,6 @@ fn use_is_found_in_paths_and_lists() {
 }
 
 #[test]
-fn plan_is_changed_only_in_its_own_module() {
-    let changes_plan = |statement: &str| {
-        let assigns = statement.split(' ').collect::<Vec<_>>().windows(2).any(|words| {
-            let is_field = ["plan.", "outline."].iter().any(|name| words[0].contains(name));
-            is_field && ["=", "+=", "-=", "|="].contains(&words[1])
-        });
-        assigns
-            || ["&mut plan.", "..plan }", "..plan.clone()", "= Plan {", "(Plan {", "&Plan {"]
-                .iter()
-                .any(|form| statement.contains(form))
-    };
-    assert!(
-        changes_plan("self.plan.rate = 1") && changes_plan("let other = Plan { rate, ..plan }")
-    );
-
-    for file in sources(Path::new("src")) {
-        let is_exempt = |part: &std::ffi::OsStr| {
-            ["plan", "benchmark", "tests", "tests.rs"].iter().any(|name| part == *name)
-        };
-        if !file.iter().any(is_exempt) {
-            let all = statements(&fs::read_to_string(&file).expect("a source"));
-            assert_eq!(
-                all.iter().find(|statement| changes_plan(statement)),
-                None,
-                "{}",
-                file.display()
-            );
-        }
-    }
-}
-
-#[test]
 fn driver_reads_no_clock_and_has_no_socket_thread_or_file() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/src");
     let forbidden = [

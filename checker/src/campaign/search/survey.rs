@@ -279,7 +279,7 @@ fn perform(jobs: &Jobs<'_>, plan: &Plan, options: &RunOptions) -> (Row, Option<S
     let plan = plan.clone().in_campaign(&jobs.id);
     let started = Instant::now();
     let result = worker::run_beside_others(&plan, options);
-    let planned = Row::planned(plan.seed, plan.command);
+    let planned = Row::planned(plan.seed, plan.command.clone());
     (Row { state: result.state, took: started.elapsed(), ..planned }, result.coverage)
 }
 

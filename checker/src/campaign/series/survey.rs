@@ -82,7 +82,7 @@ pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
         Some(Row {
             state: State::Finished(finished),
             took: started.elapsed(),
-            ..Row::planned(plan.seed, plan.command)
+            ..Row::planned(plan.seed, plan.command.clone())
         }),
     )
 }

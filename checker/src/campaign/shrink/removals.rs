@@ -110,8 +110,9 @@ mod tests {
 
     #[test]
     fn last_faults_are_tried_first_and_each_fault_can_be_removed_alone() {
-        let mut plan = Plan { deterministic: Some(Determinism::usual()), ..storm(30) };
-        plan.search.as_mut().expect("it is a storm").calms_ms = vec![21_000];
+        let search = serde_json::json!({"failover_ms": 500, "calms_ms": [21_000]});
+        let plan = storm(30)
+            .with(serde_json::json!({"deterministic": Determinism::usual(), "search": search}));
         let mut removals = of(&plan, Vec::new());
         removals.sort_by(|one, other| one.cost().total_cmp(&other.cost()));
 

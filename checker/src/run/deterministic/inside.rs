@@ -235,7 +235,8 @@ pub fn guest() -> Result<(), String> {
     let run = local::perform(&plan, &dir, &options);
     guest::end_record();
 
-    let system_version = Plan::read(dir.path()).ok().and_then(|stored| stored.system_version);
+    let system_version =
+        Plan::read(dir.path()).ok().and_then(|stored| stored.system_version.clone());
     let seen = match &run {
         Ok((record, cluster)) => Seen {
             copies: cluster.copies.clone(),
