@@ -40,20 +40,20 @@ impl Plan {
     /// As [`Schedule::round`], but the user's commands pause for each fault if they must.
     pub(crate) fn round(&self, schedule: &Schedule, mut steps: Range<usize>) -> Vec<Action> {
         if !self.system.as_ref().is_some_and(Source::delays_faults) {
-            return schedule.round(steps);
+            return schedule.round(steps, &self.heal_lines);
         }
         let mut actions = Vec::new();
         while let Some(first) = steps.next() {
-            let mut end = schedule.steps[first].end();
+            let mut end = schedule.steps[first].end(&self.heal_lines);
             // Written faults that overlap share one pause.
             while let Some(step) = schedule.steps[steps.clone()].first()
                 && step.line.is_some_and(|line| (step.at_ms, line.number) < end)
             {
-                end = end.max(step.end());
+                end = end.max(step.end(&self.heal_lines));
                 steps.start += 1;
             }
             actions.extend([At(schedule.steps[first].at_ms), Await(Wait::CommandsPaused)]);
-            actions.extend(schedule.round(first..steps.start));
+            actions.extend(schedule.round(first..steps.start, &self.heal_lines));
             actions.extend([SetClock(end.0), Await(Wait::CommandsResumed)]);
         }
         actions

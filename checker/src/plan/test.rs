@@ -152,6 +152,7 @@ impl Test {
         if let Some(written) = &self.faults.written {
             plan.has_written_schedule = true;
             (plan.schedule, plan.time_limit_ms) = written.steps(&plan.script());
+            plan.heal_lines = written.heal_lines();
         }
         plan
     }

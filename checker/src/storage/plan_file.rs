@@ -61,14 +61,8 @@ impl Plan {
             .iter()
             .any(|step| step.trigger.is_some_and(|trigger| trigger.stays));
         json["format"] = match self.workload {
-            _ if self
-                .schedule
-                .steps
-                .iter()
-                .any(|step| step.awaits_progress || step.end().1 > 0) =>
-            {
-                FORMAT.into()
-            }
+            _ if !self.heal_lines.is_empty() => FORMAT.into(),
+            _ if self.schedule.steps.iter().any(|step| step.awaits_progress) => FORMAT.into(),
             _ if self.has_written_schedule || names_node || self.has_roles => 7.into(),
             _ if stays || !self.copied_crashes().is_empty() => 7.into(),
             _ if self.has_audits() || (self.purpose.is_auxiliary() && self.has_storm()) => 6.into(),

@@ -50,15 +50,15 @@ fn votes() -> Vec<u8> {
 }
 
 /// A network of sockets, which stand for nodes, with the proxy between them.
-struct Network {
-    proxy: Proxy,
+pub struct Network {
+    pub proxy: Proxy,
     sockets: Vec<(NodeId, UdpSocket)>,
     /// Time after which the nodes send nothing.
     quiet_ms: u64,
 }
 
 impl Network {
-    fn of(count: u16, seed: u64) -> Network {
+    pub fn of(count: u16, seed: u64) -> Network {
         let socket = |id| (NodeId(id), UdpSocket::bind("127.0.0.1:0").expect("a socket"));
         let sockets: Vec<(NodeId, UdpSocket)> = (1..=count).map(socket).collect();
         let address = |socket: &UdpSocket| socket.local_addr().expect("it is bound");
@@ -114,7 +114,7 @@ impl RunClock for VirtualClock<'_> {
 }
 
 /// A cluster that records its faults.
-struct Nodes<'a> {
+pub struct Nodes<'a> {
     proxy: &'a Proxy,
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
@@ -127,7 +127,7 @@ struct Nodes<'a> {
     /// A node whose change of members never ends.
     stuck_change: Option<NodeId>,
     /// The leader, and how often it is known: one in this many requests.
-    leader: (NodeId, u8),
+    pub leader: (NodeId, u8),
     random: Rng,
     /// Number of actions before one fails.
     until_failure: Option<u32>,
@@ -138,7 +138,7 @@ struct Nodes<'a> {
 }
 
 impl Nodes<'_> {
-    fn of(network: &Network, seed: u64) -> Nodes<'_> {
+    pub fn of(network: &Network, seed: u64) -> Nodes<'_> {
         let mut random = Rng::with_seed(seed);
         let ids: Vec<NodeId> = network.sockets.iter().map(|(id, _)| *id).collect();
         let (proxy, leader) = (&network.proxy, (ids[random.usize(0..ids.len())], 1));

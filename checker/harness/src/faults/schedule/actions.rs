@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use quorate_lab::internal::Bottleneck;
 
-use super::{Schedule, Trigger};
+use super::{HealLines, Schedule, Trigger};
 
 /// How long a drawn fault waits for a leader, or for readings of clocks.
 const AIM_MS: u64 = 1_500;
@@ -71,9 +71,9 @@ pub enum Wait {
 
 impl Schedule {
     /// The actions of consecutive steps, from the start of the first one until all are healed.
-    pub fn round(&self, steps: Range<usize>) -> Vec<Action> {
+    pub fn round(&self, steps: Range<usize>, heals: &HealLines) -> Vec<Action> {
         let is_written = self.steps[steps.clone()].iter().any(|step| step.line.is_some());
-        let mut actions = if is_written { self.lines(steps) } else { self.timed(steps) };
+        let mut actions = if is_written { self.lines(steps, heals) } else { self.timed(steps) };
         actions.push(Action::EndRound);
         actions
     }
@@ -104,14 +104,14 @@ impl Schedule {
     }
 
     /// Written lines keep their order and their distances, however long one of them takes.
-    fn lines(&self, steps: Range<usize>) -> Vec<Action> {
+    fn lines(&self, steps: Range<usize>, heals: &HealLines) -> Vec<Action> {
         // Each entry has a planned time, the number of a line, whether it is a start, and a step.
         let mut entries = Vec::new();
         for number in steps {
             let step = &self.steps[number];
             entries.push((step.at_ms, step.line.map_or(0, |line| line.number), true, number));
             if step.line.is_some_and(|line| !line.has_duration) {
-                let (heal_ms, line) = step.end();
+                let (heal_ms, line) = step.end(heals);
                 entries.push((heal_ms, line, false, number));
             }
         }

@@ -1,6 +1,6 @@
 //! The schedule of faults: their times, their effects and the affected nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
 use quorate_client::wire::NodeId;
@@ -53,11 +53,11 @@ pub struct Line {
     pub leader_timeout_ms: u64,
     /// Whether its own duration ends the fault. That runs on while a later step waits, perhaps for this heal.
     pub has_duration: bool,
-    /// The line that heals the fault, if no time passes between an earlier line and that one. Otherwise the heal
-    /// comes before all lines of its time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub healed_by: Option<u32>,
 }
+
+/// The line that heals the fault of each line, if no time passes between an earlier line and that heal. Any other
+/// heal comes before all lines of its time.
+pub type HealLines = BTreeMap<u32, u32>;
 
 impl Step {
     /// A step that follows only the clock.
@@ -71,8 +71,8 @@ impl Step {
     }
 
     /// The time of its heal, and the line that orders the heal among the lines of that time.
-    pub fn end(&self) -> (u64, u32) {
-        let line = self.line.and_then(|line| line.healed_by);
+    pub fn end(&self, heals: &HealLines) -> (u64, u32) {
+        let line = self.line.and_then(|line| heals.get(&line.number).copied());
         (self.heal_ms.max(self.at_ms + 1), line.unwrap_or(0))
     }
 

@@ -17,7 +17,7 @@ use serde::Serialize;
 
 use super::script::Script;
 use crate::faults::definition::FaultRequest;
-use crate::faults::schedule::{Line, Schedule, Step};
+use crate::faults::schedule::{HealLines, Line, Schedule, Step};
 
 pub use parse::{instructions, stated_nodes};
 
@@ -34,6 +34,9 @@ pub struct WrittenSchedule {
     pub faults: Vec<WrittenFault>,
     /// The time after the last line.
     end_ms: u64,
+    /// The time and the line of the last heal.
+    #[serde(skip)]
+    last_heal: Option<(u64, u32)>,
 }
 
 /// A line with a fault.
@@ -49,7 +52,7 @@ pub struct WrittenFault {
     heal_ms: Option<u64>,
     /// See [`Line::has_duration`].
     has_duration: bool,
-    /// See [`Line::healed_by`].
+    /// See [`HealLines`].
     #[serde(skip)]
     healed_by: Option<u32>,
     /// The same as the number of earlier faults and heals, for the identity of the test.
@@ -90,13 +93,23 @@ impl WrittenSchedule {
                 number: written.line,
                 leader_timeout_ms,
                 has_duration: written.has_duration,
-                healed_by: written.healed_by,
             }),
             ..step
         });
         let schedule = Schedule { steps: timed.collect() };
         let load_ms = MARGIN_MS + end_ms.max(schedule.end_ms());
         (schedule, load_ms)
+    }
+
+    /// The order of the heals among the lines of their time.
+    pub fn heal_lines(&self) -> HealLines {
+        // The faults that are left end after the last line.
+        let last = self.last_heal.filter(|(time_ms, _)| *time_ms == self.end_ms);
+        let entry = |fault: &WrittenFault| match fault.heal_ms {
+            Some(_) => Some((fault.line, fault.healed_by?)),
+            None => last.map(|(_, line)| (fault.line, line + 1)),
+        };
+        self.faults.iter().filter_map(entry).collect()
     }
 
     /// The earlier faults that are active when the fault at `position` starts.

@@ -191,6 +191,7 @@ impl Parser<'_> {
         }
         self.schedule.end_ms = heal_ms;
         self.times_ms.push(heal_ms);
+        self.schedule.last_heal = Some((heal_ms, line));
         Ok(())
     }
 
