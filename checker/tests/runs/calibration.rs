@@ -1,4 +1,4 @@
-//! One seed of each row of the calibration table, and the ways in which `scripts/calibrate.sh` fails.
+//! One seed of the cheap cells of the calibration, and the cases in which `scripts/calibrate.sh` fails.
 
 use std::fs;
 use std::path::Path;
@@ -10,12 +10,12 @@ use super::shared;
 /// Runs the script with one deterministic seed, and asserts its exit code and a part of its output.
 /// `own_row` replaces the table.
 fn assert_calibration(pattern: &str, own_row: Option<&str>, code: i32, part: &str) {
-    assert_calibration_within("600", pattern, own_row, code, part);
+    assert_calibration_with(&[], pattern, own_row, code, part);
 }
 
-/// As [`assert_calibration`], with a time limit for each run.
-fn assert_calibration_within(
-    timeout_s: &str,
+/// As [`assert_calibration`], with other values for some variables of the script.
+fn assert_calibration_with(
+    variables: &[(&str, &str)],
     pattern: &str,
     own_row: Option<&str>,
     code: i32,
@@ -32,8 +32,8 @@ fn assert_calibration_within(
         Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/calibrate.sh"));
     script.arg(pattern).env("BIN", node.parent().expect("a directory")).env("STORE", dir.path());
     script.env("SEED", shared::seed());
-    script.env("INTERRUPTS", if pattern == "^slow" { "1" } else { "0" });
-    script.env("SEEDS", "1").env("REAL_SEEDS", "0").env("TIMEOUT", timeout_s).env_remove("TABLE");
+    script.env("SEEDS", "1").env("REAL_SEEDS", "0").env("INTERRUPTS", "0").env("TIMEOUT", "600");
+    script.env_remove("TABLE").env_remove("WAYS").envs(variables.iter().copied());
     if let Some(row) = own_row {
         let table = dir.path().join("table.tsv");
         fs::write(&table, row).expect("ours");
@@ -46,6 +46,10 @@ fn assert_calibration_within(
     assert!(is_expected, "{text}\nthe runs are in {}", dir.keep().display());
 }
 
+fn assert_slow_cells(variables: &[(&str, &str)]) {
+    assert_calibration_with(variables, "^slow", None, 0, "accused: 0; vacuous: 0");
+}
+
 #[test]
 fn gate_rows_get_their_verdicts() {
     assert_calibration("^gate", None, 0, "accused: 0; vacuous: 0");
@@ -54,7 +58,28 @@ fn gate_rows_get_their_verdicts() {
 #[test]
 #[ignore = "slow"]
 fn slow_rows_get_their_verdicts() {
-    assert_calibration("^slow", None, 0, "accused: 0; vacuous: 0");
+    assert_slow_cells(&[("WAYS", "run"), ("INTERRUPTS", "1")]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn schedules_and_searches_get_their_verdicts() {
+    assert_slow_cells(&[("WAYS", "schedule,search")]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn running_clusters_get_their_verdicts() {
+    assert_slow_cells(&[("WAYS", "cluster"), ("REAL_SEEDS", "1")]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn broken_system_that_passes_in_one_way_fails_the_calibration() {
+    let options = "--rate 30 --time-limit 4 --nemesis-interval 1 --nemesis power-loss";
+    let harmless = "\tgate\tschedule\tpause for 100ms; wait 3s";
+    let row = format!("gate\tbroken\tmapped\tno-sync\t{options}\tinvalid\t-\t-\n{harmless}\n");
+    assert_calibration(".", Some(&row), 1, "found: 0\nruns in which a broken system passed: 1");
 }
 
 #[test]
@@ -79,6 +104,12 @@ fn each_kind_of_disagreement_fails_the_calibration() {
 fn calibration_without_a_complete_row_is_refused() {
     assert_calibration("no such system", None, 254, "no row of ");
     assert_calibration(".", Some("gate\tcorrect\tqueue\n"), 254, "six more columns");
+    assert_calibration(".", Some("\tgate\tsearch\t--seeds 1\n"), 254, "expected a row above it");
+}
+
+#[test]
+fn unknown_way_is_refused() {
+    assert_calibration_with(&[("WAYS", "run,walk")], ".", None, 254, "WAYS is 'run,walk'");
 }
 
 #[test]
@@ -86,5 +117,11 @@ fn calibration_without_a_complete_row_is_refused() {
 fn run_that_reaches_the_time_limit_says_so() {
     let options = "-w echo --node-count 1 --time-limit 3600 --rate 100";
     let row = format!("gate\tcorrect\tmaelstrom-test\techo\t{options}\tvalid\t-\t-\n");
-    assert_calibration_within("1", ".", Some(&row), 1, "row 1 reached the time limit of 1 s");
+    assert_calibration_with(
+        &[("TIMEOUT", "1")],
+        ".",
+        Some(&row),
+        1,
+        "row 1 reached the time limit of 1 s",
+    );
 }
