@@ -10,7 +10,7 @@ const LISTED_MAX: usize = 3;
 
 impl Output<'_> {
     pub(super) fn of_late_writes(&self, gap: &WriteGap) -> String {
-        let remedy = if gap.proven_ns <= self.policy.write_gap_max_ns() {
+        let remedy = if gap.proven_ns == 0 {
             "; clients tried too seldom to be sure, so raise --rate, or let the fault last longer"
         } else if self.policy.has_foreign_client {
             "; if it needs longer, raise `failover` in its description"

@@ -8,7 +8,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
-use crate::load::{Recorder, WriteStall};
+use crate::load::{IN_FLIGHT_NS, Recorder, WriteStall};
 use crate::nodes::Ballot;
 
 /// A shorter stall gets lines only if it starts at a step. A busy machine has many.
@@ -16,9 +16,6 @@ const LONG_STALL_NS: u64 = 400_000_000;
 
 /// Lines are held back for this long, so that they can be sorted: a stall shows only after it has lasted.
 const DELAY_NS: u64 = 500_000_000;
-
-/// A write may be invoked this long before the step that stalls it, or succeed this long after that.
-const IN_FLIGHT_NS: u64 = 50_000_000;
 
 pub(super) struct Narrator {
     /// Whether the lines are for the terminal, and not only for the record.

@@ -1,6 +1,6 @@
 //! Measures the gaps between writes while the system claims to survive the active faults.
 
-use crate::load::{OUTAGE_NS_MIN, Recorder, WriteStall};
+use crate::load::{IN_FLIGHT_NS, OUTAGE_NS_MIN, Recorder, WriteStall};
 use crate::verdict::coverage::OK_MIN;
 use crate::verdict::record::WriteGap;
 
@@ -65,8 +65,9 @@ impl WriteGaps {
         if stall.failures >= earlier + OK_MIN.max(self.tries * stall.writers) {
             proven_ns = proven_ns.max(stall.failed_ns.saturating_sub(from_ns));
         }
+        let has_write = stall.written_ns > self.from_ns + IN_FLIGHT_NS;
         Some(WriteGap {
-            time_ns: from_ns..to_ns,
+            time_ns: if has_write { from_ns } else { self.from_ns }..to_ns,
             proven_ns,
             ends_with_write: stall.until_ns.is_some(),
             lost_nodes: self.lost_nodes.clone()?,

@@ -42,6 +42,7 @@ mod narrow_links;
 mod nested;
 mod offload;
 mod passwords;
+mod progress;
 mod promises;
 mod releases;
 mod repeats;

@@ -5,7 +5,7 @@ use super::{forgetful_node, read_json};
 
 impl Shell {
     /// `lines`: separated by `/`.
-    fn run(&self, lines: &str, options: &str, code: i32, parts: &[&str]) -> String {
+    pub fn run(&self, lines: &str, options: &str, code: i32, parts: &[&str]) -> String {
         self.expect(
             &format!("echo '{lines}' | tr / '\\n' | checker run --schedule - {options}"),
             code,

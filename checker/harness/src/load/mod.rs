@@ -30,7 +30,7 @@ pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use fault_record::FaultRecord;
-pub use stalls::WriteStall;
+pub use stalls::{IN_FLIGHT_NS, WriteStall};
 pub use tally::{Tally, Totals};
 pub use values::{Padded, Sizes};
 

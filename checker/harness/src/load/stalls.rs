@@ -9,6 +9,9 @@ use quorate_client::wire::NodeId;
 /// Shorter waits are not stalls.
 const STALL_NS_MIN: u64 = 60_000_000;
 
+/// A write may be invoked this long before the step that stalls it, or succeed this long after that.
+pub const IN_FLIGHT_NS: u64 = 50_000_000;
+
 /// A time in which clients tried to write, and no write was served. In nanoseconds since the start of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct WriteStall {

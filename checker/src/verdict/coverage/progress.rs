@@ -3,6 +3,7 @@
 
 use super::{Gap, QUORUM_NS_MIN, Remedy, left_out};
 use crate::faults::FaultRequest;
+use crate::load::IN_FLIGHT_NS;
 use crate::plan::{Claim, Policy};
 use crate::verdict::record::{InjectedFault, LoadRecord, WriteGap};
 use crate::verdict::rules::AIM_UNTESTED;
@@ -14,8 +15,9 @@ pub(crate) fn too_long_gap<'a>(policy: &Policy, load: &'a LoadRecord) -> Option<
     let is_too_long = |gap: &&WriteGap| {
         let is_certain = gap.proven_ns > limit_ns && !gap.follows_heal;
         if policy.load.written_lines.is_some() {
-            // No further fault can settle a doubt.
-            return is_certain || (gap.length_ns() > limit_ns && !gap.ends_with_write);
+            // No further fault can settle a doubt. A fault in the last line lasts just as long as the limit.
+            return is_certain
+                || (gap.length_ns() + IN_FLIGHT_NS > limit_ns && !gap.ends_with_write);
         }
         is_certain && load.faults_during(&gap.time_ns).len() == 1 && !policy.has_fixed_length
     };

@@ -1,0 +1,60 @@
+//! The rule for progress at its edges, and the records that it shares with the narration and the report. The
+//! calibration has the broken systems in each way to test them.
+
+use serde_json::json;
+
+use super::shell::Shell;
+use super::{read_json, shared};
+
+const NO_FAILOVER: &str = "$SCRIPTS/calibration/no-failover.toml --rate 10 --keys 1 --seed 1";
+
+fn shell() -> Option<Shell> {
+    shared::example("reference-store");
+    super::search::store().map(|_| Shell::new())
+}
+
+#[test]
+#[ignore = "slow"]
+fn writes_are_due_whenever_only_a_minority_is_lost() {
+    let Some(shell) = shell() else { return };
+    let options = format!("{NO_FAILOVER} --deterministic");
+    for lines in [
+        "kill leader",
+        "terminate n1/wait 6s",
+        "kill n2 for 1s/wait 2s/power-loss n1 for 6s",
+        "pause n1/wait 2s/delay n2 for 2s/wait 4s",
+        "kill n1/kill n2 for 1s/wait 7s",
+    ] {
+        shell.run(lines, &options, 3, &["no write succeeded for ", "during line "]);
+    }
+    for lines in ["kill n1 for 2s", "kill n2 for 6s", "kill n1/partition n2 | n3/wait 6s"] {
+        shell.run(lines, &options, 0, &[]);
+    }
+    let results = read_json(&shell.path().join("store/latest/results.json"));
+    assert_eq!(results["longest_write_gap"]["faults"], json!([0, 1]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn search_without_the_seed_for_claims_says_so() {
+    let Some(shell) = shell() else { return };
+    let search =
+        "checker search --nemesis kill --workload register --rate 20 --time-limit 1 --seeds 1";
+    shell.expect(&format!("{search} --seed 2"), 3, &["tested progress during kill:leader faults"]);
+    shell.expect(&format!("{search} --seed 1"), 0, &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn phases_and_overlaps_are_reported_as_they_happened() {
+    let Some(shell) = shell() else { return };
+    let lines = "partition constrained for 3s/loss n1 for 4s/loss n2 for 4s/loss n3 for 4s";
+    let printed =
+        shell.run(lines, "--deterministic --rate 20 --keys 1", 0, &["next phase", "longest gap"]);
+    let results = read_json(&shell.path().join("store/latest/results.json"));
+    let phases = results["faults"][0]["struck"]["phases"].as_array().unwrap();
+    assert!(phases.iter().map(|phase| phase["cut"].as_array().unwrap().len()).eq([2, 4]));
+
+    let reads = &results["faults"][1]["ok_meanwhile"]["read"];
+    assert!(printed.contains(&format!("(packets); meanwhile {reads} read")), "{printed}");
+}
