@@ -361,7 +361,7 @@ mod tests {
         for (has_outside_faults, expected) in [(false, 2), (true, 1)] {
             let dir = tempfile::tempdir().expect("a directory");
             let recorder = Recorder::create(&dir.path().join("history")).expect("ours");
-            let plan = crate::command_line::tests::plan_of("--nodes 1 --seed 1");
+            let plan = crate::command_line::tests::plan_of("--nodes 1 --nemesis pause --seed 1");
             let policy = Policy { has_outside_faults, ..Policy::of(&plan) };
             let step = plan.script().step(PAUSE.into(), 0, 0);
             let mut faults = FaultLog::new(&plan, &policy, &recorder, vec![plan.ids()]);

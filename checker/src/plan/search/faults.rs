@@ -262,7 +262,14 @@ impl SearchPlanner<'_> {
         }
         kinds.truncate(SHORT_FAULTS);
         let claims = self.claims_of(Style::Workload(plan.workload));
-        kinds.retain(|kind| claims.iter().all(|claim| claim.request.kind != *kind));
+        if search_of(plan).continued_by.is_none() {
+            // The tests of these claims follow. Their kills must not meet a node that lacks its data after a storm.
+            let has_kill = claims.iter().any(|claim| claim.request.kind.restart.is_some());
+            let allows_storm = !has_kill || self.survives_quick_kills();
+            kinds.retain(|kind| {
+                allows_storm && claims.iter().all(|claim| claim.request.kind != *kind)
+            });
+        }
         let schedule = self.storm(&options, Pace::Clock).draw_each(random);
         if plan.workload == self.base.workload {
             super::await_each_recovery(plan, &schedule);

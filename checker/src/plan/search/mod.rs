@@ -162,6 +162,7 @@ impl<'a> SearchPlanner<'a> {
         let planner = self.for_seed(parent.seed, style);
         let mut drawn = parent.clone();
         search_of(&mut drawn).calms_ms.clear();
+        search_of(&mut drawn).continued_by = Some(seed);
         let mut later =
             planner.draw_faults(&mut drawn, planner.possible(style), &mut Rng::with_seed(seed));
         // The disks must be as in the parent, or not even the start would repeat.

@@ -22,7 +22,9 @@ impl SearchPlanner<'_> {
     ) {
         for claim in self.claims_of(style) {
             // A node without a disk needs time to get its data from the others again.
-            let at_ms = if self.base.survives_restart_all() { 0 } else { plan.nemesis_interval_ms };
+            let needs_time = !self.base.survives_restart_all()
+                && schedule.steps.last().is_some_and(|step| step.fault.kind().restart.is_some());
+            let at_ms = if needs_time { plan.nemesis_interval_ms } else { 0 };
             let step = Step { at_ms, heal_ms: at_ms + WORKING_MS, ..plan.test_of(claim, 0) };
             append(plan, schedule, step);
         }

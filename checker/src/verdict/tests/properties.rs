@@ -41,6 +41,7 @@ fn random_record(random: &mut Rng) -> RunRecord {
 
     let mut record = record(&facts);
     record.load.faults.push(changed(fault("kill", "one"), |kill| kill.minority = vec![2]));
+    record.load.faults[1].ok_at_end = Some(tally([19; 3]));
     while random.bool() {
         let load = &mut record.load;
         let counts = tally([(); 3].map(|()| *random.choice(&[0, 2, 4, 20, 20]).expect("a count")));
