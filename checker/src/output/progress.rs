@@ -10,8 +10,10 @@ const LISTED_MAX: usize = 3;
 
 impl Output<'_> {
     pub(super) fn of_late_writes(&self, gap: &WriteGap) -> String {
-        let remedy = if gap.proven_ns == 0 {
-            "; clients tried too seldom to be sure, so raise --rate, or let the fault last longer"
+        let remedy = if gap.recovery_ns > 0 {
+            "; if a node was still recovering from the previous fault, wait longer after that"
+        } else if 2 * gap.proven_ns < gap.length_ns() {
+            "; clients tried too seldom to be sure, so raise --rate, or lower `timeout` in a description"
         } else if self.policy.has_foreign_client {
             "; if it needs longer, raise `failover` in its description"
         } else {

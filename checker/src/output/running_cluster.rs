@@ -42,7 +42,7 @@ pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
     };
     let has_alias = plan.nemesis.iter().any(|kind| plan.acts_as(*kind) != *kind);
     let failover = if plan.nodes > 1 && !plan.nemesis.is_empty() && !has_alias {
-        "a failover, which no fault of yours demands without an `alias`; "
+        "a failover, which no fault of yours demands; "
     } else {
         ""
     };

@@ -238,7 +238,7 @@ impl Output<'_> {
             String::from("correct the mistakes of the client")
         } else if gap.remedy != Remedy::Wait && self.policy.has_outside_faults {
             String::from(
-                "the cluster did not serve without that node; if its failover is slow, raise `lasts`",
+                "the cluster did not serve without that node; if the fault is shorter than its failover, raise `lasts`",
             )
         } else if gap.remedy != Remedy::Wait && failover_s > 0.0 {
             format!(

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::Plan;
 use crate::faults::kinds::disk::FULL;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::{FaultRequest, Kind, Step};
+use crate::faults::{FaultRequest, Kind, Step, Target};
 
 /// Writes succeed during faults of this kind and aim, at this node if there is one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -74,6 +74,12 @@ impl Plan {
                 let aim = request.aim.or(FaultRequest::of_one_node(request.kind, finds_leader).aim);
                 claims.push(Claim { request: FaultRequest { aim, ..request }, node: None });
             }
+        }
+        let kills_several =
+            self.requests().any(|request| request == KILL.into()) && self.nodes >= 5;
+        if kills_several && are_all_spare && client_nodes == spare && self.has_spare_node() {
+            let request = FaultRequest { kind: KILL, aim: Some(Target::Minority.into()) };
+            claims.push(Claim { request, node: None });
         }
         if !self.has_claims {
             claims.retain(|claim| claim.request.kind == KILL && claim.node.is_some());

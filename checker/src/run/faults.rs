@@ -282,7 +282,10 @@ impl<'a> FaultLog<'a> {
     /// The nodes that the active faults take away, if the system claims to accept writes during these faults.
     fn claimed_loss(&self) -> Option<Vec<u16>> {
         let Policy { roles, client_nodes, reaches_any_leader, .. } = self.policy;
-        if self.active.is_empty() || self.has_lasting_damage || !reaches_any_leader {
+        if self.active.values().all(|active| active.is_healing)
+            || self.has_lasting_damage
+            || !reaches_any_leader
+        {
             return None;
         }
         let mut damage = Damage::default();
@@ -292,13 +295,16 @@ impl<'a> FaultLog<'a> {
             // A leader that is stopping, or has a full disk, may keep leading and refuse writes.
             let is_complete =
                 *effect != Effect::default() && effect.state != Some(FaultyState::Stopping);
+            let is_command_healing = active.is_healing && self.policy.has_outside_faults;
             if !injected.fault.is_mild()
                 && !injected.has_missed
-                && (!is_complete || active.is_healing)
+                && (!is_complete || is_command_healing)
             {
                 return None;
             }
-            damage.add(nodes, effect);
+            if !active.is_healing {
+                damage.add(nodes, effect);
+            }
         }
 
         damage.losses(&self.ids).find(|lost| {

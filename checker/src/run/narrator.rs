@@ -8,7 +8,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
-use crate::load::{IN_FLIGHT_NS, Recorder, WriteStall};
+use crate::load::{Recorder, WriteStall};
 use crate::nodes::Ballot;
 
 /// A shorter stall gets lines only if it starts at a step. A busy machine has many.
@@ -124,10 +124,7 @@ impl Narrator {
 impl State {
     fn add_stall(&mut self, stall: WriteStall, now_ns: u64) {
         if self.stalled_ns.is_none() {
-            let around_start =
-                stall.written_ns.saturating_sub(IN_FLIGHT_NS)..=stall.since_ns + IN_FLIGHT_NS;
-            let step_ns =
-                self.steps_ns.iter().copied().rfind(|time_ns| around_start.contains(time_ns));
+            let step_ns = stall.caused_ns(&self.steps_ns);
             if step_ns.is_some()
                 || stall.until_ns.unwrap_or(now_ns) >= stall.since_ns + LONG_STALL_NS
             {

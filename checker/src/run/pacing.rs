@@ -97,8 +97,6 @@ impl<'a> Pacing<'a> {
         let RunContext { plan, proxy, recorder, sizes, .. } = self.context;
         let faults = self.recovery.faults.borrow();
         let now_ns = recorder.now_ns();
-        let stalls = recorder.write_stalls(0, now_ns).into_iter();
-        let stalls_ns = stalls.map(|stall| stall.since_ns..stall.until_ns.unwrap_or(now_ns));
         LoadRecord {
             ok: recorder.totals().ok,
             availability: recorder.availability(),
@@ -112,7 +110,7 @@ impl<'a> Pacing<'a> {
             late_messages: proxy.drawn_late_counts(),
             steps: faults.steps.clone(),
             write_gaps: faults.gaps.long(now_ns, recorder),
-            longest_gap_ns: stalls_ns.max_by_key(|time_ns| time_ns.end - time_ns.start),
+            longest_gap_ns: faults.gaps.longest_ns(now_ns, recorder),
         }
     }
 

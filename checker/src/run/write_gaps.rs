@@ -1,5 +1,7 @@
 //! Measures the gaps between writes while the system claims to survive the active faults.
 
+use std::ops::Range;
+
 use crate::load::{IN_FLIGHT_NS, OUTAGE_NS_MIN, Recorder, WriteStall};
 use crate::verdict::coverage::OK_MIN;
 use crate::verdict::record::WriteGap;
@@ -15,6 +17,9 @@ pub(super) struct WriteGaps {
     /// The nodes that are lost in this period; `None` if the system claims nothing in it.
     lost_nodes: Option<Vec<u16>>,
     from_ns: u64,
+    /// The sets of nodes that were lost since the latest write.
+    earlier_losses: Vec<Vec<u16>>,
+    changes_ns: Vec<u64>,
     /// The number of the period's first stall in the recorder, and its failures before the period.
     first_stall: usize,
     earlier_failures: u64,
@@ -28,12 +33,27 @@ impl WriteGaps {
         now_ns: u64,
         recorder: &Recorder,
     ) {
+        self.changes_ns.push(now_ns);
         if lost_nodes == self.lost_nodes {
             return;
         }
-        self.of_earlier_periods = self.long(now_ns, recorder);
+
         let mut stalls = recorder.write_stalls(self.first_stall, now_ns);
         let open = stalls.pop_if(|stall| stall.until_ns.is_none());
+        if open.is_none() || !stalls.is_empty() {
+            self.earlier_losses.clear();
+        }
+        match &self.lost_nodes {
+            Some(lost) if !lost.is_empty() => self.earlier_losses.push(lost.clone()),
+            _ => self.earlier_losses.clear(),
+        }
+        // A node that comes and goes must not hide that another one is never replaced.
+        if lost_nodes.as_ref().is_some_and(|lost| self.earlier_losses.contains(lost)) {
+            self.lost_nodes = lost_nodes;
+            return;
+        }
+
+        self.of_earlier_periods = self.long(now_ns, recorder);
         self.earlier_failures = open.map_or(0, |stall| stall.failures);
         self.first_stall += stalls.len();
         self.lost_nodes = lost_nodes;
@@ -46,6 +66,15 @@ impl WriteGaps {
         let gaps = stalls.iter().filter_map(|stall| self.gap_of(stall, now_ns));
         let long = gaps.filter(|gap| gap.length_ns() >= OUTAGE_NS_MIN);
         self.of_earlier_periods.iter().cloned().chain(long).collect()
+    }
+
+    /// The longest gap, whatever the faults, with the times of the narration.
+    pub fn longest_ns(&self, now_ns: u64, recorder: &Recorder) -> Option<Range<u64>> {
+        let gaps = recorder.write_stalls(0, now_ns).into_iter().map(|stall| {
+            stall.caused_ns(&self.changes_ns).unwrap_or(stall.since_ns)
+                ..stall.until_ns.unwrap_or(now_ns)
+        });
+        gaps.max_by_key(|time_ns| time_ns.end - time_ns.start)
     }
 
     /// The gap that lasts now, unless it is only the latency of a write.
@@ -61,17 +90,19 @@ impl WriteGaps {
         let from_ns = stall.since_ns.max(self.from_ns);
         let to_ns = stall.until_ns.unwrap_or(now_ns).max(from_ns);
         let earlier = if stall.since_ns < self.from_ns { self.earlier_failures } else { 0 };
-        let mut proven_ns = stall.latency_ns.min(to_ns - from_ns);
-        if stall.failures >= earlier + OK_MIN.max(self.tries * stall.writers) {
-            proven_ns = proven_ns.max(stall.failed_ns.saturating_sub(from_ns));
-        }
+        let failing_ns = |tries: u64| {
+            let has_tried = stall.failures >= earlier + OK_MIN.max(tries * stall.writers);
+            let tried_ns = if has_tried { stall.failed_ns.saturating_sub(from_ns) } else { 0 };
+            tried_ns.max(stall.latency_ns.min(to_ns - from_ns))
+        };
         let has_write = stall.written_ns > self.from_ns + IN_FLIGHT_NS;
         Some(WriteGap {
             time_ns: if has_write { from_ns } else { self.from_ns }..to_ns,
-            proven_ns,
+            proven_ns: failing_ns(self.tries),
+            suspect_ns: failing_ns(2).max(stall.waited_ns.min(to_ns - from_ns)),
             ends_with_write: stall.until_ns.is_some(),
             lost_nodes: self.lost_nodes.clone()?,
-            follows_heal: from_ns < self.recovering_until_ns,
+            recovery_ns: self.recovering_until_ns.saturating_sub(from_ns),
         })
     }
 }

@@ -131,6 +131,7 @@ impl Outcome {
         self.findings.iter().any(|finding| match &finding.waiver {
             None => {
                 finding.rule.verdict.is_accusation()
+                    || finding.rule == rules::WRITES_LATE
                     || matches!(finding.fact(), Some(Fact::CommandFailed { .. }))
             }
             // After an interrupt, the scheduler ends slow nodes as it does at a budget.

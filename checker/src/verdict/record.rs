@@ -407,11 +407,13 @@ pub(crate) struct WriteGap {
     pub time_ns: Range<u64>,
     /// The part of its length that neither a low rate nor the timeouts of clients explain.
     pub proven_ns: u64,
+    /// The part that a low rate hardly explains.
+    pub suspect_ns: u64,
     /// Whether a write has ended it, and not a change of the faults.
     pub ends_with_write: bool,
     pub lost_nodes: Vec<u16>,
-    /// Whether other nodes may still have been recovering from an earlier fault.
-    pub follows_heal: bool,
+    /// The part in which other nodes may still have been recovering from an earlier fault.
+    pub recovery_ns: u64,
 }
 
 impl WriteGap {

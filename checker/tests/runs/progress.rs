@@ -20,6 +20,7 @@ fn writes_are_due_whenever_only_a_minority_is_lost() {
     let options = format!("{NO_FAILOVER} --deterministic");
     for lines in [
         "kill leader",
+        "pause leader",
         "terminate n1/wait 6s",
         "kill n2 for 1s/wait 2s/power-loss n1 for 6s",
         "pause n1/wait 2s/delay n2 for 2s/wait 4s",
@@ -27,6 +28,8 @@ fn writes_are_due_whenever_only_a_minority_is_lost() {
     ] {
         shell.run(lines, &options, 3, &["no write succeeded for ", "during line "]);
     }
+    let flapping = format!("kill n1{}", "/pause n5 for 10ms/wait 2s".repeat(5));
+    shell.run(&flapping, &format!("{options} --nodes 5"), 3, &["during line 1"]);
     for lines in ["kill n1 for 2s", "kill n2 for 6s", "kill n1/partition n2 | n3/wait 6s"] {
         shell.run(lines, &options, 0, &[]);
     }

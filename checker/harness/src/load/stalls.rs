@@ -31,6 +31,18 @@ pub struct WriteStall {
     pub failures: u64,
     /// The time of the latest failure.
     pub failed_ns: u64,
+    /// The longest time for which one of the failed operations has waited.
+    pub waited_ns: u64,
+}
+
+impl WriteStall {
+    /// The start of the stall by the latest of these changes of faults that may have caused it, if there is one.
+    pub fn caused_ns(&self, changes_ns: &[u64]) -> Option<u64> {
+        let around_start =
+            self.written_ns.saturating_sub(IN_FLIGHT_NS)..=self.since_ns + IN_FLIGHT_NS;
+        let change_ns = changes_ns.iter().filter(|time_ns| around_start.contains(time_ns)).max()?;
+        Some((self.written_ns + 1).max(*change_ns))
+    }
 }
 
 #[derive(Default)]
@@ -40,6 +52,7 @@ pub(super) struct WriteStalls {
     pub clients: u64,
     failures: u64,
     failed_ns: u64,
+    waited_ns: u64,
     /// The clients that have invoked a write. One that waits for a read cannot write either.
     writers: BTreeSet<u64>,
     /// When their processes invoked their pending operations, if that was after the latest served write.
@@ -71,12 +84,14 @@ impl WriteStalls {
         self.pending.clear();
         self.hindered_ns = None;
         self.failures = 0;
+        self.waited_ns = 0;
     }
 
     /// Notes the end of any operation but a served write.
     pub fn complete(&mut self, process: u64, has_failed: bool, now_ns: u64) {
         let Some(invoked_ns) = self.pending.remove(&process) else { return };
         if has_failed {
+            self.waited_ns = self.waited_ns.max(now_ns - invoked_ns);
             self.failures += 1;
             self.failed_ns = now_ns;
         }
@@ -98,6 +113,7 @@ impl WriteStalls {
             writers: self.writers.len() as u64,
             failures: self.failures,
             failed_ns: self.failed_ns,
+            waited_ns: self.waited_ns,
             ..WriteStall::default()
         };
         (now_ns.saturating_sub(since_ns) >= STALL_NS_MIN).then_some(stall)

@@ -13,13 +13,15 @@ use crate::verdict::rules::AIM_UNTESTED;
 pub(crate) fn too_long_gap<'a>(policy: &Policy, load: &'a LoadRecord) -> Option<&'a WriteGap> {
     let limit_ns = policy.write_gap_max_ns();
     let is_too_long = |gap: &&WriteGap| {
-        let is_certain = gap.proven_ns > limit_ns && !gap.follows_heal;
+        let allowed_ns = limit_ns + gap.recovery_ns;
         if policy.load.written_lines.is_some() {
             // No further fault can settle a doubt. A fault in the last line lasts just as long as the limit.
-            return is_certain
+            return gap.suspect_ns > allowed_ns
                 || (gap.length_ns() + IN_FLIGHT_NS > limit_ns && !gap.ends_with_write);
         }
-        is_certain && load.faults_during(&gap.time_ns).len() == 1 && !policy.has_fixed_length
+        gap.proven_ns > allowed_ns
+            && load.faults_during(&gap.time_ns).len() == 1
+            && !policy.has_fixed_length
     };
     load.write_gaps.iter().filter(is_too_long).max_by_key(|gap| gap.length_ns())
 }
@@ -88,7 +90,7 @@ fn proves(fault: &InjectedFault, claim: Claim, policy: &Policy, load: &LoadRecor
 
 fn has_long_gap(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
     let mut gaps = load.write_gaps.iter().filter(|gap| fault.overlaps(&gap.time_ns));
-    gaps.any(|gap| gap.proven_ns > policy.write_gap_max_ns())
+    gaps.any(|gap| gap.suspect_ns > policy.write_gap_max_ns())
 }
 
 /// Whether a fault has hit its aim, and the system claims to accept writes during it.

@@ -49,18 +49,25 @@ fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
     let mut policies = [(); 3].map(|()| policy("kill"));
     policies[1].load.written_lines = Some(vec![7]);
     policies[2].is_search_seed = true;
-    for (length_s, proven_s, ends_with_write, follows_heal, expected) in [
-        (3, 3, true, false, [0, 0, 0]),
-        (20, 20, true, false, [3, 3, 3]),
-        (29, 29, false, false, [3, 3, 3]),
-        (9, 0, true, false, [0, 0, 0]),
-        (9, 0, false, false, [0, 3, 0]),
-        (9, 9, true, true, [3, 0, 0]),
+    for (length_s, proven_s, ends_with_write, recovery_ns, expected) in [
+        (3, 3, true, 0, [0, 0, 0]),
+        (20, 20, true, 0, [3, 3, 3]),
+        (29, 29, false, 0, [3, 3, 3]),
+        (9, 0, true, 0, [0, 0, 0]),
+        (9, 0, false, 0, [0, 3, 0]),
+        (5, 5, true, 3 * SECOND, [3, 0, 0]),
+        (9, 9, true, 3 * SECOND, [3, 3, 3]),
     ] {
         let time_ns = 0..length_s * SECOND;
         let proven_ns = proven_s * SECOND;
-        let gap =
-            WriteGap { time_ns, proven_ns, ends_with_write, follows_heal, lost_nodes: vec![1] };
+        let gap = WriteGap {
+            time_ns,
+            proven_ns,
+            ends_with_write,
+            recovery_ns,
+            suspect_ns: proven_ns,
+            lost_nodes: vec![1],
+        };
         let mut run = record(&[]);
         run.load.write_gaps.push(gap.clone());
         assert_eq!(
