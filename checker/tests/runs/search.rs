@@ -102,25 +102,38 @@ fn search_without_a_finding_keeps_no_run_and_says_what_it_covered() {
 #[test]
 #[ignore = "slow"]
 fn classic_bugs_are_found_without_an_option() {
-    for (bug, transport) in [
-        ("longest-log", "udp"),
-        ("vote-counted-twice", "udp"),
-        ("ack-before-sync", "udp"),
-        ("old-vote", "tcp"),
+    // The styles rotate every 28 seeds, so each of these shards has one style.
+    let relays = "3/28";
+    let relays_with_restarts = "5/28";
+    let storms_on_five_nodes = "12/28";
+    let all_styles = "1/1";
+    for (bug, transport, likely_shard) in [
+        ("longest-log", "udp", relays),
+        ("vote-counted-twice", "udp", storms_on_five_nodes),
+        ("ack-before-sync", "udp", relays_with_restarts),
+        ("old-vote", "tcp", all_styles),
     ] {
         let Some(store) = store() else { return };
-        let mut command = shared::checker();
         shared::example("raft-store");
-        let options = format!(
-            "--set bug={bug} --set transport={transport} --seed 1 --seeds 400 --stop-at-first --no-shrink"
-        );
-        let output = command
-            .args(["search", RAFT])
-            .args(options.split(' '))
-            .arg("--store")
-            .arg(store.path())
-            .output();
-        let output = output.expect("it runs");
+        let search = |shard: &str| {
+            let options = format!(
+                "--set bug={bug} --set transport={transport} --seed 1 --seeds 400 --shard {shard} \
+                 --jobs 1 --stop-at-first --no-shrink"
+            );
+            let mut command = shared::checker();
+            command
+                .args(["search", RAFT])
+                .args(options.split(' '))
+                .arg("--store")
+                .arg(store.path());
+            command.output().expect("it runs")
+        };
+
+        // A seed has the same run in a shard as in the whole search, so the shard only saves time.
+        let mut output = search(likely_shard);
+        if matches!(output.status.code(), Some(0 | 3)) && likely_shard != all_styles {
+            output = search(all_styles);
+        }
         assert!(matches!(output.status.code(), Some(1 | 4)), "{bug}: {}", text(&output));
     }
 }
