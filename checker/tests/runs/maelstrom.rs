@@ -1,5 +1,6 @@
 //! `checker maelstrom`, with the example node and with nodes that make the mistakes of beginners.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -63,39 +64,58 @@ impl Course {
     }
 }
 
-/// Runs each stage with the right node and with its bug. `more`: options that replace those of the stage.
-fn run_stages(more: impl Fn(&str) -> &'static str) {
+/// Runs each stage with the right node and with its bug. Each function gets the options of a stage,
+/// and returns options that replace some of them.
+fn run_stages(for_right_node: fn(&str) -> &'static str, for_bug: fn(&str) -> &'static str) {
     let Some(course) = Course::in_virtual_time() else { return };
     let stages = Vec::from_iter(STAGES.lines().filter(|line| !line.starts_with('#')));
     assert_eq!(stages.len(), 14 + 4);
+    let mut tested_options = BTreeSet::new();
     for stage in stages {
         let [_, options, bug, words] = stage.split('\t').collect::<Vec<_>>()[..] else {
             panic!("{stage}")
         };
         let workload = options.split(' ').nth(1).expect("it starts with -w");
-        let line = format!(
-            "maelstrom test {options}{} --deterministic --seed 1 --bin node {workload}",
-            more(options)
-        );
-        course.expect(&line, 0, &["valid · "]);
-        course.expect("checker verify store/latest", 0, &[&format!("workload {workload}")]);
-        course.expect(&format!("{line} {bug}"), 1, &["invalid · ", words]);
+        let line = |more: &str| {
+            format!("maelstrom test {options}{more} --deterministic --seed 1 --bin node {workload}")
+        };
+        // Some stages differ only in their bugs.
+        if tested_options.insert(options) {
+            course.expect(&line(for_right_node(options)), 0, &["valid · "]);
+            course.expect("checker verify store/latest", 0, &[&format!("workload {workload}")]);
+        }
+        course.expect(&format!("{} {bug}", line(for_bug(options))), 1, &["invalid · ", words]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_stage_accepts_the_right_node_and_finds_its_bug() {
-    run_stages(|options| match options.contains("--node-count 25") {
-        true => " --node-count 7 --time-limit 4 --rate 20 --final-wait 3",
-        false => " --time-limit 4 --rate 100 --final-wait 2",
-    });
+    let small = |options: &str| {
+        if options.contains("--node-count 25") {
+            " --node-count 7 --time-limit 4 --rate 20 --final-wait 3"
+        } else {
+            " --time-limit 4 --rate 100 --final-wait 2"
+        }
+    };
+    run_stages(small, small);
 }
 
 #[test]
 #[ignore = "slow"]
 fn whole_commands_of_the_stages_do_so_too() {
-    run_stages(|_| "");
+    // Under a heavy load, a bug shows early. Its run keeps the nodes and the rate of the stage.
+    let shorter = |options: &str| {
+        let is_fast = options.contains("--rate 1000");
+        if is_fast && !options.contains("--nemesis") {
+            " --time-limit 1"
+        } else if is_fast || options.contains("--node-count 25") {
+            " --time-limit 4"
+        } else {
+            ""
+        }
+    };
+    run_stages(|_| "", shorter);
 }
 
 #[test]
