@@ -25,13 +25,7 @@ fn threads_that_answer_each_other_without_a_pause_get_a_verdict() {
 #[test]
 #[ignore = "slow"]
 fn node_that_polls_is_named() {
-    let Some(project) = project() else { return };
-    // The node makes system calls for as long as the checker waits for it.
-    project.write("db.toml", &format!("{}\nstart_timeout = 3", project.read("db.toml")));
-
-    let line = format!("{RUN} --time-limit 1 --budget stall=3600 --set habits=polls");
-    let parts = [" n1, thread ", "look for a loop that polls", "n1 stopped answering"];
-    expect(&project, "", &line, 4, &parts);
+    run("polls", 4, &[" n1, thread ", "look for a loop that polls", "n1 stopped answering"]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ import os
 import socket
 import sys
 import threading
+import time
 from pathlib import Path
 
 HABITS = sys.argv[1].split(",")
@@ -16,6 +17,14 @@ FORGETS = "forgets" in HABITS
 def echo(end: socket.socket) -> None:
     while True:
         end.send(end.recv(9))
+
+
+def poll_and_hang() -> None:
+    # The scheduler names a loop after about 2 s. Each further second costs 20,000 traced calls.
+    end = time.monotonic() + 5
+    while time.monotonic() < end:
+        os.path.exists("flag")
+    time.sleep(3_600)
 
 
 print("drawn", DRAWN, "with", sorted(os.environ), file=sys.stderr)
@@ -69,7 +78,7 @@ for count, line in enumerate(sys.stdin):
         value = Path(key).read_text() if Path(key).exists() else None
     if "exits" in HABITS and count == 30:
         os._exit(1)
-    while "polls" in HABITS and count == 30 and not os.path.exists("flag"):
-        pass
+    if "polls" in HABITS and count == 30:
+        poll_and_hang()
     # LOG
     print(json.dumps({"id": request["id"], "type": "ok", "value": [key, value]}), flush=True)
