@@ -32,7 +32,8 @@ fn members_option_affects_only_seeds_without_changes_of_members() {
 #[test]
 #[ignore = "slow"]
 fn simulator_meets_every_case_of_level_2() {
-    let (code, stdout) = result(models(&["simulate", "--seeds", "200", "--upgrade"]));
+    // The rarest case occurs about once in six seeds. `slow.sh` checks the invariants in thousands.
+    let (code, stdout) = result(models(&["simulate", "--seeds", "60", "--upgrade"]));
     assert_eq!(code, 0, "{stdout}");
     let (_, table) = stdout.split_once("  level 2 ").expect("a table");
     let rows: Vec<&str> = table.lines().skip(1).take_while(|row| !row.is_empty()).collect();
