@@ -40,7 +40,7 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
         ("finally_a", r#": >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#, 0, "valid"),
         ("verify", "false", 0, "ignored: verify among the commands"),
     ] {
-        let Some(project) = project(EMBEDDED, &[DRIVER, (name, script)]) else { return };
+        let Some(project) = project(SERVER, &[DRIVER, (name, script)]) else { return };
         for line in [&format!("{RUN} --deterministic"), SEARCH] {
             let said = ran(&project, line, code);
             assert!(said.contains(part), "{said}");
