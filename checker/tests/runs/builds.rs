@@ -97,7 +97,8 @@ fn campaign_whose_program_changes_is_not_valid() {
 #[ignore = "slow"]
 fn campaign_hides_no_run_of_another_test_with_its_seed() {
     let Some(project) = with_library() else { return };
-    ran(&project, &VIRTUAL.replace("none", "disk-slow"), 3);
+    // This run waits long for an effect of its fault, and each operation starts a program.
+    ran(&project, &VIRTUAL.replace("10 --nemesis none", "1 --nemesis disk-slow"), 3);
     ran(&project, &format!("{VIRTUAL} --seeds 1"), 0);
     ran(&project, "summary", 3);
 }
