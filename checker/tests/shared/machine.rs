@@ -2,10 +2,12 @@
 //! cannot switch a test off.
 
 use std::collections::BTreeMap;
-use std::env;
+use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, Write};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
+use std::{env, fs};
 
 /// If this variable is set, as in CI, a test that lacks a [`Feature`] fails.
 pub const REQUIRED: &str = "REQUIRE_SANDBOX";
@@ -44,17 +46,33 @@ fn probe() -> BTreeMap<Feature, String> {
     use Feature::*;
 
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
-    std::fs::write(dir.path().join("probe.c"), include_str!("probe.c")).expect("ours");
-    let compiled = Command::new("cc").args(["-o", "probe", "probe.c"]).current_dir(&dir).status();
-    assert!(compiled.expect("cc runs, because it has linked this test").success());
+    let program = compiled_probe(dir.path());
 
     let mut missing = BTreeMap::new();
     for feature in [Sandbox, Disk, Seccomp, TimeOfDay, Scheduler] {
-        let mut probe = Command::new(dir.path().join("probe"));
+        let mut probe = Command::new(&program);
         let output = probe.arg(format!("{feature:?}")).current_dir(&dir).output().expect("it runs");
         if !output.status.success() {
             missing.insert(feature, String::from_utf8_lossy(&output.stderr).trim().to_string());
         }
     }
     missing
+}
+
+/// Returns the program of `probe.c`. Each slow test is a process, and only the first compiles it, in `dir`.
+fn compiled_probe(dir: &Path) -> PathBuf {
+    let source = include_str!("probe.c");
+    let mut hasher = DefaultHasher::new();
+    hasher.write(source.as_bytes());
+    let program = dir.with_file_name(format!("probe-{:016x}", hasher.finish()));
+
+    if !program.exists() {
+        fs::write(dir.join("probe.c"), source).expect("ours");
+        let compiled =
+            Command::new("cc").args(["-o", "probe", "probe.c"]).current_dir(dir).status();
+        assert!(compiled.expect("cc runs, because it has linked this test").success());
+        // Other tests see a complete program or none.
+        fs::rename(dir.join("probe"), &program).expect("ours");
+    }
+    program
 }
