@@ -442,11 +442,14 @@ const STOP: Duration = Duration::from_secs(1);
 /// that waits for a slow disk or for the processor may stop later.
 pub fn signal(init: &Child, signal: Signal) -> bool {
     let deadline = Instant::now() + STOP;
+    let mut pause = Duration::from_millis(1);
     loop {
         let processes = processes_of(init);
         // Process 1 may not have started the node yet.
         if processes.is_empty() && !is_stopped(Pid::from_child(init)) && Instant::now() < deadline {
-            thread::sleep(Duration::from_millis(1));
+            // A node that only runs commands never has a process, and each look reads `/proc`.
+            thread::sleep(pause);
+            pause = (2 * pause).min(STOP / 20);
             continue;
         }
         let running = processes.iter().filter(|pid| !is_stopped(**pid));
