@@ -22,7 +22,7 @@ impl Output<'_> {
         let limit = seconds(self.policy.write_gap_max_ns());
         let gap = self.gap_in_words(&gap.time_ns);
         format!(
-            "no write succeeded for {gap}, but the system claims to need at most {limit}{remedy}"
+            "no write succeeded for {gap}. The system claims to survive that with gaps below {limit}{remedy}"
         )
     }
 

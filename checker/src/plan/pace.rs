@@ -71,7 +71,8 @@ impl Pace {
                 MONITOR_INTERVAL
             },
             may_extend: plan.as_maelstrom.is_none()
-                && plan.search.is_none()
+                && (plan.search.is_none()
+                    || plan.schedule.steps.iter().any(|step| step.awaits_progress))
                 && !plan.purpose.is_auxiliary(),
             may_shorten_sweep: plan.is_new(),
             ends_at_violation: plan.ends_at_violation || plan.purpose == Purpose::Try,

@@ -49,7 +49,7 @@ pub struct AsMaelstrom {
     pub rate: f64,
 }
 
-/// A run whose faults a search has drawn. It is never extended, because only the whole search must cover them.
+/// A run whose faults a search has drawn. Only the whole search must cover them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SearchSeed {
     /// The time in which the system replaces its leader, as the search has measured it.

@@ -172,6 +172,9 @@ impl<'a> Pacing<'a> {
     }
 
     fn next_remedy(&self) -> Option<Remedy> {
+        if self.context.policy.is_search_seed {
+            return coverage::remedy_of_seed(self.context.policy, &self.load_record());
+        }
         let gaps = coverage::load_gaps(self.context.policy, &self.load_record());
         gaps.into_iter().next().map(|gap| gap.remedy)
     }

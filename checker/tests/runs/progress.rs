@@ -30,7 +30,7 @@ fn writes_are_due_whenever_only_a_minority_is_lost() {
     }
     let flapping = format!("kill n1{}", "/pause n5 for 10ms/wait 2s".repeat(5));
     shell.run(&flapping, &format!("{options} --nodes 5"), 3, &["during line 1"]);
-    for lines in ["kill n1 for 2s", "kill n2 for 6s", "kill n1/partition n2 | n3/wait 6s"] {
+    for lines in ["kill n1 for 2s", "kill n2 for 6s", "kill n1/pause n2/wait 6s"] {
         shell.run(lines, &options, 0, &[]);
     }
     let results = read_json(&shell.path().join("store/latest/results.json"));

@@ -510,5 +510,5 @@ fn written_run_of_100dbf3_is_replayed_with_its_early_heal() {
 
     let events = ["kill follower: n", "heal kill follower", "kill leader: n", "heal kill leader"];
     let said = assert_says(&mut replay, 0, &events);
-    assert!(events.map(|event| said.find(event)).is_sorted(), "{said}");
+    assert!(events.map(|event| said.find(&format!(" s  {event}"))).is_sorted(), "{said}");
 }

@@ -68,8 +68,28 @@ pub(crate) fn proven_claims(policy: &Policy, load: &LoadRecord) -> Vec<Claim> {
         let of_kind = Claim { request: fault.record.kind.into(), node: None };
         let claims = policy.load.claims.iter().copied().chain([of_kind]);
         proven.extend(claims.filter(|claim| proves(fault, *claim, policy, load)));
+        if has_missed_leader(fault) && untested_node(fault, policy, load).is_none() {
+            proven.push(Claim { request: fault.fault.request(), node: None });
+        }
     }
     proven
+}
+
+/// The further fault that a seed needs, if its test of a claim has found no leader. Any node may then lead.
+pub(crate) fn remedy_of_seed(policy: &Policy, load: &LoadRecord) -> Option<Remedy> {
+    let held = load.faults.iter().zip(&load.steps).filter(|(_, step)| step.awaits_progress);
+    let mut missed = held.filter(|(fault, _)| has_missed_leader(fault) && fault.has_struck());
+    missed.find_map(|(fault, _)| untested_node(fault, policy, load)).map(Remedy::TestAim)
+}
+
+fn has_missed_leader(fault: &InjectedFault) -> bool {
+    fault.record.kind.needs_failover && fault.fault.request().names_leader() && !fault.found_leader
+}
+
+fn untested_node(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> Option<Claim> {
+    let request = FaultRequest::of_one_node(fault.record.kind, false);
+    let mut claims = policy.client_nodes.iter().map(|node| Claim { request, node: Some(*node) });
+    claims.find(|claim| !load.faults.iter().any(|other| proves(other, *claim, policy, load)))
 }
 
 /// Whether a fault is one of `claim`, and writes have succeeded until its end.

@@ -1,4 +1,4 @@
-//! The minimum coverage of a search. No seed is extended for it; all seeds together must have it.
+//! The minimum coverage of a search. All seeds together must have it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
