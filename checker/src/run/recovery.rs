@@ -1,5 +1,5 @@
 //! The waits of the main thread during the load. While it waits, it supervises the nodes, and records
-//! outages that last although no fault is active. A later fault could cure these, and so hide them.
+//! outages that no active fault excuses. A later fault could cure these, and so hide them.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::io;

@@ -138,10 +138,17 @@ impl Nemesis<'_> {
                 self.set_clock(at_ms);
             }
             Action::AwaitTarget { step, blocked_ms, aim_ms } => {
+                let mut leader = self.leader;
+                let mut lacks_target = self.would_hide_effect(&self.steps[step]);
+                if aim_ms > 0 && leader.is_none() && self.steps[step].fault.wants_leader() {
+                    leader = Some(self.working_leader(step));
+                    lacks_target |= leader == Some(None);
+                }
                 let is_blocked = waited_ms < blocked_ms && self.is_blocked(&self.steps[step]);
-                if is_blocked || (waited_ms < aim_ms && !self.has_target(step)) {
+                if is_blocked || (waited_ms < aim_ms && lacks_target) {
                     return Ok(Status::Waits(now_ms + CHECK_MS));
                 }
+                self.leader = leader;
             }
             Action::SpareLeader => {
                 self.spared = self.run.leader(self.cluster, 0);
@@ -217,20 +224,12 @@ impl Nemesis<'_> {
         healing.any(|active| are_all_healing || active.kind.needs != Needs::Members)
     }
 
-    /// Whether the fault of a step would hit its aim now.
-    fn has_target(&mut self, number: usize) -> bool {
-        let step = &self.steps[number];
-        // A killed node would never show the effect of another fault, so a drawn fault waits until it does.
+    /// A killed node would never show the effect of another fault, so a drawn fault waits until it does.
+    fn would_hide_effect(&self, step: &Step) -> bool {
         let mut unconfirmed = self.active.iter().flat_map(|other| other.injection.unconfirmed());
-        let hides_effect = unconfirmed.any(|node| Others(&self.active, &[]).let_work(*node));
-        if hides_effect && step.line.is_none() && step.fault.traits().ends_nodes {
-            return false;
-        }
-        if step.fault.wants_leader() && self.leader.is_none() {
-            self.leader = self.working_leader(number).map(Some);
-            return self.leader.is_some();
-        }
-        true
+        unconfirmed.any(|node| Others(&self.active, &[]).let_work(*node))
+            && step.line.is_none()
+            && step.fault.traits().ends_nodes
     }
 
     fn working_leader(&mut self, number: usize) -> Option<NodeId> {

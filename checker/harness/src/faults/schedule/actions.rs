@@ -36,7 +36,7 @@ pub enum Action {
     EndRound,
 
     // The clock of the schedule stands still during these waits, so active faults stay active.
-    /// Waits for the event of a trigger.
+    /// Waits for the event of a trigger. An `AwaitWrites` must follow, which sets the clock back for both.
     AwaitTrigger(Trigger),
     /// Waits for [`Trigger::until_writes`].
     AwaitWrites(Trigger),
