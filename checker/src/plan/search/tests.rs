@@ -281,7 +281,7 @@ fn shell_command_for_the_leader_runs_only_where_faults_aim_at_it() {
         seeds.retain(|seed| seed.profile().finds_leader);
         distinct(&seeds, style)
     };
-    assert_eq!(asking(""), [String::from("long faults")].into());
+    assert_eq!(asking(""), ["long faults", "short"].map(String::from).into());
     assert!(asking("--nemesis partition:leader").contains("relay"));
 }
 

@@ -125,9 +125,7 @@ fn node_must_serve_unless_the_design_has_it_refuse() {
 #[test]
 fn each_node_is_killed_if_the_leader_is_unknown() {
     let mut policy = policy("kill");
-    policy.load =
-        policy_of("maelstrom --set program=/bin/cat --set durable=yes --nodes 3 --nemesis kill")
-            .load;
+    policy.load = policy_of("../scripts/calibration/quorum-unnamed.toml --nemesis kill").load;
     let kills =
         [1, 2, 3].map(|node| changed(fault("kill", "one"), |kill| kill.minority = vec![node]));
     assert_eq!(remedies(&policy, &kills[..2]), [test_of("kill:one", Some(3))]);
