@@ -83,6 +83,9 @@ pub struct SearchSeed {
     /// Whether each audit starts its own client programs. Before 0.6, it first tried those of the previous one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub renews_audit_clients: bool,
+    /// Whether the first fault waits for writes at several nodes. Before 0.7, it waited for one write.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub awaits_writers: bool,
 }
 
 impl Determinism {

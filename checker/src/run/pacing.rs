@@ -72,6 +72,9 @@ impl<'a> Pacing<'a> {
         if policy.awaits_first_write {
             let has_written = || recorder.keys_without_write(plan.keys).len() < plan.keys;
             self.recovery.wait_for(FIRST_WRITE_TIMEOUT, Duration::from_millis(1), has_written);
+            if plan.search.as_ref().is_some_and(|search| search.awaits_writers) {
+                self.recovery.await_writers();
+            }
             self.recovery.probe_unused_nodes();
         }
 

@@ -121,6 +121,16 @@ impl<'a> Recovery<'a> {
         !self.is_over()
     }
 
+    /// Waits until the load has shown whether several nodes accept writes. Only then must each accept the final ones.
+    pub fn await_writers(&self) {
+        const TIMEOUT: Duration = Duration::from_secs(2);
+        let writes_max = OPERATIONS_MIN * u64::from(self.context.plan.nodes);
+        self.wait_for(TIMEOUT, POLL_INTERVAL, || {
+            let seen = self.context.recorder.availability();
+            seen.had_several_writers || seen.had_refused_write || seen.writes.served >= writes_max
+        });
+    }
+
     /// Probes the nodes that the load has not reached yet. Only its behaviour before the first fault
     /// distinguishes a backup from a node that a fault has silenced.
     pub fn probe_unused_nodes(&self) {
