@@ -17,7 +17,7 @@ use crate::verdict::record::InjectedFault;
 /// A power loss that undoes nothing reports no effect, but has killed its nodes after this time.
 const POWER_LOSS_NS: u64 = 300_000_000;
 
-/// A fault that awaits progress lasts this long after its first write, because one write proves little.
+/// A fault that awaits progress lasts this long after writes resume, because one write proves little.
 const PROGRESS_NS_MIN: u64 = 1_000_000_000;
 
 /// The faults of a run so far.
@@ -152,7 +152,11 @@ impl<'a> FaultLog<'a> {
             return false;
         };
         let first_ns = self.recorder.writes_during(active.number).first_ok_ns;
-        first_ns.is_none_or(|first_ns| self.recorder.now_ns() < first_ns + PROGRESS_NS_MIN)
+        let now_ns = self.recorder.now_ns();
+        let latest =
+            self.gaps.long(now_ns, self.recorder).pop().filter(|gap| !gap.lost_nodes.is_empty());
+        let resumed_ns = latest.map_or(0, |gap| gap.time_ns.end);
+        first_ns.is_none_or(|first_ns| now_ns < first_ns.max(resumed_ns) + PROGRESS_NS_MIN)
             || self.gaps.open(self.recorder).is_some()
     }
 
