@@ -42,7 +42,7 @@ const ALL: &[(Model, &str, &[&str])] = &[
     (Model::Weak(Weak::SetFinal), "A set of which only the last read counts", Weak::SetFinal.aliases()),
     (Model::Weak(Weak::Broadcast), "Broadcast messages, and read all of them in the end", &[]),
     (Model::Weak(Weak::TotalQueue), "A queue from which all elements come out, in any order", Weak::TotalQueue.aliases()),
-    (Model::Weak(Weak::AtLeastOnce), "The same, but a dequeue with an unknown outcome may have taken one", &[]),
+    (Model::Weak(Weak::AtLeastOnce), "The same, but an indeterminate dequeue may have taken one", &[]),
     (Model::Weak(Weak::CounterBounds), "A counter whose reads are within the bounds of the adds", Weak::CounterBounds.aliases()),
     (Model::Weak(Weak::PnCounter), "A counter of which only the final reads count", Weak::PnCounter.aliases()),
     (Model::Weak(Weak::UniqueIds), "Generate ids that all differ", &[]),

@@ -117,8 +117,7 @@ pub fn explain(out: &mut impl Write, checked: &CheckedFile<'_>) -> io::Result<()
 /// Prints one violation for each of the first causes, and the number of further violations.
 fn write_violations(out: &mut impl Write, checked: &CheckedFile<'_>) -> io::Result<()> {
     let (shown, more) = checked.violations().shown();
-    let width = terminal_size::terminal_size_of(io::stdout());
-    let columns = width.map_or(COLUMNS, |(width, _)| usize::from(width.0).max(60));
+    let columns = crate::output::columns().map_or(COLUMNS, |columns| columns.max(60));
     for (index, violation) in shown.iter().enumerate() {
         match &violation.text {
             Some(text) => write_paragraph(out, text)?,

@@ -11,8 +11,8 @@ use quorate_terminal::{counted, stdio};
 
 use super::faults::{check_aim, check_aim_of_own_kind};
 use super::typed;
-use crate::faults::written::{self, LineError, WrittenSchedule};
-use crate::faults::{Aim, Kind, Needs, Target, kinds};
+use crate::faults::written::{self, LineError, Vocabulary, WrittenSchedule};
+use crate::faults::{Aim, Clock, Condition, DirectiveKind, Kind, Needs, Target, kinds};
 use crate::plan::System;
 
 const SIZE_BYTES_MAX: u64 = 1 << 20;
@@ -59,7 +59,7 @@ pub(super) fn pipeline(path: &Path, text: &str) -> Option<String> {
     Some(format!(r"printf '%s\n' {} |", lines.join(" ")))
 }
 
-pub(super) fn parse(text: &str, system: &System) -> Result<WrittenSchedule, String> {
+pub(super) fn parse(text: &str, system: &System, clock: Clock) -> Result<WrittenSchedule, String> {
     let words = match &system.running {
         Some(cluster) => cluster.faults.words(),
         None => {
@@ -84,8 +84,8 @@ pub(super) fn parse(text: &str, system: &System) -> Result<WrittenSchedule, Stri
         return Err(LineError { line, message }.to_string());
     }
 
-    let schedule =
-        WrittenSchedule::parse(text, &words, &system.roles()).map_err(|error| error.to_string())?;
+    let vocabulary = Vocabulary { kinds: words, roles: system.roles(), clock };
+    let schedule = WrittenSchedule::parse(text, &vocabulary).map_err(|error| error.to_string())?;
     check(&schedule, system).map_err(|error| error.to_string())?;
     Ok(schedule)
 }
@@ -99,6 +99,24 @@ fn check(schedule: &WrittenSchedule, system: &System) -> Result<(), LineError> {
     if let (Some(source), None) = (&system.description, &system.running) {
         own = source.own_kinds();
         exclusive.extend(own.iter().filter(|kind| source.fault_restarts(**kind)));
+    }
+
+    for directive in schedule.directives() {
+        let message = match (&directive.kind, directive.condition()) {
+            (_, Some(Condition::SameLeader { .. })) if !finds_leader => String::from(
+                "the checker cannot find the leader; add the field `leader` to the description or the file of --faults, or expect writes",
+            ),
+            (DirectiveKind::Free { nodes, .. }, _)
+                if nodes.iter().any(|node| ids.iter().all(|id| id.0 != *node)) =>
+            {
+                format!(
+                    "there is no such node; name one of {}",
+                    Vec::from_iter(ids.iter().map(ToString::to_string)).join(", ")
+                )
+            }
+            _ => continue,
+        };
+        return Err(LineError { line: directive.line, message });
     }
 
     let mut damaged = BTreeSet::new();

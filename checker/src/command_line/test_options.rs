@@ -13,6 +13,7 @@ use super::running_cluster::{self, RunningClusterLine};
 use super::schedule;
 use super::{load, typed, unusable};
 use crate::described::Source;
+use crate::faults::Clock;
 use crate::faults::written;
 use crate::plan::{BudgetOption, Determinism, Faults, Load, Mode, SeedCommand, System, Test};
 use crate::run::deterministic::{clean_values, named_values};
@@ -224,8 +225,11 @@ impl TestOptions {
 
     fn faults(&self, system: &System) -> Result<Faults, String> {
         if let Some(text) = &self.schedule {
+            let sets_monotonic =
+                self.deterministic.as_ref().is_some_and(|mode| mode.sets_monotonic_clock);
+            let clock = if sets_monotonic { Clock::Monotonic } else { system.profile().clock };
             return Ok(Faults::of_schedule(
-                schedule::parse(text, system)?,
+                schedule::parse(text, system, clock)?,
                 self.schedule_name.clone(),
             ));
         }

@@ -35,6 +35,7 @@ pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> String {
         Fact::Alarm { line, .. } => words(line),
         Fact::AssertionFailed { assertion, .. } => assertion.id.clone(),
         Fact::TestCommandFailed { name, .. } => name.clone(),
+        Fact::ExpectationFailed(observation) => observation.condition.subject(),
         _ => String::new(),
     };
     format!("{} {detail}", rule.name).trim_end().to_string()

@@ -1,4 +1,4 @@
-//! Writes `record.json` and `results.json`.
+//! Writes `record.json`, `results.json` and `schedule.txt`.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
-use crate::storage::{Calls, Results, StoredFinding};
+use crate::storage::{Calls, Expectation, Results, StoredFinding};
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding};
 
@@ -55,6 +55,14 @@ impl Output<'_> {
             replicas_compared: record.has(&Fact::ReplicasCompared),
             faults: record.fault_records(),
             final_restarts: Some(restarts.collect()),
+            expectations: record
+                .load
+                .observations
+                .iter()
+                .filter(|one| one.condition.is_expectation())
+                .map(Expectation::of)
+                .collect(),
+            narration: record.narration.clone(),
             outages: self.outages(),
             assertions: record.assertions.clone(),
             commands: record.commands.clone(),
@@ -95,6 +103,7 @@ impl Output<'_> {
         if let Some(messages) = record.messages {
             maelstrom::write_files(self, results, messages)?;
         }
+        dir.write_schedule(&self.schedule_text())?;
         dir.write_record(&json!({ "policy": policy, "record": record }))
     }
 
@@ -112,6 +121,7 @@ impl Output<'_> {
                     | Fact::WritesStalled { since_ns, .. }
                     | Fact::LinksCongested { since_ns, .. },
                 ) => Some(*since_ns),
+                Evidence::Fact(Fact::ExpectationFailed(observation)) => Some(observation.from_ns),
                 _ => None,
             },
             text: self.sentence(finding),

@@ -22,17 +22,20 @@ mod maelstrom;
 mod progress;
 mod reasons;
 mod running_cluster;
+mod schedule;
 mod sentences;
 mod status_line;
 #[cfg(test)]
 mod tests;
 mod text;
+mod width;
 
 pub(crate) use causes::{KINDS_OF_LOSS, LOST_DATA, cause_so_far};
 pub(crate) use colour::{coloured, with_colour};
 pub(crate) use introduction::{introduction, search_introduction};
 pub(crate) use running_cluster::{announce_own_data, clean_command, not_tested};
 pub(crate) use status_line::{StatusLine, load_state};
+pub(crate) use width::{columns, fits, folded, folded_narration};
 
 /// A run with its outcome.
 pub(crate) struct Output<'a> {

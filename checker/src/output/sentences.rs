@@ -127,6 +127,7 @@ impl Output<'_> {
                     self.environment_hint(name)
                 )
             }
+            Fact::ExpectationFailed(observation) => observation.to_string(),
             Fact::TestCommandMisspelt { name, prefix } => format!(
                 "the command {name} never runs; start its name with {prefix}, or with helper_ if it is not a check"
             ),

@@ -60,7 +60,7 @@ pub(crate) fn load_state(recorder: &Recorder, first: Option<&str>) -> String {
     let availability = recorder.availability();
     let normal = availability.mismatches() + availability.redirects();
     format!(
-        "{} answered · {} refused · {} with an unknown outcome · {}{}",
+        "{} answered · {} refused · {} indeterminate · {}{}",
         counts.ok.sum() + normal,
         counts.failed.saturating_sub(normal),
         counts.indeterminate,

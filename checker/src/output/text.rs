@@ -6,13 +6,14 @@ use std::io::{self, Write};
 use quorate_terminal::printable::printable;
 use quorate_terminal::{counted, quoted};
 
-use super::{Output, disks, maelstrom, seconds};
+use super::{Output, disks, fits, folded, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
-use crate::faults::Kind;
+use crate::faults::{Directive, Kind};
 use crate::load::Tally;
 use crate::nodes::CommandKind;
 use crate::nodes::subject::Serving;
 use crate::verdict::Verdict;
+use crate::verdict::observation::Outcome;
 use crate::verdict::record::{CommandRecord, Fact, InjectedFault};
 
 /// Shorter outages are not worth a line.
@@ -36,16 +37,16 @@ impl Output<'_> {
                 checked.took.as_millis()
             );
         }
-        text += "\n";
+        text = folded(&text, 2) + "\n";
         if outcome.verdict == Verdict::Valid {
             return text;
         }
 
         let same =
             if plan.deterministic.is_some() { "run" } else { "operations at the same times" };
-        text += &format!("  replay: {}  # the same {same}\n", self.replay);
+        text += &commented(format!("  replay: {}", self.replay), &format!("the same {same}"));
         if plan.follows_from_seed() {
-            text += &format!("  again: {}  # a new run of the same test\n", plan.command);
+            text += &commented(format!("  again: {}", plan.command), "a new run of the same test");
         }
         text
     }
@@ -55,16 +56,9 @@ impl Output<'_> {
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;
             write!(out, "{}", self.lines_of_causes())?;
-            if self.policy.has_client {
-                self.write_operations(out, checked)?;
-            }
-            self.write_commands(out)?;
-            self.write_assertions(out)?;
-            if !self.record.ignored.is_empty() {
-                writeln!(out, "  ignored: {}", printable(&self.record.ignored.join(", ")))?;
-            }
-            self.write_faults(out)?;
-            self.write_coverage(out)?;
+            let mut counts = Vec::new();
+            self.write_counts(&mut counts, checked)?;
+            write!(out, "{}", folded(&String::from_utf8_lossy(&counts), 4))?;
             self.write_running_cluster(out)?;
             self.write_paths(out)
         };
@@ -73,10 +67,40 @@ impl Output<'_> {
         String::from_utf8(text).expect("only text is written")
     }
 
+    fn write_counts(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
+        if self.policy.has_client {
+            self.write_operations(out, checked)?;
+        }
+        self.write_expectations(out)?;
+        self.write_commands(out)?;
+        self.write_assertions(out)?;
+        if !self.record.ignored.is_empty() {
+            writeln!(out, "  ignored: {}", printable(&self.record.ignored.join(", ")))?;
+        }
+        self.write_faults(out)?;
+        self.write_coverage(out)
+    }
+
+    fn write_expectations(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let conditions = self.plan.directives.iter().filter_map(Directive::condition);
+        let all = conditions.filter(|condition| condition.is_expectation()).count();
+        if all == 0 {
+            return Ok(());
+        }
+        let held = self
+            .record
+            .load
+            .observations
+            .iter()
+            .filter(|one| one.condition.is_expectation() && one.outcome == Outcome::Held);
+        writeln!(out, "  expectations: {} of {all} held", held.count())
+    }
+
     fn write_reasons(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
         for reason in self.reasons().iter().map(String::as_str).chain(self.overload()) {
-            let lines = Vec::from_iter(reason.lines().map(printable));
-            writeln!(out, "  {}", lines.join("\n    "))?;
+            let mut lines = reason.lines().map(printable);
+            writeln!(out, "{}", folded(&format!("  {}", lines.next().unwrap_or_default()), 4))?;
+            lines.try_for_each(|line| writeln!(out, "    {line}"))?;
         }
         if self.record.has(&Fact::NodesFrozen) {
             writeln!(out, "  stopped at the first violation")?;
@@ -135,7 +159,7 @@ impl Output<'_> {
         if refusals > 0 {
             parts.push(format!("{refusals} refused"));
         }
-        parts.push(format!("{} with an unknown outcome", totals.indeterminate));
+        parts.push(format!("{} indeterminate", totals.indeterminate));
         parts.join(", ")
     }
 
@@ -286,6 +310,12 @@ impl Output<'_> {
         let functions = self.plan.all_functions();
         Vec::from_iter(functions.iter().map(|name| format!("{} {name}", ok.of(name)))).join(", ")
     }
+}
+
+/// A command is never folded, because users copy it.
+fn commented(command: String, comment: &str) -> String {
+    let line = format!("{command}  # {comment}\n");
+    if fits(&line) { line } else { command + "\n" }
 }
 
 /// What the sum of the effects of these faults counts.

@@ -5,11 +5,14 @@ use std::ops::Range;
 use super::Plan;
 use crate::described::Source;
 use crate::faults::Action::{self, At, Await, SetClock};
-use crate::faults::{FaultRequest, Schedule, Step, Wait};
+use crate::faults::{Directive, FaultRequest, Schedule, Step, Wait};
 
 impl Plan {
     /// The actions until the time limit.
     pub(crate) fn actions(&self) -> Vec<Action> {
+        if self.has_written_schedule {
+            return self.written_actions();
+        }
         let mut actions = vec![SetClock(0)];
         let mut first = 0;
         for round in self.schedule.steps.chunk_by(|one, next| self.share_round(one, next)) {
@@ -27,8 +30,8 @@ impl Plan {
             }
 
             actions.push(SetClock(step.at_ms));
-            actions.extend(self.round(&self.schedule, first..first + round.len()));
-            if self.search.is_some() || self.has_written_schedule {
+            actions.extend(self.round(&self.schedule, first..first + round.len(), &[]));
+            if self.search.is_some() {
                 actions.extend(round.iter().map(|step| step.heal_ms).max().map(SetClock));
             }
             first += round.len();
@@ -37,13 +40,51 @@ impl Plan {
         actions
     }
 
-    /// As [`Schedule::round`], but the user's commands pause for each fault if they must.
-    pub(crate) fn round(&self, schedule: &Schedule, mut steps: Range<usize>) -> Vec<Action> {
-        if !self.system.as_ref().is_some_and(Source::delays_faults) {
-            return schedule.round(steps, &self.heal_lines);
+    fn written_actions(&self) -> Vec<Action> {
+        let Plan { schedule, directives, .. } = self;
+        let mut actions = vec![SetClock(0)];
+        let times_ms = schedule.steps.iter().map(|step| step.at_ms);
+        if let Some(first_ms) =
+            times_ms.chain(directives.iter().map(|directive| directive.at_ms)).min()
+        {
+            actions.extend([At(first_ms), Await(Wait::Service), SetClock(first_ms)]);
+            actions.extend(self.round(schedule, 0..schedule.steps.len(), directives));
+            actions.push(SetClock(schedule.last_line_ms(directives)));
         }
+        actions.push(At(self.time_limit_ms));
+        actions
+    }
+
+    /// As [`Schedule::round`], but the user's commands pause for each fault if they must.
+    pub(crate) fn round(
+        &self,
+        schedule: &Schedule,
+        mut steps: Range<usize>,
+        mut directives: &[Directive],
+    ) -> Vec<Action> {
+        if !self.system.as_ref().is_some_and(Source::delays_faults) {
+            return schedule.round(steps, &self.heal_lines, directives);
+        }
+        let mut take_until = |place: (u64, u32)| {
+            let count =
+                directives.partition_point(|directive| (directive.at_ms, directive.line) <= place);
+            directives.split_off(..count).unwrap_or_default()
+        };
+        let without_faults =
+            |directives: &[Directive]| match (directives.first(), directives.last()) {
+                (Some(first), Some(last)) => [
+                    vec![At(first.at_ms)],
+                    schedule.round(0..0, &self.heal_lines, directives),
+                    vec![SetClock(last.end_ms())],
+                ]
+                .concat(),
+                _ => Vec::new(),
+            };
+
         let mut actions = Vec::new();
         while let Some(first) = steps.next() {
+            let Step { at_ms, line, .. } = schedule.steps[first];
+            actions.extend(without_faults(take_until((at_ms, line.map_or(0, |line| line.number)))));
             let mut end = schedule.steps[first].end(&self.heal_lines);
             // Written faults that overlap share one pause.
             while let Some(step) = schedule.steps[steps.clone()].first()
@@ -52,10 +93,11 @@ impl Plan {
                 end = end.max(step.end(&self.heal_lines));
                 steps.start += 1;
             }
-            actions.extend([At(schedule.steps[first].at_ms), Await(Wait::CommandsPaused)]);
-            actions.extend(schedule.round(first..steps.start, &self.heal_lines));
+            actions.extend([At(at_ms), Await(Wait::CommandsPaused)]);
+            actions.extend(schedule.round(first..steps.start, &self.heal_lines, take_until(end)));
             actions.extend([SetClock(end.0), Await(Wait::CommandsResumed)]);
         }
+        actions.extend(without_faults(directives));
         actions
     }
 
@@ -80,7 +122,7 @@ impl Plan {
     fn share_round(&self, one: &Step, next: &Step) -> bool {
         match &self.search {
             Some(search) => !search.calms_ms.iter().any(|ms| one.at_ms < *ms && *ms <= next.at_ms),
-            None => self.has_written_schedule || !(self.is_targeted(one) || self.is_targeted(next)),
+            None => !(self.is_targeted(one) || self.is_targeted(next)),
         }
     }
 
@@ -88,7 +130,6 @@ impl Plan {
     fn waits_before(&self, step: &Step, is_first: bool) -> Vec<Action> {
         let is_targeted = self.search.is_none() && self.is_targeted(step);
         match self.search {
-            _ if self.has_written_schedule => vec![Await(Wait::Service)],
             _ if is_first && !is_targeted => Vec::new(),
             Some(_) if self.has_storm() => vec![Await(Wait::Calm), Await(Wait::MessagesWatched)],
             Some(_) => vec![Await(Wait::Calm)],

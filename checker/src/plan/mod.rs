@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::described::Source;
 use crate::error::Error;
-use crate::faults::{FaultRequest, HealLines, Kind, Schedule};
+use crate::faults::{Directive, FaultRequest, HealLines, Kind, Schedule};
 use crate::nodes::CrashSelection;
 use crate::transactions::Level;
 use crate::workloads::{Phases, Workload};
@@ -110,6 +110,8 @@ pub struct Plan {
     pub schedule: Schedule,
     #[serde(default, skip_serializing_if = "is_default")]
     pub heal_lines: HealLines,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub directives: Vec<Directive>,
     /// The crash that confirms what a copy of a disk has shown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub final_crash: Option<FinalCrash>,

@@ -99,6 +99,9 @@ pub(crate) struct LoadRequirements {
     /// Of a written schedule: the lines of its steps. Each must have an effect, and no fault is added.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub written_lines: Option<Vec<u32>>,
+    /// Its lines with conditions. Each must be decided.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub observed_lines: Vec<u32>,
     /// Whether any kind of fault was requested, even if the schedule has none.
     pub wants_faults: bool,
     /// The kinds that the user has not named: the default ones, or those of `all`.
@@ -286,6 +289,11 @@ impl LoadRequirements {
             survivable: plan.survivable(aimed.chain(named).collect()),
             claims,
             written_lines: plan.has_written_schedule.then(|| lines.collect()),
+            observed_lines: plan
+                .directives
+                .iter()
+                .filter_map(|directive| directive.condition().and(Some(directive.line)))
+                .collect(),
             wants_faults: !plan.nemesis.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),

@@ -90,6 +90,15 @@ impl Plan {
         self.schedule = schedule;
     }
 
+    /// What the slow links and disks of a written schedule may add to one operation.
+    pub(crate) fn written_latency(&self) -> Duration {
+        // A connection, a redirect, the request and its replication each take a round trip.
+        const DELAYS_PER_OPERATION: u64 = 8;
+        let written = self.schedule.steps.iter().filter(|step| step.line.is_some());
+        let longest_ms = written.map(|step| step.fault.latency_ms()).max().unwrap_or(0);
+        Duration::from_millis(DELAYS_PER_OPERATION * longest_ms)
+    }
+
     /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.
     pub(crate) fn is_new_search_seed(&self) -> bool {
         self.search.is_some() && self.is_new() && self.original.repeats.is_none()

@@ -1,7 +1,7 @@
 //! Makes smaller plans from that of a run. The faults of a plan are numbered from 0, without the steps that
 //! only wait.
 
-use crate::faults::{GAP_MS, Schedule, Step, Trigger};
+use crate::faults::{Condition, GAP_MS, Schedule, Step, Trigger};
 use crate::nodes::CrashHit;
 use crate::plan::Plan;
 use crate::verdict::record::LoadRecord;
@@ -40,14 +40,20 @@ pub(crate) fn as_happened(plan: &Plan, load: &LoadRecord) -> Plan {
 pub(crate) fn without(plan: &Plan, removed: &[usize]) -> Plan {
     let mut steps = Vec::new();
     let mut numbers = 0..;
+    let mut directives = plan.directives.clone();
     for step in &plan.schedule.steps {
         if step.has_effect() && numbers.next().is_some_and(|number| removed.contains(&number)) {
             steps.extend(without_effect(step));
+            // Without its fault, any system would fail such a line.
+            directives.retain(|directive| {
+                directive.condition().is_none_or(Condition::depends_on_speed)
+                    || !(step.at_ms..step.heal_ms).contains(&directive.at_ms)
+            });
         } else {
             steps.push(step.clone());
         }
     }
-    let mut plan = plan.clone();
+    let mut plan = Plan { directives, ..plan.clone() };
     plan.set_schedule(Schedule { steps });
     plan
 }
@@ -106,13 +112,15 @@ pub(crate) fn trim_end(plan: &mut Plan) {
     let faults = plan.schedule.faults().filter(|step| !is_background(step));
     let Some(healed_ms) = faults.map(|step| step.heal_ms).max() else { return };
     plan.schedule.steps.retain(|step| step.has_effect() || step.at_ms <= healed_ms);
-    end_at(plan, healed_ms + MARGIN_MS + failover_ms(plan));
+    let last_ms = plan.directives.last().map_or(healed_ms, |last| last.end_ms().max(healed_ms));
+    end_at(plan, last_ms + MARGIN_MS + failover_ms(plan));
 }
 
 /// Leaves out the load and the waits before the first fault, but for the time in which a leader shows.
 pub(crate) fn trim_start(plan: &mut Plan) {
     let first = plan.schedule.faults().find(|step| !is_background(step));
     let Some(first_ms) = first.map(|step| step.at_ms) else { return };
+    let first_ms = plan.directives.first().map_or(first_ms, |first| first.at_ms.min(first_ms));
     let skipped_ms = first_ms.saturating_sub(MARGIN_MS.max(failover_ms(plan)));
     let earlier = |time_ms: &mut u64| *time_ms = time_ms.saturating_sub(skipped_ms);
 
@@ -127,6 +135,7 @@ pub(crate) fn trim_start(plan: &mut Plan) {
     plan.set_schedule(Schedule { steps });
 
     plan.time_limit_ms = plan.time_limit_ms.saturating_sub(skipped_ms).max(MARGIN_MS);
+    plan.directives.iter_mut().for_each(|directive| earlier(&mut directive.at_ms));
     earlier(&mut plan.targeted_ms.start);
     earlier(&mut plan.targeted_ms.end);
     if let Some(from_ms) = &mut plan.sweep_from_ms {
@@ -151,6 +160,9 @@ pub(crate) fn duration_ms(plan: &Plan) -> u64 {
 fn end_at(plan: &mut Plan, end_ms: u64) {
     let mut steps = std::mem::take(&mut plan.schedule.steps);
     steps.retain(|step| step.at_ms < end_ms);
+    plan.directives.retain(|directive| directive.at_ms < end_ms);
+    // An expectation keeps its faults until its end.
+    let end_ms = plan.directives.last().map_or(end_ms, |last| last.end_ms().max(end_ms));
     for step in &mut steps {
         step.heal_ms = step.heal_ms.min(end_ms);
     }

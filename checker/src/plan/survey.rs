@@ -27,6 +27,7 @@ pub(super) fn reduced(outline: Plan) -> Plan {
         background_bytes_max: None,
         has_one_ending: false,
         has_written_schedule: false,
+        directives: Vec::new(),
         stop_at_first: false,
         ends_at_violation: false,
         search: None,

@@ -153,6 +153,7 @@ impl Test {
             plan.has_written_schedule = true;
             (plan.schedule, plan.time_limit_ms) = written.steps(&plan.script());
             plan.heal_lines = written.heal_lines();
+            plan.directives = written.directives();
         }
         plan
     }

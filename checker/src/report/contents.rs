@@ -40,6 +40,7 @@ pub(super) struct Contents<'a> {
     /// Whether the files with the bytes of messages lie beside the report.
     pub has_capture: bool,
     pub has_journal: bool,
+    pub has_schedule: bool,
     pub logs: Vec<Log>,
 }
 
@@ -75,6 +76,7 @@ impl Contents<'_> {
             readings,
             stops,
             has_journal: dir.join("nodes").join(quorate_systems::maelstrom::journal::FILE).exists(),
+            has_schedule: dir.join(storage::SCHEDULE).exists(),
             has_capture: dir.join(crate::capture::FILE).exists(),
             logs: logs::read(dir, &test.ids(), started_at)?,
             functions,

@@ -14,7 +14,7 @@ use crate::load::{
     FaultRecord,
 };
 use crate::plan::Plan;
-use crate::storage::Error;
+use crate::storage::{Error, Expectation};
 
 /// Returns JSON in which `<` is escaped as `\u003c`. It can only occur in strings.
 pub(super) fn inert(value: &impl Serialize) -> String {
@@ -35,6 +35,7 @@ pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
         offending: offending.and_then(|index| selection.place(index)),
         violation_us: violations.first().map(|one| one.to_ns / 1_000),
         faults: results.faults.iter().map(Band::of).collect(),
+        expectations: &results.expectations,
         rates: &contents.rates,
         leaders: &contents.leaders,
     };
@@ -55,6 +56,8 @@ struct Run<'a> {
     /// The time at which the first violation becomes apparent.
     violation_us: Option<u64>,
     faults: Vec<Band<'a>>,
+    /// Their times are nanoseconds.
+    expectations: &'a [Expectation],
     rates: &'a Rates,
     leaders: &'a Leaders,
 }

@@ -192,7 +192,7 @@ impl OperationTexts {
             "cas" => format!("{name} {key} {} {}", word(&argument[0]), word(&argument[1])),
             _ => format!("{name} {key} {}", word(argument)),
         };
-        let Some(at) = span.completed_at else { return Ok((call, String::from("no reply"))) };
+        let Some(at) = span.completed_at else { return Ok((call, String::from("indeterminate"))) };
         let completed = self.line(at)?;
         let error = &completed["error"];
         let has_result = matches!(name, "read" | "dequeue") || completed["value"][1] != *argument;
@@ -271,7 +271,7 @@ mod tests {
             [
                 ("read k", "\"x y\""),
                 ("cas k a nil", "mismatch, found b"),
-                ("write k c", "no reply"),
+                ("write k c", "indeterminate"),
                 ("write k d", "indeterminate: no reply"),
             ]
         );

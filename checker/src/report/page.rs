@@ -22,6 +22,7 @@ use crate::verdict::Verdict;
 
 /// Maximum number of faults in the table; `results.json` has all.
 const FAULTS_MAX: usize = 500;
+const NARRATED_MAX: usize = 2_000;
 
 const STYLE: [&str; 3] =
     [include_str!("vendor/uPlot.min.css"), template::STYLE, include_str!("page/timeline.css")];
@@ -88,6 +89,10 @@ impl Contents<'_> {
             has_journal => self.has_journal,
             reading_interval_ns => leaders.interval_us * 1_000,
             follows_from_seed => test.follows_from_seed(),
+            has_schedule => self.has_schedule,
+            expectations => Serde(&results.expectations),
+            narration => Serde(&results.narration[..results.narration.len().min(NARRATED_MAX)]),
+            narration_more => results.narration.len().saturating_sub(NARRATED_MAX),
             commands => Serde(&results.commands),
             has_client => test.workload.has_clients(),
             assertions => Serde(&results.assertions),

@@ -29,13 +29,13 @@ pub(super) fn of(faults: &[FaultRecord], end_ns: u64) -> Vec<Stop> {
             stops.extend(of_old_text(fault, healed_ns));
             continue;
         };
-        for (at, Phase { from_ns, effect }) in struck.phases.iter().enumerate() {
+        for (at, Phase { from_ns, nodes, effect }) in struck.phases.iter().enumerate() {
             let Some(state) = effect.state.filter(|state| *state != FaultyState::Slowed) else {
                 continue;
             };
             let to_ns = struck.phases.get(at + 1).map_or(healed_ns, |next| next.from_ns);
             let is_pause = state == FaultyState::Paused;
-            stops.extend(struck.nodes.iter().map(|&node| Stop {
+            stops.extend(nodes.as_ref().unwrap_or(&struck.nodes).iter().map(|&node| Stop {
                 node,
                 from_ns: *from_ns,
                 to_ns,

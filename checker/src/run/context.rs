@@ -41,8 +41,7 @@ pub(super) struct RunContext<'a> {
     pub sizes: &'a Arc<Sizes>,
     pub digests: &'a Arc<Mutex<Digests>>,
     pub accepted_exits: &'a Mutex<AcceptedExits>,
-    /// Present for a written schedule.
-    pub narrator: Option<&'a Narrator>,
+    pub narrator: &'a Narrator,
     pub leaders: &'a Arc<Leaders>,
     /// See [`RunContext::add_failure`].
     pub has_failure: &'a AtomicBool,

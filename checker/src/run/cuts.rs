@@ -1,12 +1,7 @@
 //! Names the targets of a fault: its nodes, and which nodes it cuts off from which.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use crate::faults::Roles;
+use crate::faults::{Aim, Roles, Sides, node_names};
 use crate::verdict::record::InjectedFault;
-
-/// Pairs of a sender and a receiver.
-type Cuts = BTreeSet<(u16, u16)>;
 
 /// A fault with its present targets: `kill one: n1 (db)`.
 pub(super) fn full_name(injected: &InjectedFault, roles: &Roles) -> String {
@@ -17,8 +12,9 @@ pub(super) fn full_name(injected: &InjectedFault, roles: &Roles) -> String {
 
 /// The same without targets that only repeat its aim.
 pub(super) fn short_name(injected: &InjectedFault, roles: &Roles) -> String {
-    let aim = injected.fault.aim().map(|aim| aim.to_string().replace('|', "cut off from"));
-    if aim == Some(targets(injected)) {
+    let aim = injected.fault.aim().map(|aim| aim.to_string()).unwrap_or_default();
+    let is_plain = matches!(injected.fault.aim(), Some(Aim::Named(named)) if named.has_sides() && !named.needs_leader() && !named.is_of_role());
+    if aim == targets(injected) || (is_plain && !injected.has_missed) {
         injected.fault.to_string()
     } else {
         full_name(injected, roles)
@@ -27,11 +23,16 @@ pub(super) fn short_name(injected: &InjectedFault, roles: &Roles) -> String {
 
 /// As in `n1 n2`, or `n1 cut off from n2 n3`.
 pub(super) fn targets(injected: &InjectedFault) -> String {
+    if let Some(struck) = injected.record.struck.as_ref().filter(|struck| !struck.links.is_empty())
+    {
+        let all = Sides::of(&struck.links, &struck.nodes);
+        return Vec::from_iter(all.iter().map(|sides| sides.join("|", "to"))).join("; ");
+    }
     match injected.effect() {
         Some((nodes, effect)) if injected.fault.isolates() && !effect.cut.is_empty() => {
-            describe(nodes, effect.cut.iter().copied().collect())
+            describe(nodes, effect.cut.clone())
         }
-        Some((nodes, _)) if !nodes.is_empty() => names(nodes),
+        Some((nodes, _)) if !nodes.is_empty() => node_names(nodes),
         _ if injected.fault.wants_leader() && !injected.found_leader => {
             String::from("no node leads")
         }
@@ -40,39 +41,15 @@ pub(super) fn targets(injected: &InjectedFault) -> String {
 }
 
 /// Describes the cut links between nodes. `first`: the nodes to name first, if there is a choice.
-fn describe(first: &[u16], cuts: Cuts) -> String {
-    let (mut both_ways, mut one_way): (Cuts, Cuts) =
-        cuts.iter().partition(|(from, to)| cuts.contains(&(*to, *from)));
-    let mut parts = Vec::new();
-    for (cuts, words) in [(&mut both_ways, "cut off from"), (&mut one_way, "cannot send to")] {
-        while let Some((senders, receivers)) = widest(first, cuts) {
-            let is_named = |from, to| senders.contains(from) && receivers.contains(to);
-            let kept = cuts.iter().filter(|(from, to)| !is_named(from, to) && !is_named(to, from));
-            *cuts = kept.copied().collect();
-            parts.push(format!("{} {words} {}", names(&senders), names(&receivers)));
-        }
-    }
-    parts.join("; ")
-}
-
-/// Returns the most receivers that one sender has in `cuts`, after all senders that have the same
-/// ones. `None` if there are no cuts.
-fn widest(first: &[u16], cuts: &Cuts) -> Option<(Vec<u16>, Vec<u16>)> {
-    let mut receivers: BTreeMap<u16, Vec<u16>> = BTreeMap::new();
-    cuts.iter().for_each(|(from, to)| receivers.entry(*from).or_default().push(*to));
-    let all = first.iter().chain(receivers.keys()).filter_map(|node| receivers.get(node));
-    // Of equal ones, this returns the last.
-    let most = all.rev().max_by_key(|nodes| nodes.len())?;
-    let senders = receivers.iter().filter(|(_, nodes)| *nodes == most);
-    Some((senders.map(|(node, _)| *node).collect(), most.clone()))
-}
-
-fn names(nodes: &[u16]) -> String {
-    nodes.iter().map(|node| format!("n{node}")).collect::<Vec<String>>().join(" ")
+fn describe(first: &[u16], cuts: Vec<(u16, u16)>) -> String {
+    let all = Sides::of(&cuts, first);
+    Vec::from_iter(all.iter().map(|sides| sides.join("cut off from", "cannot send to"))).join("; ")
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use quorate_client::wire::NodeId;
 
     use super::*;

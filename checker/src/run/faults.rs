@@ -8,7 +8,9 @@ use super::cuts;
 use super::damage::Damage;
 use super::narrator::Narrator;
 use super::write_gaps::WriteGaps;
-use crate::faults::{Blocked, Effect, Event, EventKind, FaultyState, Idle, Phase, Step, Struck};
+use crate::faults::{
+    Blocked, Effect, Event, EventKind, FaultyState, Idle, Phase, Step, Struck, node_names,
+};
 use crate::load::{FaultRecord, Recorder, Tally};
 use crate::plan::{Plan, Policy};
 use crate::proxy::Triggered;
@@ -93,11 +95,21 @@ impl<'a> FaultLog<'a> {
     pub fn record(&mut self, Event { step, kind, .. }: Event, planned: &Step, effect: Effect) {
         match kind {
             EventKind::Started { nodes, links, leader } => {
+                let mut named_links = Vec::new();
+                if planned.fault.has_sides() && !planned.fault.isolates() {
+                    named_links.extend(
+                        links
+                            .iter()
+                            .filter_map(|link| link.nodes())
+                            .map(|(from, to)| (from.0, to.0)),
+                    );
+                }
                 let struck = Struck {
+                    links: named_links,
                     name: planned.fault.name(),
                     nodes: nodes.iter().map(|node| node.0).collect(),
                     leader: leader.map(|node| node.0),
-                    phases: vec![Phase { from_ns: 0, effect }],
+                    phases: vec![Phase { from_ns: 0, nodes: None, effect }],
                 };
                 let mut aimed = planned.clone();
                 aimed.order.retain(|node| !nodes.contains(node));
@@ -128,7 +140,8 @@ impl<'a> FaultLog<'a> {
         }
         let from_ns = self.recorder.now_ns();
         let struck = self.fault(step).record.struck.get_or_insert_default();
-        struck.phases.push(Phase { from_ns, effect });
+        let nodes = struck.phases.last().and_then(|phase| phase.nodes.clone());
+        struck.phases.push(Phase { from_ns, nodes, effect });
         self.update_gaps(from_ns);
 
         let injected = &self.started[&self.active[&step].number];
@@ -137,6 +150,32 @@ impl<'a> FaultLog<'a> {
             self.recorder.note(&text);
             self.narrate(from_ns, text, had_majority);
         }
+    }
+
+    /// Starts a phase of an active fault without these nodes and their links.
+    pub fn free(&mut self, step: usize, freed: &[u16]) {
+        let had_majority = self.has_majority();
+        let blocked = &mut self.active_mut(step).blocked;
+        blocked.nodes.retain(|node| !freed.contains(&node.0));
+        blocked.links.retain(|link| !freed.iter().any(|node| link.has_end(NodeId(*node))));
+
+        let from_ns = self.recorder.now_ns();
+        let injected = self.fault(step);
+        let text = format!("heal {} of {}", node_names(freed), injected.fault.name());
+        let (nodes, effect) = injected.effect().expect("it has a phase");
+        let nodes = Some(nodes.iter().copied().filter(|node| !freed.contains(node)).collect());
+        let mut effect = effect.clone();
+        effect.cut.retain(|(from, to)| !freed.contains(from) && !freed.contains(to));
+        injected.record.struck.get_or_insert_default().phases.push(Phase {
+            from_ns,
+            nodes,
+            effect,
+        });
+
+        self.update_gaps(from_ns);
+        self.gaps.recovering_until_ns = from_ns + self.policy.write_gap_max_ns();
+        self.recorder.note(&text);
+        self.narrate(from_ns, text, had_majority);
     }
 
     /// Notes that the heal of a fault starts.
@@ -242,7 +281,10 @@ impl<'a> FaultLog<'a> {
             return;
         }
         if !injected.fault.is_mild() {
-            self.gaps.recovering_until_ns = now_ns + self.policy.write_gap_max_ns();
+            // A sync or a packet that already waits keeps its delay.
+            let waits_ns = injected.fault.latency_ms() * 1_000_000;
+            let until_ns = now_ns + waits_ns + self.policy.write_gap_max_ns();
+            self.gaps.recovering_until_ns = self.gaps.recovering_until_ns.max(until_ns);
         }
         let remark = match (affected, injected.record.kind.idle) {
             (0, Idle::Lossless) => "; it has undone no write",
@@ -297,8 +339,9 @@ impl<'a> FaultLog<'a> {
             let injected = &self.started[&active.number];
             let (nodes, effect) = injected.effect()?;
             // A leader that is stopping, or has a full disk, may keep leading and refuse writes.
-            let is_complete =
-                *effect != Effect::default() && effect.state != Some(FaultyState::Stopping);
+            let is_complete = *effect != Effect::default()
+                && effect.state != Some(FaultyState::Stopping)
+                && !injected.fault.is_severe();
             let is_command_healing = active.is_healing && self.policy.has_outside_faults;
             if !injected.fault.is_mild()
                 && !injected.has_missed

@@ -72,9 +72,13 @@ impl<'a> DiskWatch<'a> {
         let fault = plan.script().step(request, 0, 0).fault;
         let record = recorder.with_fault(number, |record| record.clone());
         let effect = Effect { state: Some(FaultyState::Down), cut: Vec::new() };
-        let phases = vec![Phase { from_ns: record.started, effect }];
-        let struck =
-            Struck { name: fault.name(), nodes: vec![last.crash.node], leader: None, phases };
+        let phases = vec![Phase { from_ns: record.started, nodes: None, effect }];
+        let struck = Struck {
+            name: fault.name(),
+            nodes: vec![last.crash.node],
+            phases,
+            ..Struck::default()
+        };
         let mut crash = InjectedFault::new(fault, record, struck, recorder.totals().ok);
         crash.ok_during = crash.record.ok.clone();
         crash.record.affected_unit = String::from("nodes");

@@ -88,9 +88,7 @@ pub(super) fn run(
             record_nemesis_error(context, error);
         }
         recorder.load_ended();
-        if let Some(narrator) = context.narrator {
-            narrator.finish(recorder).iter().for_each(stdio::print_error);
-        }
+        context.narrator.finish(recorder).iter().for_each(stdio::print_error);
         let mut record = pacing.load_record();
         record.faults.extend(crash);
         Ok::<_, Error>(record)
@@ -133,12 +131,13 @@ impl Clients {
             let is_pinned = policy.pins_all_clients || is_pinned(number);
             let turn = if policy.pins_all_clients { number } else { number / 2 };
             let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
-            let access = Access {
-                client: number as u32,
-                node: ids[turn % ids.len()],
-                is_pinned,
-                timeout: nodes.system().operation_timeout(is_pinned).unwrap_or(usual_timeout),
-            };
+            let mut timeout = nodes.system().operation_timeout(is_pinned).unwrap_or(usual_timeout);
+            // One writer waits for slow links and disks. The others still notice a failover soon.
+            if number == 0 {
+                timeout += plan.written_latency();
+            }
+            let access =
+                Access { client: number as u32, node: ids[turn % ids.len()], is_pinned, timeout };
             regular.push(context.client(&access, plan.value_bytes.clone())?);
         }
 

@@ -85,13 +85,15 @@ pub(super) fn perform(
     nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
     let log = dir.nodes().join(COMMANDS_LOG);
     let commands = CommandRunner::new(plan, nodes, &recorder, &facts, assertions, log);
-    let narrator = plan.has_written_schedule.then(|| {
-        let only_leader_serves = policy.serving == Serving::OnlyLeader;
-        Arc::new(Narrator::new(options.narrates, plan.partitions > 1, only_leader_serves))
-    });
-    let narrator_of_leaders = if profile.finds_leader { narrator.clone() } else { None };
+    let is_printed = options.narrates && plan.has_written_schedule;
+    let narrator = Arc::new(Narrator::new(
+        is_printed,
+        plan.partitions > 1,
+        policy.serving == Serving::OnlyLeader,
+    ));
+    let narrator_of_leaders = profile.finds_leader.then(|| narrator.clone());
     let context = RunContext {
-        narrator: narrator.as_deref(),
+        narrator: &narrator,
         leaders: &Arc::new(Leaders::new(recorder.started(), narrator_of_leaders)),
         accepted_exits: &Default::default(),
         plan,
@@ -269,5 +271,5 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     record.client_mistakes = nodes.system().client_mistakes();
     record.lost_by_clients = nodes.system().operations_lost_by_clients();
     record.messages = nodes.system().messages();
-    record.narration = context.narrator.map(|narrator| narrator.lines()).unwrap_or_default();
+    record.narration = context.narrator.lines();
 }

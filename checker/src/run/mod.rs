@@ -17,6 +17,7 @@ mod alarms;
 mod assertions;
 mod audit;
 mod budgets;
+mod conditions;
 mod context;
 mod copies;
 mod cuts;

@@ -50,9 +50,7 @@ pub(super) fn watch(
             stdio::print_error(format_args!("{} s · {}", started.elapsed().as_secs(), state()));
         }
 
-        if let Some(narrator) = context.narrator {
-            line.print_above(&narrator.poll(recorder));
-        }
+        line.print_above(&context.narrator.poll(recorder));
         overload.sample();
         nodes.watch_starts();
         digests::record_differences(context);
@@ -97,6 +95,12 @@ fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Opt
         matches!(fact, Fact::TestCommandFailed { .. }) && !context.accepts(&context.cause_of(fact))
     }) {
         return Some(String::from("a command failed"));
+    }
+    // Otherwise the schedule goes on, so that each expectation gets its result.
+    if context.plan.stop_at_first
+        && context.facts.any(|fact| matches!(fact, Fact::ExpectationFailed(_)))
+    {
+        return Some(String::from("an expectation failed"));
     }
     // Only the whole history shows the kind of a violation: a stale read may turn out to be a lost write.
     if context.policy.accepts_violations {

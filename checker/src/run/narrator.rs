@@ -1,4 +1,4 @@
-//! Describes the course of a written schedule while it runs: its steps, the leaders, and the stalls of writes.
+//! Describes the course of a run: its steps, the leaders, and the stalls of writes.
 //! Each line has its time in the history. No verdict depends on these lines.
 
 use std::collections::BTreeMap;
@@ -10,6 +10,7 @@ use quorate_terminal::printable::printable;
 
 use crate::load::{Recorder, WriteStall};
 use crate::nodes::Ballot;
+use crate::output::folded_narration;
 
 /// A shorter stall gets lines only if it starts at a step. A busy machine has many.
 const LONG_STALL_NS: u64 = 400_000_000;
@@ -51,6 +52,7 @@ enum Topic {
     WritesStop,
     Leader(NodeId),
     WritesReturn(Option<NodeId>),
+    Result,
 }
 
 impl Narrator {
@@ -62,6 +64,16 @@ impl Narrator {
         let mut state = lock(&self.state);
         state.steps_ns.push(time_ns);
         state.pending.push(Event { time_ns, topic: Topic::Step, text });
+    }
+
+    /// Adds a line of the schedule that changes no fault.
+    pub fn add_line(&self, time_ns: u64, text: String) {
+        lock(&self.state).pending.push(Event { time_ns, topic: Topic::Step, text });
+    }
+
+    /// Adds what such a line has measured.
+    pub fn add_result(&self, time_ns: u64, text: String) {
+        lock(&self.state).pending.push(Event { time_ns, topic: Topic::Result, text });
     }
 
     /// Notes that a node has started to claim the lead. `ballot` is empty if the system reports none.
@@ -94,7 +106,7 @@ impl Narrator {
 
     /// Returns the lines to print now. Call it often during the load.
     pub fn poll(&self, recorder: &Recorder) -> Vec<String> {
-        self.advance(recorder, DELAY_NS)
+        if self.is_printed { self.advance(recorder, DELAY_NS) } else { Vec::new() }
     }
 
     /// Returns the remaining lines to print, at the end of the load.
@@ -117,7 +129,11 @@ impl Narrator {
             state.date_leaders_by_their_writes();
         }
         let lines = state.take_until(now_ns.saturating_sub(delay_ns));
-        if self.is_printed { lines } else { Vec::new() }
+        if self.is_printed {
+            lines.iter().map(|line| folded_narration(line)).collect()
+        } else {
+            Vec::new()
+        }
     }
 }
 
@@ -151,9 +167,13 @@ impl State {
         self.pending.sort_by_key(|event| (event.time_ns, event.topic));
         for at in 1..self.pending.len() {
             if let Topic::Leader(node) = self.pending[at].topic
-                && self.pending[at - 1].topic == Topic::WritesReturn(Some(node))
+                && let Some(earlier) = self.pending[..at]
+                    .iter()
+                    .rfind(|event| !matches!(event.topic, Topic::Step | Topic::Result))
+                && earlier.topic == Topic::WritesReturn(Some(node))
+                && self.pending[at].time_ns < earlier.time_ns + DELAY_NS
             {
-                self.pending[at].time_ns = self.pending[at - 1].time_ns;
+                self.pending[at].time_ns = earlier.time_ns;
             }
         }
     }

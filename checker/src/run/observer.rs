@@ -55,12 +55,17 @@ impl Leaders {
         for id in nodes.ids() {
             self.add(id, Instant::now(), nodes.status(id));
         }
+        self.current(group).map(|(id, _)| id)
+    }
+
+    /// The same by the latest readings, with its ballot.
+    pub fn current(&self, group: u64) -> Option<(NodeId, Ballot)> {
         let state = lock(&self.state);
         let claims = state.nodes.iter().filter_map(|(id, known)| {
             let (leads, ballot) = known.groups.get(&group)?;
             leads.then(|| (Ballot::parse(ballot), known.changed_ns, *id))
         });
-        claims.max().map(|(.., id)| id)
+        claims.max().map(|(ballot, _, id)| (id, ballot))
     }
 
     fn add(&self, id: NodeId, requested: Instant, reply: Option<Vec<Replica>>) {

@@ -9,15 +9,17 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::audit::Auditor;
+use super::conditions::PendingLine;
 use super::context::RunContext;
 use super::recovery::{POLL_INTERVAL, Recovery};
 use crate::faults::{
-    self, Action, Cluster, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle, Run, RunClock,
-    Schedule, Step, Wait,
+    self, Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle, Run,
+    RunClock, Schedule, Step, Wait,
 };
 use crate::load::Tally;
 use crate::plan::Claim;
 use crate::verdict::coverage::{self, Remedy};
+use crate::verdict::observation::Observation;
 use crate::verdict::record::{Fact, LoadRecord, Waits};
 
 /// How long the first fault waits for a successful write.
@@ -50,6 +52,9 @@ pub(super) struct Pacing<'a> {
     /// The waits of triggers so far, by their event.
     waits: BTreeMap<String, Waits>,
     has_left_sweep: bool,
+    pending: Option<PendingLine<'a>>,
+    observations: Vec<Observation>,
+    idle_heals: Vec<(u32, u16)>,
 }
 
 impl<'a> Pacing<'a> {
@@ -62,6 +67,9 @@ impl<'a> Pacing<'a> {
             steps: Vec::new(),
             waits: BTreeMap::new(),
             has_left_sweep: false,
+            pending: None,
+            observations: Vec::new(),
+            idle_heals: Vec::new(),
         }
     }
 
@@ -100,6 +108,7 @@ impl<'a> Pacing<'a> {
         let RunContext { plan, proxy, recorder, sizes, .. } = self.context;
         let faults = self.recovery.faults.borrow();
         let now_ns = recorder.now_ns();
+        let decided = self.pending.as_ref().and_then(|pending| pending.result.as_ref());
         LoadRecord {
             ok: recorder.totals().ok,
             availability: recorder.availability(),
@@ -112,6 +121,8 @@ impl<'a> Pacing<'a> {
             message_events: proxy.collected_events(),
             late_messages: proxy.drawn_late_counts(),
             steps: faults.steps.clone(),
+            observations: self.observations.iter().chain(decided).cloned().collect(),
+            idle_heals: self.idle_heals.clone(),
             write_gaps: faults.gaps.long(now_ns, recorder),
             longest_gap_ns: faults.gaps.longest_ns(now_ns, recorder),
         }
@@ -164,7 +175,7 @@ impl<'a> Pacing<'a> {
             }
             actions.push(Action::SetClock(0));
             let schedule = Schedule { steps: vec![step] };
-            actions.extend(plan.round(&schedule, 0..1));
+            actions.extend(plan.round(&schedule, 0..1, &[]));
 
             tried.push((remedy, Instant::now()));
             if !self.execute(&schedule, &actions)? {
@@ -254,6 +265,27 @@ impl Run for Pacing<'_> {
 
     fn record_release(&mut self, step: usize) {
         self.recovery.faults.get_mut().release(step);
+    }
+
+    fn record_freed(&mut self, step: usize, nodes: &[u16]) {
+        self.recovery.faults.get_mut().free(step, nodes);
+    }
+
+    fn record_idle_heal(&mut self, line: u32, node: u16) {
+        let text = format!("heal n{node}; no fault holds it, so the step has no effect");
+        self.context.narrator.add_line(self.context.recorder.now_ns(), text);
+        self.idle_heals.push((line, node));
+    }
+
+    fn observe(&mut self, line: u32, condition: Condition, since_ms: u64) -> bool {
+        let since =
+            self.started + Duration::from_millis(since_ms) - self.context.recorder.started();
+        let start = || PendingLine::start(self.context, line, condition, since.as_nanos() as u64);
+        let is_over = self.pending.get_or_insert_with(start).poll();
+        if is_over {
+            self.observations.extend(self.pending.take().and_then(|pending| pending.result));
+        }
+        is_over
     }
 
     fn leader(&mut self, _: &mut dyn Cluster, step: usize) -> Option<NodeId> {

@@ -67,7 +67,7 @@ impl<'a> Recovery<'a> {
     pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Recovery<'a> {
         let RunContext { plan, policy, nodes, recorder, .. } = context;
         let mut faults = FaultLog::new(plan, policy, recorder, nodes.system().groups());
-        faults.narrator = context.narrator;
+        faults.narrator = Some(context.narrator);
         Recovery {
             faults: RefCell::new(faults),
             context,

@@ -41,6 +41,9 @@ pub(super) fn record_if_starved(context: &RunContext<'_>, failure: &Fact) {
         | Fact::LinksCongested { .. }
         | Fact::MemberChangeUnfinished { .. }
         | Fact::ReplicasLag { .. } => None,
+        Fact::ExpectationFailed(ref observation) if observation.condition.depends_on_speed() => {
+            None
+        }
         _ => return,
     };
     if context.plan.deterministic.is_some() {

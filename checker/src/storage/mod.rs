@@ -5,6 +5,7 @@
 //!                           history.jsonl   invocations and completions, for `checker verify`
 //!                           leaders.jsonl   which nodes claimed to lead, and when
 //!                           record.json     the facts from which the verdict was decided
+//!                           schedule.txt    the faults in the notation of `--schedule`
 //!                           results.json    the verdict and its reasons
 //!                           calls.bin       of a deterministic run: checkpoints of its calls
 //!                           capture.pcapng  of its replay: the packets and the writes to disks
@@ -45,12 +46,13 @@ pub use error::Error;
 pub(crate) use error::FULL_STORE_REMEDY;
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
-pub(crate) use results::Cause;
+pub(crate) use results::{Cause, Expectation};
 pub(crate) use results::{Outage, RESULTS, Results, StoredFinding, UsedWaiver};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
 pub(crate) const LEADERS: &str = "leaders.jsonl";
+pub(crate) const SCHEDULE: &str = "schedule.txt";
 const RECORD: &str = "record.json";
 pub(crate) const REPORT: &str = "report.html";
 pub(crate) const TIMELINE: &str = "timeline.txt";
@@ -150,6 +152,10 @@ impl RunDir {
     /// Writes the results of the run.
     pub fn write_results(&self, results: &impl Serialize) -> io::Result<()> {
         self.write(RESULTS, results)
+    }
+
+    pub(crate) fn write_schedule(&self, text: &str) -> io::Result<()> {
+        replace_file(&self.0.join(SCHEDULE), &passwords::mask(text))
     }
 
     /// Writes the facts of the run.

@@ -6,6 +6,7 @@ use serde_json::Value as Json;
 
 use super::error::{Error, read};
 use crate::faults::Aim;
+use crate::faults::kinds::cpu::CPU;
 use crate::plan::Plan;
 
 pub const TEST: &str = "test.json";
@@ -15,7 +16,8 @@ pub const TEST: &str = "test.json";
 /// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
 /// clusters; format 5 is for the seeds of a search, and for runs without a client; format 6 is for seeds
 /// that have a style, and for shrunk storms; format 7 is for written schedules, roles, named nodes and copies of
-/// disks; format 8 is for faults that await progress, and for heals that follow a line; other runs are written in format 1.
+/// disks; format 8 is for faults that await progress, for heals that follow a line, directives,
+/// aims with sides and written shares of a processor; other runs are written in format 1.
 const FORMAT: u64 = 8;
 
 /// The version of this program, which [`TEST`] contains for information.
@@ -61,7 +63,9 @@ impl Plan {
             .iter()
             .any(|step| step.trigger.is_some_and(|trigger| trigger.stays));
         json["format"] = match self.workload {
-            _ if !self.heal_lines.is_empty() => FORMAT.into(),
+            _ if !self.heal_lines.is_empty() || !self.directives.is_empty() => FORMAT.into(),
+            _ if self.schedule.steps.iter().any(|step| step.fault.has_sides()) => FORMAT.into(),
+            _ if self.has_written_schedule && self.nemesis.contains(&CPU) => FORMAT.into(),
             _ if self.schedule.steps.iter().any(|step| step.awaits_progress) => FORMAT.into(),
             _ if self.has_written_schedule || names_node || self.has_roles => 7.into(),
             _ if stays || !self.copied_crashes().is_empty() => 7.into(),

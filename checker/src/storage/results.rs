@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 use super::error::{Error, read};
 use crate::load::{FaultRecord, Tally, Totals};
 use crate::verdict::Verdict;
+use crate::verdict::observation::{Observation, Outcome};
 use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart};
 
 pub const RESULTS: &str = "results.json";
@@ -64,11 +65,45 @@ pub struct Results {
     /// The assertions that programs have reported.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) assertions: Vec<AssertionRecord>,
+    /// The `expect` lines that were decided.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) expectations: Vec<Expectation>,
+    /// The course of the run in lines for people.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) narration: Vec<String>,
     /// The user's own commands.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) commands: Vec<CommandRecord>,
     /// The verdict on the history, as `checker verify --json` prints it.
     pub history: Json,
+}
+
+/// The result of an `expect` line.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Expectation {
+    pub line: u32,
+    pub outcome: Outcome,
+    pub expected: String,
+    pub measured: String,
+    pub from_ns: u64,
+    pub to_ns: u64,
+    pub first_write_ns: Option<u64>,
+}
+
+impl Expectation {
+    pub fn of(observation: &Observation) -> Expectation {
+        let &Observation { line, outcome, from_ns, to_ns, first_write_ns, .. } = observation;
+        let expected = observation.condition.subject();
+        Expectation {
+            line,
+            outcome,
+            expected,
+            measured: observation.measured(),
+            from_ns,
+            to_ns,
+            first_write_ns,
+        }
+    }
 }
 
 /// One kind of failure of a run.

@@ -359,6 +359,8 @@ mod tests {
             causes: Vec::new(),
             findings: Vec::new(),
             outages: None,
+            expectations: Vec::new(),
+            narration: Vec::new(),
             commands: Vec::new(),
             assertions: Vec::new(),
             verdict,

@@ -6,6 +6,10 @@ use std::fmt::{self, Write as _};
 use quorate_terminal::counted;
 
 use super::Run;
+use crate::faults::Kind;
+use crate::output::{fits, folded};
+use crate::storage::Results;
+use crate::workloads::Workload;
 
 pub(super) struct Table<'a>(pub &'a [&'a Run]);
 
@@ -55,8 +59,44 @@ impl Run {
     }
 }
 
-impl fmt::Display for Table<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Table<'_> {
+    /// For a terminal that cannot show all columns.
+    fn write_narrow_rows(&self, f: &mut impl fmt::Write) -> fmt::Result {
+        const HEAD: &str = "verdict    nodes       seed operations effective  ";
+        writeln!(f, "{HEAD}test")?;
+        for run @ Run { test, label, results, .. } in self.0 {
+            let mut names = Vec::from_iter(test.system.as_ref().map(|_| label.system.clone()));
+            match &test.schedule_name {
+                Some(name) => names.push(crate::checking::typed(name)),
+                None if test.is_all => names.push(String::from("all faults")),
+                None if test.nemesis.is_empty() => names.push(String::from("no faults")),
+                None => names.push(Kind::join(&test.nemesis, ", ")),
+            }
+            if label.workload != <&Workload>::default().name {
+                names.push(label.workload.clone());
+            }
+            if test.partitions > 1 {
+                names.push(format!("{} groups", test.partitions));
+            }
+            names.extend(label.settings.iter().cloned());
+
+            let counts = results
+                .as_ref()
+                .map(|results| format!("{:>10} {:>9}", results.totals.invoked, effective(results)));
+            let row = format!(
+                "{:<10} {:>5} {:>10} {:>20}  {}",
+                run.word(),
+                test.nodes,
+                test.seed,
+                counts.unwrap_or_default(),
+                names.join(" · ")
+            );
+            writeln!(f, "{}", folded(&row, HEAD.len()))?;
+        }
+        Ok(())
+    }
+
+    fn write_rows(&self, f: &mut impl fmt::Write) -> fmt::Result {
         let width = self.0.iter().map(|run| run.nemesis().chars().count()).fold(7, usize::max);
         writeln!(
             f,
@@ -70,7 +110,6 @@ impl fmt::Display for Table<'_> {
             "effective",
             "nemesis"
         )?;
-        let (mut operations, mut effective, mut all) = (0, 0, 0);
         for run @ Run { test, label, results, .. } in self.0 {
             let nemesis = run.nemesis();
             let schedule = test
@@ -91,19 +130,40 @@ impl fmt::Display for Table<'_> {
                 )?;
                 continue;
             };
-            let affecting = results.faults.iter().filter(|fault| fault.affected > 0).count();
-            let faults = results.faults.len();
             writeln!(
                 f,
                 "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>10} {:>13} {:>9}  {names}",
                 results.verdict.name(),
                 results.totals.invoked,
                 results.totals.indeterminate,
-                format!("{affecting}/{faults}"),
+                effective(results),
             )?;
-            operations += results.totals.invoked;
-            (effective, all) = (effective + affecting, all + faults);
         }
+        Ok(())
+    }
+}
+
+/// The number of faults with an effect, and that of all: `4/5`.
+fn effective(results: &Results) -> String {
+    let count = results.faults.iter().filter(|fault| fault.affected > 0).count();
+    format!("{count}/{}", results.faults.len())
+}
+
+impl fmt::Display for Table<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut rows = String::new();
+        self.write_rows(&mut rows)?;
+        if fits(&rows) {
+            f.write_str(&rows)?;
+        } else {
+            self.write_narrow_rows(f)?;
+        }
+
+        let finished = || self.0.iter().filter_map(|run| run.results.as_ref());
+        let operations = finished().map(|results| results.totals.invoked).sum();
+        let faults = || finished().flat_map(|results| &results.faults);
+        let effective = faults().filter(|fault| fault.affected > 0).count();
+        let all = faults().count();
         writeln!(
             f,
             "{}, {}, {effective} of {} had an effect",
@@ -129,7 +189,7 @@ impl fmt::Display for Table<'_> {
             if cost.shared > 0 {
                 write!(line, "  {} beside other faults, not measured", cost.shared)?;
             }
-            writeln!(f, "{line}")?;
+            writeln!(f, "{}", folded(&line, 4))?;
         }
         Ok(())
     }

@@ -178,6 +178,14 @@ impl Finding {
         self.verdict().is_some_and(Verdict::is_accusation)
     }
 
+    /// Whether a delay of a correct system can cause it.
+    pub fn depends_on_speed(&self) -> bool {
+        match self.fact() {
+            Some(Fact::ExpectationFailed(observation)) => observation.condition.depends_on_speed(),
+            _ => self.rule.verdict == Verdict::Crashed,
+        }
+    }
+
     /// The fact that breaks the rule, if a single one does.
     pub fn fact(&self) -> Option<&Fact> {
         if let Evidence::Fact(fact) = &self.evidence { Some(fact) } else { None }

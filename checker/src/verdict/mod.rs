@@ -14,6 +14,7 @@ mod consequences;
 pub(crate) mod coverage;
 mod decide;
 pub(crate) mod many;
+pub(crate) mod observation;
 pub(crate) mod record;
 pub(crate) mod rules;
 #[cfg(test)]

@@ -10,6 +10,7 @@ use quorate_lab::internal::{Bottleneck, MessageEvent};
 use quorate_scheduler::connections::End;
 use serde::{Deserialize, Serialize};
 
+use super::observation::Observation;
 use crate::assertions::Assertion;
 use crate::client::Mistake;
 use crate::error::Error;
@@ -48,7 +49,7 @@ pub(crate) struct RunRecord {
     /// Programs, files and events of the user that are not checks, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignored: Vec<String>,
-    /// Of a written schedule: the lines that describe its course.
+    /// The lines that describe its course.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub narration: Vec<String>,
     /// The connections that were still open at the end, although their peers had forgotten them.
@@ -205,6 +206,7 @@ pub(crate) enum Fact {
         reporter: String,
         details: String,
     },
+    ExpectationFailed(Observation),
     /// A line of assertions is malformed, and so may hide a failure.
     AssertionUnreadable {
         error: String,
@@ -393,6 +395,12 @@ pub(crate) struct LoadRecord {
     /// The step of each of the `faults`, with the nodes that it has struck first in its order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
+    /// Of a written schedule: the conditions that were decided.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub observations: Vec<Observation>,
+    /// Each line that should free a node, with that node, if no fault held it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub idle_heals: Vec<(u32, u16)>,
     /// The long gaps while the system claimed to survive the active faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub write_gaps: Vec<WriteGap>,
@@ -505,7 +513,8 @@ impl InjectedFault {
     /// Its nodes, and its latest effect.
     pub fn effect(&self) -> Option<(&[u16], &Effect)> {
         let struck = self.record.struck.as_ref()?;
-        Some((&struck.nodes, &struck.phases.last()?.effect))
+        let phase = struck.phases.last()?;
+        Some((phase.nodes.as_ref().unwrap_or(&struck.nodes), &phase.effect))
     }
 
     pub fn overlaps(&self, time_ns: &Range<u64>) -> bool {
@@ -555,7 +564,12 @@ impl RunRecord {
     /// The time at which a check of the user first failed.
     pub fn own_failure_ns(&self) -> Option<u64> {
         let failures = self.events.iter().filter(|event| {
-            matches!(event.fact, Fact::AssertionFailed { .. } | Fact::TestCommandFailed { .. })
+            matches!(
+                event.fact,
+                Fact::AssertionFailed { .. }
+                    | Fact::TestCommandFailed { .. }
+                    | Fact::ExpectationFailed(_)
+            )
         });
         failures.map(|event| event.time_ns).min()
     }

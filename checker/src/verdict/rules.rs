@@ -2,7 +2,9 @@
 //! The manual has the same table, with the condition of each rule in words.
 
 use super::Verdict;
+use super::observation::Observation;
 use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
+use crate::faults::Condition;
 use crate::plan::{FinalOperations, Policy};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,6 +41,8 @@ rules! {
         "a node, a client or a command reported a failed assertion";
     COMMAND, "command", Invalid,
         "a file of the description's `commands` ended with an exit code other than 0, 126 or 127";
+    EXPECTATION, "expectation", Invalid,
+        "an `expect` line of a schedule failed";
     UNAVAILABLE, "unavailable", Invalid,
         "fewer operations succeeded than Maelstrom's `--availability` demands";
     NODE_EXITED, "node-exited", Crashed,
@@ -78,6 +82,8 @@ rules! {
          may hide a failure";
     COMMAND_MISSPELT, "command-misspelt", Vacuous,
         "a program among the description's `commands` has nearly the name of a command";
+    LINE_UNTESTED, "line-untested", Vacuous,
+        "no write was tried during an `expect` line, a wait for writes reached its limit, or the load ended before such a line";
     WRITES_LATE, "aim-untested", Vacuous,
         "a gap between writes was too long, while the system claimed to survive the active faults";
 
@@ -131,6 +137,10 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::TestCommandMisspelt { .. } => COMMAND_MISSPELT,
         Fact::TestCommandFailed { .. } => COMMAND,
         Fact::TestCommandTimedOut { .. } => COMMAND_TIMEOUT,
+        Fact::ExpectationFailed(Observation {
+            condition: Condition::WritesWithin { .. }, ..
+        }) if record.has_client_lost_most() => CLIENT_FAILED,
+        Fact::ExpectationFailed(_) => EXPECTATION,
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,

@@ -5,8 +5,8 @@ use super::Verdict;
 use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
 use super::rules::{
-    COMMAND, CONGESTION_COLLAPSE, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER, NODE_EXITED,
-    NODE_SILENT, REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
+    COMMAND, CONGESTION_COLLAPSE, EXPECTATION, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER,
+    NODE_EXITED, NODE_SILENT, REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
 };
 
 #[derive(Debug)]
@@ -77,7 +77,7 @@ pub(super) static ALL: [Waiver; 9] = [
         starts: |fact, finding| match fact {
             Fact::PacketsDropped { .. } => true,
             // A delay cannot excuse a wrong result.
-            Fact::SchedulerLimit { .. } => finding.rule.verdict == Verdict::Crashed,
+            Fact::SchedulerLimit { .. } => finding.depends_on_speed(),
             _ => false,
         },
         ends: never,
@@ -85,6 +85,7 @@ pub(super) static ALL: [Waiver; 9] = [
     Waiver {
         name: "starved",
         rules: Some(&[
+            EXPECTATION,
             NODE_SILENT,
             WRITES_STALLED,
             NO_FAILOVER,
@@ -94,7 +95,10 @@ pub(super) static ALL: [Waiver; 9] = [
             REPLICA_BEHIND,
         ]),
         verdict: Some(Verdict::Unknown),
-        starts: |fact, finding| matches!(fact, Fact::NodeStarved { node, .. } if finding.node() == *node),
+        starts: |fact, finding| {
+            finding.depends_on_speed()
+                && matches!(fact, Fact::NodeStarved { node, .. } if finding.node() == *node)
+        },
         ends: never,
     },
     Waiver {

@@ -28,6 +28,7 @@ mod disks;
 mod doctor;
 mod endings;
 mod evidence;
+mod expectations;
 mod file_system;
 mod findings;
 mod first_use;

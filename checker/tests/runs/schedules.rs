@@ -55,6 +55,13 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
             "maelstrom --set program=/bin/cat",
             "line 1: kill leader: the checker cannot find",
         ),
+        (
+            "kill n1/expect same leader for 1s",
+            "maelstrom --set program=/bin/cat",
+            "line 2: the checker cannot find",
+        ),
+        ("kill all/heal n4", "", "line 2: there is no such node"),
+        ("delay n1 400", "", "line 1: wrong strength of delay"),
         ("kill \u{1b}[2J", "", r"\u{1b}[2j"),
         ("kill n1", "--time-limit 5", "end the schedule with a `wait`"),
     ] {
@@ -76,10 +83,11 @@ fn short_help_fits_a_screen_and_the_long_one_has_all() {
 #[test]
 #[ignore = "slow"]
 fn examples_are_valid_in_real_time() {
+    // A machine that stalls a node for an election timeout changes the leader.
     Shell::new().expect(
-        "$SCRIPTS/chaos.sh $SCRIPTS/schedules/* --store store",
+        "$SCRIPTS/chaos.sh $(grep -L 'same leader' $SCRIPTS/schedules/* | grep -v disk) --store store",
         0,
-        &["schedule=two-against-two.txt", "6 runs"],
+        &["schedule=two-against-two.txt", "5 runs"],
     );
 }
 
@@ -88,7 +96,7 @@ fn examples_are_valid_in_real_time() {
 fn examples_are_valid_in_virtual_time() {
     let Some(shell) = Shell::in_virtual_time() else { return };
     let line = "$SCRIPTS/chaos.sh $SCRIPTS/schedules/* --store store --deterministic --rate 50";
-    shell.expect(line, 0, &["6 runs"]);
+    shell.expect(line, 0, &["8 runs"]);
 }
 
 #[test]

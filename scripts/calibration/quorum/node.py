@@ -8,6 +8,8 @@ The leader is the first node that replies to pings. Clients use TCP, and peers u
   stalls-later      while n1 is replaced, each node accepts only one write
   needs-fast-links  a node refuses writes while the round trips to a peer are slow
   forgets           a node ignores its log at a restart
+  half-suffices     half of the nodes count as a majority
+  impatient         a node that does not hear n1 claims the lead every other second
 """
 
 import json
@@ -74,7 +76,9 @@ class Leadership:
 
     def elect(self) -> None:
         first = self.nodes[0]
-        if self.is_alive(first) or "keeps-leader" in self.switches:
+        if "impatient" in self.switches and not self.is_alive(first) and int(time.monotonic()) % 2:
+            self.leader = next(node for node in self.nodes if node not in self.peers)
+        elif "impatient" in self.switches or self.is_alive(first) or "keeps-leader" in self.switches:
             self.leader = first
             self.writes_since_failover = 0
         elif "needs-refusal" not in self.switches or refuses_connections(first):
@@ -93,6 +97,9 @@ class Node:
     def __init__(self, address: Address, nodes: list[Address], switches: set[str]) -> None:
         self.address = address
         self.nodes = nodes
+        self.quorum_size = len(nodes) // 2 + 1
+        if "half-suffices" in switches:
+            self.quorum_size = len(nodes) // 2
         self.replica = Replica(switches)
         self.leadership = Leadership(address, nodes, switches)
         self.peer_socket = socket.socket(type=socket.SOCK_DGRAM)
@@ -156,7 +163,7 @@ class Node:
             caller.settimeout(QUORUM_TIMEOUT_S)
             for node in self.nodes:
                 send(caller, node, "merge", nonce, key, version)
-            while 2 * len(replies) <= len(self.nodes) or required not in replies:
+            while len(replies) < self.quorum_size or required not in replies:
                 datagram, sender = caller.recvfrom(DATAGRAM_BYTES)
                 reply = json.loads(datagram)
                 if reply[0] == nonce:

@@ -279,7 +279,7 @@ fn failure(events: &Events, complete: Rank) -> String {
     let error = events.failures.error(complete);
     let error = error.map(|error| format!(", with the error {}", Shown(Some(error.as_bytes()))));
     format!(
-        "{}{}. Only an operation that certainly had no effect is `fail`; an unknown outcome, as after a timeout, \
+        "{}{}. Only an operation that certainly had no effect is `fail`; an indeterminate one, as after a timeout, \
          is `info`",
         line.unwrap_or_default(),
         error.unwrap_or_default()

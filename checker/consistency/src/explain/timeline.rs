@@ -1,7 +1,7 @@
 //! Draws the operations of a counterexample as intervals, one per line.
 //!
 //! ```text
-//! process  operation   result  invoked (s)  completed (s) * inconsistent, > no reply
+//! process  operation   result  invoked (s)  completed (s) * inconsistent, > indeterminate
 //!       0  write k7 a  ok         0.001000       0.002500   |----|
 //!       2  write k7 b  ok         0.006000       0.009000             |----|
 //!       4  read k7     a          0.219000       0.221000 *                     |----|
@@ -44,7 +44,7 @@ pub fn timeline(events: &Events, all: &[Row], offending: Option<usize>, columns:
     let left = line(&lines[0], &widths).chars().count() + 3;
     let room = columns.saturating_sub(left).max(BAR_COLUMNS_MIN);
     let step = (room / ranks.len().max(1)).clamp(1, STEP_COLUMNS_MAX);
-    let mut drawn = line(&lines[0], &widths) + " * inconsistent, > no reply";
+    let mut drawn = line(&lines[0], &widths) + " * inconsistent, > indeterminate";
     for ((index, row), cells) in shown.clone().zip(rows).zip(&lines[1..]) {
         let mark = if Some(index) == offending { '*' } else { ' ' };
         let bar = bar(row, &ranks, step);

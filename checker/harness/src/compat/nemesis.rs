@@ -211,7 +211,7 @@ pub fn execute(
     events: &mut dyn FnMut(Event),
 ) -> io::Result<()> {
     let schedule: faults::Schedule = convert(plan);
-    let actions = schedule.round(0..plan.steps.len(), &faults::HealLines::new());
+    let actions = schedule.round(0..plan.steps.len(), &faults::HealLines::new(), &[]);
     faults::execute(&schedule, &actions, cluster, proxy, &mut Caller(clock, events)).map(drop)
 }
 

@@ -25,6 +25,7 @@ mod recorder;
 mod stalls;
 mod tally;
 mod values;
+mod write_count;
 
 pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
@@ -33,6 +34,7 @@ pub use fault_record::FaultRecord;
 pub use stalls::{IN_FLIGHT_NS, WriteStall};
 pub use tally::{Tally, Totals};
 pub use values::{Padded, Sizes};
+pub use write_count::WriteCount;
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{

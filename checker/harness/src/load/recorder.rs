@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
-use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals};
+use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals, WriteCount};
 use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
@@ -76,6 +76,7 @@ struct Records {
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
+    write_count: WriteCount,
     /// The first error of writing the file. It makes the history unusable.
     failed: Option<io::Error>,
 }
@@ -101,6 +102,7 @@ impl Recorder {
             written_keys: BTreeSet::new(),
             last_error: None,
             tracker: Tracker::default(),
+            write_count: WriteCount { from_ns: u64::MAX, ..WriteCount::default() },
             failed: None,
         };
         let (started, started_at) = (Instant::now(), SystemTime::now());
@@ -254,6 +256,19 @@ impl Recorder {
         records.awaited_from_ns.take().is_none()
     }
 
+    /// Starts a new count of writes.
+    pub fn count_writes(&self, deadline_ns: u64) {
+        let mut records = self.records();
+        // A virtual clock may not have moved since the latest invocation.
+        let from_ns = self.now_ns() + 1;
+        records.write_count = WriteCount { from_ns, deadline_ns, ..WriteCount::default() };
+    }
+
+    /// The result of [`Recorder::count_writes`] so far.
+    pub fn write_count(&self) -> WriteCount {
+        self.records().write_count
+    }
+
     /// Prepares for a system whose writes may show late: marks the final operations, and keeps the additions.
     pub fn allow_lag(&self) {
         self.records().may_lag = true;
@@ -294,7 +309,11 @@ impl Recorder {
         let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
         if process < BACKGROUND_PROCESSES {
             records.tracker.invoke(process, time);
-            records.tracker.stalls.invoke(process, !operation.written_keys().is_empty(), time);
+            let is_write = !operation.written_keys().is_empty();
+            records.tracker.stalls.invoke(process, is_write, time);
+            if is_write {
+                records.write_count.invoke(time);
+            }
         }
     }
 
@@ -330,6 +349,9 @@ impl Recorder {
         let reply =
             Reply { function: operation.function, is_write, is_lock, node, completion, refusal };
         records.tracker.complete(process, time, &reply);
+        if is_write {
+            records.write_count.complete(invoked_ns, time, completion);
+        }
         if is_write && operation.key >= WRITE_ONCE_KEYS {
             records.write_once_keys.push(operation.key);
         }

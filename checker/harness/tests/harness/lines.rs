@@ -2,7 +2,7 @@
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::written::WrittenSchedule;
+use quorate_harness::internal::faults::written::{Vocabulary, WrittenSchedule};
 use quorate_harness::internal::faults::{
     Clock, Effect, Event, EventKind, HealLines, Options, Run, RunClock, Schedule, Script, execute,
     kinds,
@@ -58,7 +58,9 @@ fn steps_of(text: &str) -> (Schedule, HealLines) {
         clock: Clock::Monotonic,
     };
     let script = Script { options, seed: 1, failover_ms: 0, durations_ms: Default::default() };
-    let written = WrittenSchedule::parse(text, &words, &Default::default()).expect(text);
+    let vocabulary =
+        Vocabulary { kinds: words, roles: Default::default(), clock: Clock::Monotonic };
+    let written = WrittenSchedule::parse(text, &vocabulary).expect(text);
     let (schedule, _) = written.steps(&script);
     serde_json::from_value(serde_json::json!((schedule, written.heal_lines()))).unwrap()
 }
@@ -102,7 +104,7 @@ fn lines_start_in_their_order_and_no_wait_is_shortened() {
         nodes.leader.1 = 4;
         let mut run =
             SlowRun { random: random.fork(), now_ms: 0, seen: Vec::new(), missed: Vec::new() };
-        let actions = schedule.round(0..schedule.steps.len(), &heals);
+        let actions = schedule.round(0..schedule.steps.len(), &heals, &[]);
         assert!(execute(&schedule, &actions, &mut nodes, &network.proxy, &mut run).unwrap());
 
         // A fault without a node ends at once. The faults that no line heals end after all lines.

@@ -5,7 +5,7 @@ use quorate_terminal::printable::printable;
 
 use super::{Reproduction, Shrinker};
 use crate::plan::Plan;
-use crate::storage::Calls;
+use crate::storage::{Calls, SCHEDULE};
 
 /// The size of a plan that is tried.
 pub(super) fn of_plan(shrinker: &Shrinker, plan: &Plan) -> String {
@@ -71,6 +71,7 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
     if shrinker.has_untried_messages {
         text += "  not every late message was tried alone; to go on, add --shrink to the replay\n";
     }
+    text += &format!("  as a schedule to edit: {}\n", run.dir.path().join(SCHEDULE).display());
     text += &format!("  cause: {}", printable(run.cause.as_deref().unwrap_or_default()));
     if let Some(tries) = shrinker.needed.values().min() {
         text += &format!(

@@ -41,8 +41,21 @@ for (const fault of faults) {
   fault.row = row;
 }
 
+// Expectations never overlap, so they share the row below the faults.
+const MARKS = { held: ["✓", "good"], failed: ["✕", "bad"], untested: ["?", "doubt"] };
+const expectations = run.expectations.map((one) => ({
+  from: one.from_ns / 1e3,
+  to: one.to_ns / 1e3,
+  what: `${MARKS[one.outcome][0]} line ${one.line}: expect ${one.expected}; ${one.measured}`,
+  fill: MARKS[one.outcome][1],
+  row: faultRows.length,
+}));
+const bars = [...faults, ...expectations];
+
+// An expectation that holds at once still needs room for its mark.
+const MARK_PX = 17;
 const FAULT_PX = 17;
-const lanesTop = 4 + faultRows.length * FAULT_PX;
+const lanesTop = 4 + (faultRows.length + Math.min(expectations.length, 1)) * FAULT_PX;
 const lanePx = Math.max(4, Math.min(24, Math.floor(380 / run.lanes.length)));
 const lanesBottom = lanesTop + run.lanes.length * lanePx;
 
@@ -55,7 +68,7 @@ function paintOperations(context, place, size) {
   context.beginPath();
   context.rect(LEFT_PX, 0, size.right - LEFT_PX, lanesBottom);
   context.clip();
-  drawFaultNames(context, colour, place);
+  drawBars(context, colour, place);
   // A success covers a failure in the same pixel, and nothing covers a counterexample.
   const layers = [[], [], []];
   eachShown((index) => layers[core.has(index) ? 2 : Number(operations.outcome[index] === OK)].push(index));
@@ -80,22 +93,22 @@ function drawLanes(context, colour, size) {
   });
 }
 
-function drawFaultNames(context, colour, place) {
+function drawBars(context, colour, place) {
   context.textAlign = "left";
   context.textBaseline = "middle";
-  for (const fault of faults) {
-    if (fault.to < view.from || fault.from > view.to) continue;
-    const left = place(Math.max(fault.from, view.from));
-    const width = Math.max(place(Math.min(fault.to, view.to)) - left, 2);
-    const top = 2 + fault.row * FAULT_PX;
-    context.fillStyle = colour("band-edge");
+  for (const bar of bars) {
+    if (bar.to < view.from || bar.from > view.to) continue;
+    const left = place(Math.max(bar.from, view.from));
+    const width = Math.max(place(Math.min(bar.to, view.to)) - left - 1, bar.fill ? MARK_PX : 2);
+    const top = 2 + bar.row * FAULT_PX;
+    context.fillStyle = colour(bar.fill ?? "band-edge");
     context.fillRect(left, top, width, FAULT_PX - 3);
     context.save();
     context.beginPath();
     context.rect(left, top, width - 3, FAULT_PX - 3);
     context.clip();
-    context.fillStyle = colour("ink");
-    context.fillText(fault.what, left + 4, top + (FAULT_PX - 3) / 2 + 0.5);
+    context.fillStyle = colour(bar.fill ? "on-colour" : "ink");
+    context.fillText(bar.what, left + 4, top + (FAULT_PX - 3) / 2 + 0.5);
     context.restore();
   }
 }
@@ -176,7 +189,8 @@ function describe(index) {
 function operationAt(us, y) {
   if (y < lanesTop) {
     const row = Math.floor((y - 2) / FAULT_PX);
-    const there = faults.find((one) => one.row === row && one.from <= us && us <= one.to);
+    const markUs = ((view.to - view.from) / innerWidth) * MARK_PX;
+    const there = bars.findLast((one) => one.row === row && one.from <= us && us <= Math.max(one.to, one.from + markUs));
     return there ? `${there.what}\n${duration(there.to - there.from)}` : "";
   }
   const lane = Math.floor((y - lanesTop) / lanePx);

@@ -48,7 +48,7 @@ impl Timeline {
             let subject = format!("process {}", operation.process);
             let (invoked_ns, completed_ns) = operation.times_ns;
 
-            let open = if operation.is_open { ", with an unknown outcome" } else { "" };
+            let open = if operation.is_open { ", indeterminate" } else { "" };
             let text = format!("{subject} invokes {}{open}", operation.call);
             self.rows.push(Row::new(invoked_ns, Kind::Violation, column, text));
             if let Some(time_ns) = completed_ns {

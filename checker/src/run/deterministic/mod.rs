@@ -108,9 +108,14 @@ pub(super) fn perform(
     }
 
     if options.narrates
+        && plan.has_written_schedule
         && let Some(record) = seen.as_ref().and_then(|seen| seen.record.as_ref())
     {
-        record.narration.iter().for_each(quorate_terminal::stdio::print_error);
+        record
+            .narration
+            .iter()
+            .map(|line| crate::output::folded_narration(line))
+            .for_each(quorate_terminal::stdio::print_error);
     }
     let system_version = seen.as_ref().and_then(|seen| seen.system_version.clone());
     let copies = seen.as_mut().and_then(|seen| seen.copies.take());

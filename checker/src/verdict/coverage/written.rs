@@ -3,10 +3,11 @@
 
 use super::kinds::{UNUSED_DISKS, misses_the_data};
 use super::{Gap, Remedy, absent_function, has_successes, left_out};
-use crate::faults::Idle;
+use crate::faults::{Condition, Idle};
 use crate::plan::Policy;
+use crate::verdict::observation::Outcome;
 use crate::verdict::record::LoadRecord;
-use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
+use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED, LINE_UNTESTED};
 
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let Some(lines) = &policy.load.written_lines else { return Vec::new() };
@@ -38,6 +39,23 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     }
     if let Some(line) = lines.get(load.faults.len()) {
         add(FAULT_MISSING, format!("the load ended before line {line}"));
+    } else if let Some(line) = policy.load.observed_lines.get(load.observations.len()) {
+        add(LINE_UNTESTED, format!("the load ended before line {line} was decided"));
+    }
+    for (line, node) in &load.idle_heals {
+        add(
+            FAULT_MISSING,
+            format!(
+                "line {line} had no effect, because no fault held n{node}; name the fault as it was written"
+            ),
+        );
+    }
+    for observation in load.observations.iter().filter(|one| one.outcome == Outcome::Untested) {
+        let remedy = match observation.condition {
+            Condition::Writes { .. } => "heal a fault before this line, or wait for a time",
+            _ => "state a longer time, or raise --rate or --concurrency",
+        };
+        add(LINE_UNTESTED, format!("{observation}; {remedy}"));
     }
     gaps
 }

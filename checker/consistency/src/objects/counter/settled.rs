@@ -45,7 +45,7 @@ pub(in crate::objects) fn decide(calls: &Calls<'_, Counter>, finals: &[u64]) -> 
         let rest = match unknown.len() {
             0 => String::new(),
             count => {
-                format!(", and no choice of the {count} with an unknown outcome makes the rest")
+                format!(", and no choice of the {count} left indeterminate makes the rest")
             }
         };
         let sentence = format!(

@@ -37,12 +37,10 @@ pub(super) fn check(
     let remark = match (model, unknown_dequeues) {
         _ if drains.is_empty() => String::from("; the queue was not drained"),
         (_, 0) => String::new(),
-        (Weak::TotalQueue, _) => {
-            String::from("; a dequeue with an unknown outcome may have taken it")
-        }
+        (Weak::TotalQueue, _) => String::from("; an indeterminate dequeue may have taken it"),
         (_, count) => format!(
-            "; more elements are missing than {} with an unknown outcome can have taken",
-            counted(count as u64, "dequeue")
+            "; more elements are missing than {} can have taken",
+            counted(count as u64, "indeterminate dequeue")
         ),
     };
 

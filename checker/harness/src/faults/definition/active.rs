@@ -38,8 +38,8 @@ pub(crate) struct ActiveFault {
 pub(crate) struct Extent {
     /// The nodes that the fault affects.
     pub nodes: Vec<NodeId>,
-    /// Of a partition of named nodes: the side from which `nodes` are cut off.
-    pub opposite: Vec<NodeId>,
+    /// The links between the sides that the user has named.
+    pub named_links: Option<Vec<Link>>,
     /// All nodes, with the targets of the fault first.
     pub order: Vec<NodeId>,
     /// The start that the schedule has planned.
@@ -101,6 +101,15 @@ impl Effect {
 }
 
 impl Extent {
+    /// Whether a link is among the named ones, or else starts or ends at one of the nodes.
+    pub fn covers(&self, link: Link) -> bool {
+        self.named_links.as_ref().map_or(self.has_end_of(link), |links| links.contains(&link))
+    }
+
+    pub fn has_end_of(&self, link: Link) -> bool {
+        self.nodes.iter().any(|node| link.has_end(*node))
+    }
+
     /// Number of affected datagrams. `counters`: the current counters of all links.
     pub fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
         if self.is_redundant {

@@ -140,6 +140,21 @@ impl Fault {
         traits.blocks == Blocks::Nothing && !traits.is_severe && traits.bottleneck.is_none()
     }
 
+    /// Whether the fault is stronger than those that a system claims to survive.
+    pub fn is_severe(&self) -> bool {
+        self.traits().is_severe
+    }
+
+    /// The most that it adds to a message or a sync, unless every client allows for that.
+    pub fn latency_ms(&self) -> u64 {
+        if self.is_mild() { 0 } else { self.traits().latency_ms }
+    }
+
+    /// Whether its aim names links, and not nodes.
+    pub fn has_sides(&self) -> bool {
+        matches!(self.aim, Some(Aim::Named(named)) if named.has_sides())
+    }
+
     /// Its kind and its aim.
     pub fn request(&self) -> FaultRequest {
         FaultRequest { kind: self.kind, aim: self.aim }

@@ -9,6 +9,7 @@ use quorate_lab::internal::Bottleneck;
 use super::active::{Links, Others, Scene};
 use super::aim::Target;
 use super::controls::Controls;
+use super::strength::Strength;
 use super::struck::FaultyState;
 use crate::proxy::Link;
 
@@ -27,6 +28,11 @@ pub(crate) trait Injection: Any {
 
     /// Its parameters in words.
     fn strength(&self) -> Option<String> {
+        None
+    }
+
+    /// The nearest strength that a schedule can state.
+    fn written_strength(&self) -> Option<Strength> {
         None
     }
 
@@ -111,6 +117,11 @@ pub(crate) trait Injection: Any {
         Ok(false)
     }
 
+    /// Heals some of its nodes, and goes on at the others. For this call, `scene.own.nodes` has only the former.
+    fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.heal(scene)
+    }
+
     /// Heals the nodes, except for those that another fault holds. Continues after an error.
     fn heal(&mut self, _scene: &mut Scene<'_>) -> io::Result<()> {
         Ok(())
@@ -136,7 +147,7 @@ pub(crate) struct Traits {
     /// Whether the fault makes sense only for a leader.
     pub is_only_for_leader: bool,
     pub blocks: Blocks,
-    /// Whether the fault blocks nothing, but is so strong that a sound system may stall.
+    /// Whether the fault is so strong that a sound system may stall.
     pub is_severe: bool,
     /// Whether the fault is planned for a short time, because it may stop the whole cluster.
     pub is_short: bool,
@@ -148,6 +159,8 @@ pub(crate) struct Traits {
     pub holds_packets: bool,
     /// How long before its end the fault may release its nodes.
     pub releases_early_ms: u64,
+    /// The most that it adds to a message or a sync.
+    pub latency_ms: u64,
     pub clock: Option<Clock>,
     /// The limits that the fault sets on links. It then lasts until a write has passed them.
     pub bottleneck: Option<Bottleneck>,

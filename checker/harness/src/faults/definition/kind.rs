@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::aim::Target::{self, All, Leader, Minority, One};
 use super::fault::Fault;
-use super::injection::Injection;
+use super::injection::{Clock, Injection};
 use super::kinds::{ALL, RESERVED_COUNT, own};
+use super::strength::Strength;
 use super::supply::{Options, Supply, aimed};
 
 /// A kind of fault, as `--nemesis` names it. Kinds are ordered as in [`ALL`].
@@ -65,9 +66,16 @@ pub struct Row {
     pub(crate) choose: fn(Fault, &Options) -> Fault,
     /// Converts a fault without an effect to the one that repeats it. A second call changes nothing.
     pub(crate) repeat: fn(Fault) -> Fault,
+    /// Present if a user can state the strength of its faults.
+    pub(crate) with_strength: Option<WithStrength>,
+    /// Whether its faults can be aimed at single links.
+    pub(crate) acts_on_links: bool,
     /// Returns the implementation of a fault. Fails if it has the wrong parameters for this kind.
     pub(crate) build: Build,
 }
+
+/// Returns the fault with a strength, without an aim. Fails with the strengths that it accepts, also for `None`.
+pub(crate) type WithStrength = fn(Kind, Option<Strength>, Clock) -> Result<Fault, &'static str>;
 
 pub(crate) type Build = fn(&Fault) -> Result<Box<dyn Injection>, String>;
 
@@ -165,6 +173,8 @@ impl Row {
             draw: |kind, options| aimed(options, Fault::new(kind)),
             choose: |fault, _| fault,
             repeat: |fault| fault,
+            with_strength: None,
+            acts_on_links: false,
             build,
         }
     }

@@ -12,9 +12,11 @@ mod named;
 mod request;
 mod roles;
 mod shapes;
+mod sides;
+mod strength;
 mod struck;
 mod supply;
 
 pub(crate) use active::*;
 pub use {aim::*, cluster::*, controls::*, fault::*, injection::*, kind::*};
-pub use {named::*, request::*, roles::*, struck::*, supply::*};
+pub use {named::*, request::*, roles::*, sides::*, strength::*, struck::*, supply::*};

@@ -1,4 +1,5 @@
-//! Nodes that a user names as the aim of a fault: `n3`, `leader follower`, or the sides `n1 n2 | n3 n4`.
+//! Nodes that a user names as the aim of a fault: `n3`, `leader follower`, the sides `n1 n2 | n3 n4`, or
+//! the direction `n1 to all`.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
@@ -8,6 +9,7 @@ use std::sync::Mutex;
 use quorate_client::wire::NodeId;
 
 use crate::lock::lock;
+use crate::proxy::Link;
 
 /// The most names in one aim. No cluster of the checker has more nodes.
 const NAMES_MAX: usize = 32;
@@ -21,14 +23,18 @@ pub enum NodeName {
     Id(NodeId),
     /// Any other node than the leader.
     Follower,
+    /// As a whole side: all nodes that the other side does not name.
+    All,
 }
 
-/// The nodes of a fault. Invariant: `0 < first_side <= count`; each side ascends; only `follower` repeats.
+/// The nodes of a fault. Invariant: `0 < first_side <= count`; each side ascends; only `follower` and `all` repeat.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct NamedNodes {
     names: [NodeName; NAMES_MAX],
     count: u8,
     first_side: u8,
+    /// Whether it means only the links from the first side to the second.
+    is_one_way: bool,
     /// The words with roles that stand for these nodes. They are stored before them: `app=n2 n3`.
     roles: Option<&'static str>,
 }
@@ -50,18 +56,21 @@ impl NamedNodes {
         self.roles.map_or(nodes.to_string(), |roles| format!("{roles}={nodes}"))
     }
 
-    /// Whether the names form two sides of a partition.
+    /// Whether the names form two sides.
     pub fn has_sides(&self) -> bool {
         self.first_side < self.count
     }
 
     /// Whether the nodes depend on who leads.
     pub fn needs_leader(&self) -> bool {
-        self.all().iter().any(|name| !matches!(name, NodeName::Id(_)))
+        self.all().iter().any(|name| matches!(name, NodeName::Leader | NodeName::Follower))
     }
 
     /// Whether a majority of `nodes` nodes stays connected and unaffected.
     pub(crate) fn spares_majority(&self, nodes: usize, is_partition: bool) -> bool {
+        if self.is_one_way || self.all().contains(&NodeName::All) {
+            return false;
+        }
         if self.has_sides() && self.all().len() < nodes {
             // The other nodes form a bridge, which a sound system need not survive.
             return false;
@@ -71,11 +80,11 @@ impl NamedNodes {
     }
 
     /// Returns the nodes of each side; the second may be empty. A node that has two names counts for the first.
-    /// `followers`: the nodes that may stand for `follower`, the preferred ones first.
-    pub(crate) fn resolve(&self, leader: Option<NodeId>, followers: &[NodeId]) -> [Vec<NodeId>; 2] {
+    /// `nodes`: all nodes, with those first that `follower` prefers.
+    pub(crate) fn resolve(&self, leader: Option<NodeId>, nodes: &[NodeId]) -> [Vec<NodeId>; 2] {
         let is_free =
             |node: &NodeId| Some(*node) != leader && !self.all().contains(&NodeName::Id(*node));
-        let mut followers = followers.iter().copied().filter(is_free);
+        let mut followers = nodes.iter().copied().filter(is_free);
 
         let mut sides = [Vec::new(), Vec::new()];
         for (position, name) in self.all().iter().enumerate() {
@@ -83,6 +92,7 @@ impl NamedNodes {
                 NodeName::Leader => leader,
                 NodeName::Id(node) => Some(*node),
                 NodeName::Follower => followers.next(),
+                NodeName::All => None,
             };
             if let Some(node) = node
                 && !sides.iter().any(|side| side.contains(&node))
@@ -90,7 +100,28 @@ impl NamedNodes {
                 sides[usize::from(position >= usize::from(self.first_side))].push(node);
             }
         }
+
+        let named = sides.concat();
+        for (side, position) in sides.iter_mut().zip([0, self.first_side]) {
+            if self.all().get(usize::from(position)) == Some(&NodeName::All) {
+                side.extend(nodes.iter().filter(|node| !named.contains(node)));
+            }
+        }
         sides
+    }
+
+    /// The links between two resolved sides.
+    pub(crate) fn links(&self, first: &[NodeId], second: &[NodeId]) -> Vec<Link> {
+        let mut links = BTreeSet::new();
+        for from in first {
+            for to in second.iter().filter(|to| *to != from) {
+                links.insert(Link::between(*from, *to));
+                if !self.is_one_way {
+                    links.insert(Link::between(*to, *from));
+                }
+            }
+        }
+        links.into_iter().collect()
     }
 }
 
@@ -123,7 +154,13 @@ impl FromStr for NamedNodes {
             return Ok(NamedNodes { roles: Some(intern(roles)), ..nodes });
         }
         let mut sides = Vec::new();
+        let is_one_way = text.contains(" to ");
+        let text = text.replace(" to ", "|");
         for side in text.split('|') {
+            if side.trim() == "all" && text.contains('|') {
+                sides.push(vec![NodeName::All]);
+                continue;
+            }
             let mut names: Vec<NodeName> =
                 side.split_whitespace().map(str::parse).collect::<Result<_, _>>()?;
             names.sort();
@@ -131,7 +168,7 @@ impl FromStr for NamedNodes {
         }
         if sides.len() > 2 || sides.iter().any(Vec::is_empty) {
             return Err(String::from(
-                "expected two sides, as in n1 n2 | n3; for more, write several partitions",
+                "expected two sides, as in n1 n2 | n3 or n1 to n2; for more, write several faults",
             ));
         }
 
@@ -141,7 +178,8 @@ impl FromStr for NamedNodes {
         }
         let mut names = [NodeName::Follower; NAMES_MAX];
         for (position, name) in all.iter().enumerate() {
-            if *name != NodeName::Follower && all[..position].contains(name) {
+            if !matches!(name, NodeName::Follower | NodeName::All) && all[..position].contains(name)
+            {
                 return Err(format!("{name} is named twice; remove one"));
             }
             names[position] = *name;
@@ -150,6 +188,7 @@ impl FromStr for NamedNodes {
             names,
             count: all.len() as u8,
             first_side: sides[0].len() as u8,
+            is_one_way,
             roles: None,
         })
     }
@@ -174,6 +213,7 @@ impl Display for NodeName {
             NodeName::Leader => f.write_str("leader"),
             NodeName::Id(node) => write!(f, "{node}"),
             NodeName::Follower => f.write_str("follower"),
+            NodeName::All => f.write_str("all"),
         }
     }
 }
@@ -185,7 +225,7 @@ impl Display for NamedNodes {
         }
         for (position, name) in self.all().iter().enumerate() {
             if position == usize::from(self.first_side) {
-                f.write_str(" | ")?;
+                f.write_str(if self.is_one_way { " to " } else { " | " })?;
             } else if position > 0 {
                 f.write_str(" ")?;
             }

@@ -51,6 +51,12 @@ impl FaultRequest {
         }
     }
 
+    /// Its nodes, if it names each by its id.
+    pub(crate) fn fixed_nodes(&self) -> Option<&[NodeName]> {
+        let Some(Aim::Named(named)) = &self.aim else { return None };
+        named.all().iter().all(|name| matches!(name, NodeName::Id(_))).then_some(named.all())
+    }
+
     /// Whether the request names more than one node.
     pub fn names_several(self) -> bool {
         matches!(self.aim, Some(Aim::Named(named)) if named.all().len() > 1)
@@ -139,9 +145,9 @@ impl FaultRequest {
         };
         let request = FaultRequest { kind, aim: Some(Aim::Named(named)) };
         if let Aims::Nodes { allowed, .. } = kind.aims {
-            if named.has_sides() {
-                return Err(String::from(
-                    "only a partition has two sides; list the nodes without `|`",
+            if named.has_sides() && !kind.acts_on_links {
+                return Err(format!(
+                    "only a partition or a fault of links has two sides; list the nodes of {kind} without `|` or `to`"
                 ));
             }
             if request.names_several() && !allowed.contains(&Target::All) {

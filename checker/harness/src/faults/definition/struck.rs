@@ -9,6 +9,9 @@ pub struct Struck {
     pub name: String,
     /// The nodes that it has hit; empty if it has missed.
     pub nodes: Vec<u16>,
+    /// The sender and the receiver of each link, if its aim has named links and it does not cut them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub links: Vec<(u16, u16)>,
     /// The leader at its start, if it depends on one.
     pub leader: Option<u16>,
     /// Each lasts until the next one, or until the heal.
@@ -20,6 +23,9 @@ pub struct Struck {
 pub struct Phase {
     /// Its start in the history.
     pub from_ns: u64,
+    /// The nodes that the fault still holds, if a line has freed some.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nodes: Option<Vec<u16>>,
     /// The effect.
     #[serde(flatten)]
     pub effect: Effect,

@@ -11,14 +11,18 @@ use crate::faults::definition::{
     ActiveFault, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
     RunClock, Scene, Target,
 };
-use crate::faults::schedule::{Action, Schedule, Step, Wait};
+use crate::faults::schedule::{Action, Condition, Schedule, Step, Wait};
 use crate::proxy::{Link, Proxy};
 
+mod free;
 mod targets;
 mod triggers;
 
 /// Interval of checks for a leader and for first effects.
 const CHECK_MS: u64 = 20;
+
+/// Interval of checks of a condition.
+const OBSERVE_MS: u64 = 10;
 
 /// The run around the faults. A list without triggers and [`Wait`]s needs only its clock and `record`.
 pub trait Run: RunClock {
@@ -28,6 +32,15 @@ pub trait Run: RunClock {
     fn record_effect(&mut self, _step: usize, _effect: Effect) {}
     /// Records that the heal of a fault starts.
     fn record_release(&mut self, _step: usize) {}
+    /// Records that a fault goes on without these nodes.
+    fn record_freed(&mut self, _step: usize, _nodes: &[u16]) {}
+    /// Records that a line which should free this node has found no fault there.
+    fn record_idle_heal(&mut self, _line: u32, _node: u16) {}
+    /// Returns whether the condition of a line is decided; if not, it is called again soon. `since_ms`: the time of
+    /// the line.
+    fn observe(&mut self, _line: u32, _condition: Condition, _since_ms: u64) -> bool {
+        true
+    }
     /// As [`Cluster::leader`].
     fn leader(&mut self, cluster: &mut dyn Cluster, step: usize) -> Option<NodeId> {
         cluster.leader(step)
@@ -161,6 +174,19 @@ impl Nemesis<'_> {
                     active.extent.heal_ms = now_ms;
                 }
                 self.heal_due(now_ms)?;
+            }
+            Action::Free { line, ref steps, ref nodes } => self.free(line, steps, nodes, now_ms)?,
+            Action::Observe { line, condition } => {
+                self.leader = None;
+                if !self.run.observe(
+                    line,
+                    condition,
+                    self.since_ms.saturating_add_signed(self.lag_ms),
+                ) {
+                    return Ok(Status::Waits(now_ms + OBSERVE_MS));
+                }
+                *time_ms = self.now_ms();
+                self.heal_due(*time_ms)?;
             }
             Action::AwaitHeals { timeout_ms } => {
                 if waited_ms < timeout_ms && self.is_healing() {
@@ -297,18 +323,26 @@ impl Nemesis<'_> {
         leader: Option<NodeId>,
         now_ms: u64,
     ) -> io::Result<()> {
-        let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
-        let (own, events) = (&mut active.extent, Vec::new());
-        let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
+        let others = Others(&self.active, &[]);
+        let mut scene = Scene {
+            cluster: &mut *self.cluster,
+            proxy: self.proxy,
+            now_ms,
+            own: &mut active.extent,
+            others,
+            events: Vec::new(),
+        };
         let first = active.injection.aim(&scene);
         scene.own.is_redundant = scene.own.is_written
             && first.keys().all(|link| others.cut(*link))
             && active.injection.later_links().is_empty();
         active.injection.await_moment(&mut scene);
         // Includes links that are cut later: together with other faults, they may leave no quorum.
-        let links: BTreeSet<Link> =
+        let mut links: BTreeSet<Link> =
             first.keys().copied().chain(active.injection.later_links()).collect();
-        let (nodes, links) = (active.extent.nodes.clone(), links.into_iter().collect());
+        links.extend(active.extent.named_links.iter().flatten());
+        let links = links.into_iter().collect();
+        let nodes = active.extent.nodes.clone();
         active.reported = active.effect(&first);
         let kind = EventKind::Started { nodes, links, leader };
         self.run.record(
@@ -418,9 +452,15 @@ impl Nemesis<'_> {
     ) -> T {
         let (earlier, rest) = self.active.split_at_mut(at);
         let (active, later) = rest.split_first_mut().expect("the fault is active");
-        let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(earlier, later));
-        let (step, own, events) = (active.step, &mut active.extent, Vec::new());
-        let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
+        let step = active.step;
+        let mut scene = Scene {
+            cluster: &mut *self.cluster,
+            proxy: self.proxy,
+            now_ms,
+            own: &mut active.extent,
+            others: Others(earlier, later),
+            events: Vec::new(),
+        };
         let result = act(&mut *active.injection, &mut scene);
         let events = scene.events;
         let effect = active.effect(&active.extent.links);

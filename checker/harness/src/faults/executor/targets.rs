@@ -109,14 +109,16 @@ fn of_names(
     order.sort_by_key(|node| (!others.let_work(*node), faults_at(node)));
     let [mut nodes, mut opposite] = named.resolve(leader, &order);
 
-    if matches!(step.fault.kind().aims, Aims::Links) {
+    let mut named_links = None;
+    if matches!(step.fault.kind().aims, Aims::Links) || named.has_sides() {
         if !named.has_sides() {
             opposite.extend(order.iter().filter(|node| !nodes.contains(node)));
         }
+        named_links = Some(named.links(&nodes, &opposite));
         if opposite.len() < nodes.len() {
             std::mem::swap(&mut nodes, &mut opposite);
         }
     }
     order.sort_by_key(|node| !nodes.contains(node));
-    Extent { nodes, opposite, order, ..Extent::default() }
+    Extent { nodes, named_links, order, ..Extent::default() }
 }

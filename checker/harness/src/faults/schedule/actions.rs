@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use quorate_lab::internal::Bottleneck;
 
-use super::{HealLines, Schedule, Trigger};
+use super::{Condition, Directive, DirectiveKind, HealLines, Schedule, Trigger};
 
 /// How long a drawn fault waits for a leader, or for readings of clocks.
 const AIM_MS: u64 = 1_500;
@@ -30,6 +30,10 @@ pub enum Action {
     Start(usize),
     /// Ends the faults of these steps.
     Heal(Vec<usize>),
+    /// Ends the faults of these steps at these nodes, and on their links.
+    Free { line: u32, steps: Vec<usize>, nodes: Vec<u16> },
+    /// Waits until the run has decided the condition of a line.
+    Observe { line: u32, condition: Condition },
     /// Waits for the heals that have started, such as that of a node which is slow to stop.
     AwaitHeals { timeout_ms: u64 },
     /// Waits until no fault is active.
@@ -69,13 +73,63 @@ pub enum Wait {
     WriteThrough(Bottleneck),
 }
 
+/// What happens at a line of a written schedule.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::faults) enum Entry {
+    /// Each has the position of its step or directive.
+    Directive(usize),
+    Heal(usize),
+    Start(usize),
+}
+
 impl Schedule {
-    /// The actions of consecutive steps, from the start of the first one until all are healed.
-    pub fn round(&self, steps: Range<usize>, heals: &HealLines) -> Vec<Action> {
-        let is_written = self.steps[steps.clone()].iter().any(|step| step.line.is_some());
-        let mut actions = if is_written { self.lines(steps, heals) } else { self.timed(steps) };
+    /// The actions of consecutive steps and their directives, from the first one until all are healed.
+    pub fn round(
+        &self,
+        steps: Range<usize>,
+        heals: &HealLines,
+        directives: &[Directive],
+    ) -> Vec<Action> {
+        let is_written = self.steps[steps.clone()].iter().any(|step| step.line.is_some())
+            || !directives.is_empty();
+        let mut actions =
+            if is_written { self.lines(steps, heals, directives) } else { self.timed(steps) };
         actions.push(Action::EndRound);
         actions
+    }
+
+    /// The entries of written steps in their order, each with its planned time and its line.
+    pub(in crate::faults) fn entries(
+        &self,
+        steps: Range<usize>,
+        heals: &HealLines,
+        directives: &[Directive],
+    ) -> Vec<(u64, u32, Entry)> {
+        let mut entries = Vec::new();
+        for number in steps {
+            let step = &self.steps[number];
+            entries.push((
+                step.at_ms,
+                step.line.map_or(0, |line| line.number),
+                Entry::Start(number),
+            ));
+            if step.line.is_some_and(|line| !line.has_duration) {
+                let (heal_ms, line) = step.end(heals);
+                entries.push((heal_ms, line, Entry::Heal(number)));
+            }
+        }
+        for (number, directive) in directives.iter().enumerate() {
+            entries.push((directive.at_ms, directive.line, Entry::Directive(number)));
+        }
+        entries.sort_unstable();
+        entries
+    }
+
+    /// The positions of the steps with these lines.
+    pub(in crate::faults) fn steps_of(&self, lines: &[u32]) -> Vec<usize> {
+        let is_listed =
+            |at: &usize| self.steps[*at].line.is_some_and(|line| lines.contains(&line.number));
+        (0..self.steps.len()).filter(is_listed).collect()
     }
 
     /// A step that starts late does not move the times of the others.
@@ -104,34 +158,48 @@ impl Schedule {
     }
 
     /// Written lines keep their order and their distances, however long one of them takes.
-    fn lines(&self, steps: Range<usize>, heals: &HealLines) -> Vec<Action> {
-        // Each entry has a planned time, the number of a line, whether it is a start, and a step.
-        let mut entries = Vec::new();
-        for number in steps {
-            let step = &self.steps[number];
-            entries.push((step.at_ms, step.line.map_or(0, |line| line.number), true, number));
-            if step.line.is_some_and(|line| !line.has_duration) {
-                let (heal_ms, line) = step.end(heals);
-                entries.push((heal_ms, line, false, number));
-            }
-        }
-        entries.sort_unstable();
-
+    fn lines(
+        &self,
+        steps: Range<usize>,
+        heals: &HealLines,
+        directives: &[Directive],
+    ) -> Vec<Action> {
+        let entries = self.entries(steps, heals, directives);
         let mut actions = Vec::new();
         let mut previous_ms = entries[0].0;
-        for line in entries.chunk_by(|one, next| (one.0, one.1) == (next.0, next.1) && !next.2) {
-            let (time_ms, _, is_start, step) = line[0];
+        let mut previous_line = 0;
+        for (time_ms, line, entry) in entries {
             if time_ms > previous_ms {
                 actions.push(Action::Sleep(time_ms - previous_ms));
                 previous_ms = time_ms;
             }
+            if let (Entry::Heal(step), Some(Action::Heal(steps))) = (entry, actions.last_mut())
+                && line == previous_line
+            {
+                steps.push(step);
+                continue;
+            }
+            previous_line = line;
+
             actions.push(Action::AwaitHeals { timeout_ms: BLOCKED_MS_MAX });
-            if is_start {
-                let aim_ms = self.steps[step].line.map_or(AIM_MS, |line| line.leader_timeout_ms);
-                actions.push(Action::AwaitTarget { step, blocked_ms: BLOCKED_MS_MAX, aim_ms });
-                actions.push(Action::Start(step));
-            } else {
-                actions.push(Action::Heal(line.iter().map(|(.., step)| *step).collect()));
+            match entry {
+                Entry::Heal(step) => actions.push(Action::Heal(vec![step])),
+                Entry::Start(step) => {
+                    let aim_ms =
+                        self.steps[step].line.map_or(AIM_MS, |line| line.leader_timeout_ms);
+                    actions.push(Action::AwaitTarget { step, blocked_ms: BLOCKED_MS_MAX, aim_ms });
+                    actions.push(Action::Start(step));
+                }
+                Entry::Directive(number) => {
+                    previous_ms = directives[number].end_ms();
+                    actions.push(match directives[number].kind.clone() {
+                        DirectiveKind::Observe(condition) => Action::Observe { line, condition },
+                        DirectiveKind::Heal { lines } => Action::Heal(self.steps_of(&lines)),
+                        DirectiveKind::Free { lines, nodes } => {
+                            Action::Free { line, steps: self.steps_of(&lines), nodes }
+                        }
+                    });
+                }
             }
         }
         actions

@@ -6,6 +6,7 @@ use std::fmt::{self, Display};
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::directives::{Directive, DirectiveKind};
 use super::trigger::Trigger;
 use crate::faults::definition::{Fault, Kind};
 
@@ -89,6 +90,19 @@ impl Schedule {
     /// The time at which the last fault is healed; zero without faults.
     pub fn end_ms(&self) -> u64 {
         self.steps.iter().map(|step| step.heal_ms).max().unwrap_or(0)
+    }
+
+    /// As [`Schedule::end_ms`], but with the directives of a written schedule.
+    pub fn last_line_ms(&self, directives: &[Directive]) -> u64 {
+        let mut ends_ms = Vec::from_iter(self.steps.iter().map(|step| step.heal_ms));
+        for directive in directives {
+            if let DirectiveKind::Heal { lines } = &directive.kind {
+                for step in self.steps_of(lines) {
+                    ends_ms[step] = directive.at_ms;
+                }
+            }
+        }
+        ends_ms.into_iter().chain(directives.iter().map(Directive::end_ms)).max().unwrap_or(0)
     }
 
     /// The kinds of its faults, ascending.

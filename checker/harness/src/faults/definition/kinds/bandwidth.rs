@@ -8,7 +8,7 @@ use quorate_lab::internal::Bottleneck;
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Row, Scene, Supply, Traits,
+    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Row, Scene, Strength, Supply, Traits,
 };
 use crate::faults::draw_logarithmic;
 use crate::proxy::Link;
@@ -22,6 +22,12 @@ pub const BANDWIDTH: Kind = Kind(&Row {
     aims: Aims::revealing(&[All, Leader]),
     draw,
     choose: with_short_queue,
+    acts_on_links: true,
+    with_strength: Some(|kind, strength, _| match strength {
+        Some(Strength::Rate { kbit: kbit @ 10..=10_000_000 }) => Ok(Fault::new(kind)
+            .with(Bottleneck { rate_kbit: kbit as u32, queue_bytes: CHOSEN_QUEUE_BYTES_MAX })),
+        _ => Err("a rate in bits from 10kbit/s to 10Gbit/s, such as 5Mbit/s"),
+    }),
     ..Row::new("bandwidth", |fault| {
         Ok(Box::new(LimitedLinks {
             bottleneck: fault.parameters()?,
@@ -50,7 +56,13 @@ impl Injection for LimitedLinks {
     }
 
     fn traits(&self) -> Traits {
-        Traits { blocks: Blocks::Nothing, bottleneck: Some(self.bottleneck), ..Traits::default() }
+        let is_severe = f64::from(self.bottleneck.rate_kbit) < RATES_MBIT.start() * 1_000.0;
+        let bottleneck = (!is_severe).then_some(self.bottleneck);
+        Traits { blocks: Blocks::Nothing, is_severe, bottleneck, ..Traits::default() }
+    }
+
+    fn written_strength(&self) -> Option<Strength> {
+        Some(Strength::Rate { kbit: self.bottleneck.rate_kbit.into() })
     }
 
     fn strength(&self) -> Option<String> {
@@ -66,9 +78,7 @@ impl Injection for LimitedLinks {
 
     fn aim(&mut self, scene: &Scene<'_>) -> Links {
         self.links = scene.proxy.links();
-        self.links.retain(|link| {
-            link.nodes().is_some() && scene.own.nodes.iter().any(|node| link.has_end(*node))
-        });
+        self.links.retain(|link| link.nodes().is_some() && scene.own.covers(*link));
         Links::new()
     }
 
@@ -80,6 +90,12 @@ impl Injection for LimitedLinks {
 
     fn observe(&mut self, scene: &mut Scene<'_>) {
         scene.own.affected = scene.proxy.queued_count() - self.earlier;
+    }
+
+    fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.links.retain(|link| !scene.own.has_end_of(*link));
+        scene.proxy.limit_links(&self.links, self.bottleneck);
+        Ok(())
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

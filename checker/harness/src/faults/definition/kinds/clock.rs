@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
 use super::{Aims, Bag, Blocks, Clock, Fault, Hold, Injection, Kind, Needs, Options, Row};
-use super::{Scene, Supply, Traits, for_all};
+use super::{Scene, Strength, Supply, Traits, for_all};
 
 /// Clocks run too fast or too slow, or jump.
 pub const CLOCK: Kind = Kind(&Row {
@@ -16,6 +16,7 @@ pub const CLOCK: Kind = Kind(&Row {
     aims: Aims::revealing(&[Leader, All]),
     variants: &["clock", "time"],
     draw,
+    with_strength: Some(with_strength),
     ..Row::new("clock", |fault| match fault.variant {
         "time" => Ok(Box::new(fault.parameters::<TimeOfDay>()?)),
         _ => Ok(Box::new(fault.parameters::<Rate>()?)),
@@ -26,6 +27,37 @@ const OFFSETS_MS: [i64; 6] = [-3_600_000, -60_000, -500, 500, 60_000, 3_600_000]
 /// Rates in percent, with jumps in milliseconds.
 const RATES: [(u32, u32); 6] = [(25, 0), (50, 0), (80, 0), (125, 0), (200, 0), (400, 0)];
 const JUMPS: [(u32, u32); 3] = [(100, 150), (100, 3_000), (100, 3_600_000)];
+
+const DRAWN_JUMP_MS_MAX: u64 = 3_600_000;
+const WRITTEN_JUMP_MS_MAX: u64 = 30 * 24 * 3_600_000;
+
+fn with_strength(
+    kind: Kind,
+    strength: Option<Strength>,
+    clock: Clock,
+) -> Result<Fault, &'static str> {
+    let rate = |percent, jump_ms| {
+        Fault::new(kind).with(Rate { percent, jump_ms, unconfirmed: Vec::new() })
+    };
+    let is_jump = |ms: i64| (1..=WRITTEN_JUMP_MS_MAX).contains(&ms.unsigned_abs());
+    match (clock, strength) {
+        (Clock::TimeOfDay, Some(Strength::Offset { ms })) if is_jump(ms) => {
+            Ok(Fault::new(kind).named("time").with(TimeOfDay { offset_ms: ms }))
+        }
+        (Clock::TimeOfDay, _) => {
+            Err("a jump of the time of day by up to 30 days, such as +5s or -1h")
+        }
+        (_, Some(Strength::Offset { ms })) if ms > 0 && is_jump(ms) => Ok(rate(100, ms as u32)),
+        (_, Some(Strength::Share { per_mille: share @ 10..=100_000 }))
+            if share.is_multiple_of(10) && share != 1_000 =>
+        {
+            Ok(rate(share as u32 / 10, 0))
+        }
+        _ => Err(
+            "a wrong rate of the monotonic clock from 1% to 10000%, such as 200%, or a jump ahead by up to 30 days, such as +5s",
+        ),
+    }
+}
 
 fn draw(kind: Kind, options: &Options) -> Supply {
     let (mut targets, clock) = (Bag::of_targets(options), options.clock);
@@ -55,7 +87,22 @@ struct Rate {
 
 impl Injection for Rate {
     fn traits(&self) -> Traits {
-        Traits { blocks: Blocks::Nothing, clock: Some(Clock::Monotonic), ..Traits::default() }
+        let [(slowest, _), .., (fastest, _)] = RATES;
+        let is_severe = !(slowest..=fastest).contains(&self.percent)
+            || u64::from(self.jump_ms) > DRAWN_JUMP_MS_MAX;
+        Traits {
+            blocks: Blocks::Nothing,
+            is_severe,
+            clock: Some(Clock::Monotonic),
+            ..Traits::default()
+        }
+    }
+
+    fn written_strength(&self) -> Option<Strength> {
+        Some(match self.percent {
+            100 => Strength::Offset { ms: self.jump_ms.into() },
+            percent => Strength::Share { per_mille: 10 * u64::from(percent) },
+        })
     }
 
     fn strength(&self) -> Option<String> {
@@ -115,7 +162,17 @@ impl Injection for TimeOfDay {
     }
 
     fn traits(&self) -> Traits {
-        Traits { blocks: Blocks::Nothing, clock: Some(Clock::TimeOfDay), ..Traits::default() }
+        let is_severe = self.offset_ms.unsigned_abs() > DRAWN_JUMP_MS_MAX;
+        Traits {
+            blocks: Blocks::Nothing,
+            is_severe,
+            clock: Some(Clock::TimeOfDay),
+            ..Traits::default()
+        }
+    }
+
+    fn written_strength(&self) -> Option<Strength> {
+        Some(Strength::Offset { ms: self.offset_ms })
     }
 
     fn strength(&self) -> Option<String> {

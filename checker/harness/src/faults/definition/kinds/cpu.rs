@@ -1,27 +1,62 @@
-//! The fault that gives nodes a tenth of the processor time, like a container at its limit.
+//! The fault that gives nodes little processor time, like a container at its limit.
 
 use std::io;
 
-use super::{FaultyState, Hold, Injection, Kind, Row, Scene};
+use serde::{Deserialize, Serialize};
 
-/// Nodes are stopped for 90 of 100 ms.
-pub const CPU: Kind =
-    Kind(&Row { needs_only_signals: true, ..Row::new("cpu", |_| Ok(Box::new(Cpu::default()))) });
+use super::{Fault, FaultyState, Hold, Injection, Kind, Row, Scene, Strength, Traits};
 
-/// How long a node with little processor time runs, and how long it is stopped.
-const RUNS_MS: u64 = 10;
-const STOPS_MS: u64 = 90;
+/// Nodes are stopped for a part of each 100 ms.
+pub const CPU: Kind = Kind(&Row {
+    needs_only_signals: true,
+    with_strength: Some(|kind, strength, _| match strength {
+        Some(Strength::Share { per_mille: share @ 10..=990 }) if share.is_multiple_of(10) => {
+            Ok(Fault::new(kind).with(Cpu { percent: Some(share / 10), ..Cpu::default() }))
+        }
+        _ => Err("the share of the time that a node runs, from 1% to 99%, such as 25%"),
+    }),
+    ..Row::new("cpu", |fault| Ok(Box::new(fault.parameters::<Cpu>()?)))
+});
 
-#[derive(Default)]
+const PERIOD_MS: u64 = 100;
+const DRAWN_PERCENT: u64 = 10;
+
+#[derive(Default, Serialize, Deserialize)]
 struct Cpu {
+    /// The share of the time that the nodes run, if a user has stated it.
+    percent: Option<u64>,
     /// The time at which the nodes stop or resume next.
+    #[serde(skip)]
     turn_ms: u64,
+    #[serde(skip)]
     is_stopped: bool,
 }
 
 impl Injection for Cpu {
     fn units(&self) -> &'static [&'static str] {
         &["short pauses"]
+    }
+
+    fn traits(&self) -> Traits {
+        Traits {
+            is_severe: self.percent.is_some_and(|percent| percent < DRAWN_PERCENT),
+            ..Traits::default()
+        }
+    }
+
+    fn strength(&self) -> Option<String> {
+        self.percent.map(|percent| format!("{percent} %"))
+    }
+
+    fn written_strength(&self) -> Option<Strength> {
+        self.percent.map(|percent| Strength::Share { per_mille: 10 * percent })
+    }
+
+    fn check(&self) -> Result<(), String> {
+        match self.percent {
+            None | Some(1..=99) => Ok(()),
+            Some(percent) => Err(format!("percent is {percent}; expected a number from 1 to 99")),
+        }
     }
 
     fn hold(&self) -> Option<Hold> {
@@ -46,7 +81,8 @@ impl Injection for Cpu {
             scene.pause()?;
         }
         self.is_stopped = !self.is_stopped;
-        self.turn_ms = scene.now_ms + if self.is_stopped { STOPS_MS } else { RUNS_MS };
+        let runs_ms = PERIOD_MS * self.percent.unwrap_or(DRAWN_PERCENT) / 100;
+        self.turn_ms = scene.now_ms + if self.is_stopped { PERIOD_MS - runs_ms } else { runs_ms };
         Ok(())
     }
 

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader, One};
 use super::{
-    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Traits,
-    aimed, for_all, in_turn, member, reached,
+    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene,
+    Strength, Traits, aimed, for_all, in_turn, member, reached,
 };
 use crate::disk::DiskFault;
 
@@ -25,6 +25,13 @@ pub const SLOW: Kind = Kind(&Row {
     is_quick: true,
     idle: Idle::Unused("no node synced its disk during them"),
     aims: Aims::revealing(&[All, Leader]),
+    // A sync may outlast the heal, and must then end within the time for a recovery.
+    with_strength: Some(|kind, strength, _| match strength {
+        Some(Strength::Time { least_ms: ms @ 1..=20_000, most_ms }) if ms == most_ms => {
+            Ok(stalling(Fault::new(kind), ms as u16))
+        }
+        _ => Err("the time of a sync from 1ms to 20s, such as 4s"),
+    }),
     ..row("disk-slow")
 });
 
@@ -66,7 +73,7 @@ const fn row(name: &'static str) -> Row {
 
 /// Changes a fault of [`SLOW`] so that each sync takes this long.
 pub fn stalling(fault: Fault, stall_ms: u16) -> Fault {
-    fault.with(FaultyDisk { fault: DiskFault::Slow, stall_ms: Some(stall_ms) })
+    fault.with(FaultyDisk { stall_ms: Some(stall_ms), ..FaultyDisk::of(SLOW) })
 }
 
 #[derive(Serialize, Deserialize)]
@@ -74,6 +81,9 @@ struct FaultyDisk {
     fault: DiskFault,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     stall_ms: Option<u16>,
+    /// Number of the affected calls of nodes that a line has freed.
+    #[serde(skip)]
+    affected_at_freed: u64,
 }
 
 impl FaultyDisk {
@@ -81,6 +91,7 @@ impl FaultyDisk {
         FaultyDisk {
             fault: if kind == FULL { DiskFault::Full } else { DiskFault::Slow },
             stall_ms: None,
+            affected_at_freed: 0,
         }
     }
 }
@@ -97,7 +108,11 @@ impl Injection for FaultyDisk {
         } else {
             Blocks::Nothing
         };
-        Traits { blocks, ..Traits::default() }
+        Traits { blocks, latency_ms: self.stall_ms.unwrap_or(0).into(), ..Traits::default() }
+    }
+
+    fn written_strength(&self) -> Option<Strength> {
+        self.stall_ms.map(|stall_ms| Strength::time(stall_ms.into()))
     }
 
     fn detail(&self) -> String {
@@ -125,7 +140,14 @@ impl Injection for FaultyDisk {
 
     fn observe(&mut self, scene: &mut Scene<'_>) {
         let affected = |node: &NodeId| scene.cluster.disk_affected(*node, self.fault);
-        scene.own.affected = scene.own.nodes.iter().map(affected).sum();
+        scene.own.affected =
+            self.affected_at_freed + scene.own.nodes.iter().map(affected).sum::<u64>();
+    }
+
+    fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.observe(scene);
+        self.affected_at_freed = scene.own.affected;
+        self.heal(scene)
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

@@ -8,7 +8,7 @@ use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
 use super::links::{DELAY, DUPLICATE};
-use super::{Blocks, Fault, Injection, Scene, Target, Traits};
+use super::{Blocks, Fault, Injection, Scene, Strength, Target, Traits};
 
 /// The variants of `delay` and of `duplicate`.
 pub(crate) const OF_MESSAGES: &str = "late-messages";
@@ -89,6 +89,15 @@ impl Injection for LateMessages {
         Some(match self.late {
             Late::Original => format!("latency up to {latency_ms} ms, {shares} late"),
             Late::Copy => format!("late copies of {shares}"),
+        })
+    }
+
+    fn written_strength(&self) -> Option<Strength> {
+        Some(match self.late {
+            Late::Original => {
+                Strength::Time { least_ms: 0, most_ms: self.lateness.latency_ms.max(1).into() }
+            }
+            Late::Copy => Strength::Share { per_mille: self.lateness.ordinary.max(1).into() },
         })
     }
 

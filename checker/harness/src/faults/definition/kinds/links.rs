@@ -1,4 +1,4 @@
-//! Faults of the datagrams on all links from and to some nodes, including those of clients.
+//! Faults of the datagrams on all links from and to some nodes, including those of clients, or on named links.
 
 use fastrand::Rng;
 use quorate_lab::internal::Late;
@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Needs, Options, Row, Scene, Supply, Traits,
-    late,
+    Aims, Bag, Blocks, Clock, Fault, Injection, Kind, Links, Needs, Options, Row, Scene, Strength,
+    Supply, Traits, late,
 };
-use crate::proxy::{Link, LinkFaults};
+use crate::proxy::LinkFaults;
 
 /// Datagrams are dropped, often several in a row.
 pub const LOSS: Kind = Kind(&Row { affects_only_messages: true, ..row("loss") });
@@ -46,6 +46,9 @@ const DAMAGE_MAX: u16 = 50;
 /// A drawn delay, and its jitter, are each below this time.
 const DELAY_MS_END: u16 = 40;
 
+/// A drawn fault duplicates or reorders fewer packets than this, per mille.
+const DISORDER_END: u16 = 500;
+
 /// The lowest probabilities, per mille, with which a chosen and a repeated fault reset a connection. Under
 /// a light load, the drawn probability may hit no packet in all repetitions.
 const CHOSEN_RESET_MIN: u16 = 10;
@@ -64,6 +67,8 @@ const fn row(name: &'static str) -> Row {
         variants: &[VARIANT],
         draw,
         choose: moderate,
+        with_strength: Some(with_strength),
+        acts_on_links: true,
         ..Row::new(name, build)
     }
 }
@@ -92,20 +97,69 @@ impl Injection for FaultyLinks {
     }
 
     fn traits(&self) -> Traits {
-        let LinkFaults { loss, corrupt, delay_ms, jitter_ms, .. } = self.link_faults;
-        let is_severe = loss.max(corrupt) > DAMAGE_MAX || delay_ms.max(jitter_ms) >= DELAY_MS_END;
-        Traits { blocks: Blocks::Nothing, is_severe, ..Traits::default() }
+        let LinkFaults { loss, corrupt, delay_ms, jitter_ms, duplicate, reorder, reset, .. } =
+            self.link_faults;
+        let is_severe = loss.max(corrupt) > DAMAGE_MAX
+            || delay_ms.max(jitter_ms) >= DELAY_MS_END
+            || duplicate.max(reorder) >= DISORDER_END
+            || reset > REPEATED_RESET_MIN;
+        let latency_ms = u64::from(delay_ms) + u64::from(jitter_ms);
+        Traits { blocks: Blocks::Nothing, is_severe, latency_ms, ..Traits::default() }
     }
 
     fn strength(&self) -> Option<String> {
+        let delay_ms = self.link_faults.delay_ms;
+        if self.link_faults == (LinkFaults { delay_ms, ..LinkFaults::NONE }) {
+            return Some(format!("late by {delay_ms} ms"));
+        }
         Some(self.link_faults.to_string())
     }
 
+    fn written_strength(&self) -> Option<Strength> {
+        let LinkFaults { loss, burst_max, duplicate, reorder, corrupt, reset, delay_ms, .. } =
+            self.link_faults;
+        if self.kind == DELAY {
+            return Some(Strength::Time {
+                least_ms: delay_ms.into(),
+                most_ms: self.traits().latency_ms,
+            });
+        }
+        // Of 1,000 draws, each loss starts a burst of this mean length, and each other draw lets one packet pass.
+        let lost = u64::from(loss) * (u64::from(burst_max.max(1)) + 1) / 2;
+        let lost_per_mille = 1_000 * lost / (lost + 1_000 - u64::from(loss));
+        let other = duplicate.max(reorder).max(corrupt).max(reset);
+        Some(Strength::Share { per_mille: lost_per_mille.max(other.into()) })
+    }
+
     fn aim(&mut self, scene: &Scene<'_>) -> Links {
-        let around = |link: &Link| scene.own.nodes.iter().any(|node| link.has_end(*node));
-        let links = scene.proxy.links().into_iter().filter(around);
+        let links = scene.proxy.links().into_iter().filter(|link| scene.own.covers(*link));
         links.map(|link| (link, self.link_faults)).collect()
     }
+}
+
+fn with_strength(kind: Kind, strength: Option<Strength>, _: Clock) -> Result<Fault, &'static str> {
+    let mut link_faults = LinkFaults::NONE;
+    if kind == DELAY {
+        let Some(Strength::Time { least_ms, most_ms: most_ms @ 1..=20_000 }) = strength else {
+            return Err("a time from 1ms to 20s, such as 400ms, or a range such as 10..50ms");
+        };
+        link_faults.delay_ms = least_ms as u16;
+        link_faults.jitter_ms = (most_ms - least_ms) as u16;
+    } else {
+        let Some(Strength::Share { per_mille: per_mille @ 1..=1_000 }) = strength else {
+            return Err("a share from 0.1% to 100% in steps of 0.1%, such as 30%");
+        };
+        let share = match kind.name {
+            "loss" => &mut link_faults.loss,
+            "duplicate" => &mut link_faults.duplicate,
+            "reorder" => &mut link_faults.reorder,
+            "corrupt" => &mut link_faults.corrupt,
+            "reset" => &mut link_faults.reset,
+            _ => unreachable!("{kind} is not a link fault"),
+        };
+        *share = per_mille as u16;
+    }
+    Ok(Fault::new(kind).with(FaultyLinks { kind, link_faults }))
 }
 
 fn draw(kind: Kind, options: &Options) -> Supply {
@@ -125,10 +179,12 @@ fn link_faults(kind: Kind, random: &mut Rng) -> LinkFaults {
             jitter_ms: random.u16(0..DELAY_MS_END),
             ..none
         },
-        "duplicate" => {
-            LinkFaults { duplicate: random.u16(50..500), replay: random.u16(10..200), ..none }
-        }
-        "reorder" => LinkFaults { reorder: random.u16(50..500), ..none },
+        "duplicate" => LinkFaults {
+            duplicate: random.u16(50..DISORDER_END),
+            replay: random.u16(10..200),
+            ..none
+        },
+        "reorder" => LinkFaults { reorder: random.u16(50..DISORDER_END), ..none },
         "corrupt" => LinkFaults { corrupt: random.u16(20..300), ..none },
         "reset" => LinkFaults { reset: random.u16(2..20), ..none },
         _ => unreachable!("{kind} is not a link fault"),

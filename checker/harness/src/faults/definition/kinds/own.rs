@@ -117,6 +117,14 @@ impl Injection for Own {
         Ok(controls.needs_restart(self.kind) && is_early && !controls.serves(scene.own.nodes[0]))
     }
 
+    fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        let controls = scene.controls()?;
+        let freed = self.affected.extract_if(.., |node| scene.own.nodes.contains(node));
+        for_all(freed.collect(), |node| {
+            controls.run_command(self.kind, Command::Heal, node).map(drop)
+        })
+    }
+
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         self.end(scene)?;
         let controls = scene.controls()?;

@@ -3,8 +3,7 @@
 use std::io;
 
 use super::{
-    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits, cut, cut_off,
-    in_turn,
+    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits, cut, in_turn,
 };
 use crate::proxy::Link;
 
@@ -15,6 +14,7 @@ pub const PARTITION: Kind = Kind(&Row {
     is_essential_in_cluster: true,
     nodes_min: 2,
     aims: Aims::Links,
+    acts_on_links: true,
     variants: &["partition", HOLD],
     draw: |kind, options| {
         let shapes: &[Shape] = if options.nodes.len() < 3 { &OF_TWO_NODES } else { &Shape::ALL };
@@ -63,7 +63,9 @@ impl Injection for Partition {
     }
 
     fn aim(&mut self, scene: &Scene<'_>) -> Links {
-        let Some(shape) = self.shape else { return cut_off(&scene.own.nodes, &scene.own.opposite) };
+        let Some(shape) = self.shape else {
+            return cut(scene.own.named_links.clone().unwrap_or_default());
+        };
         let cuts = shape.cuts(&scene.own.order);
         let Some(first) = shape.first_cuts(&scene.own.order) else { return cut(cuts) };
         self.later = Some((scene.now_ms + scene.left_ms() / 3, cuts));
@@ -72,6 +74,13 @@ impl Injection for Partition {
 
     fn later_links(&self) -> Vec<Link> {
         self.later.iter().flat_map(|(_, links)| links).copied().collect()
+    }
+
+    fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        if let Some((_, links)) = &mut self.later {
+            links.retain(|link| !scene.own.has_end_of(*link));
+        }
+        Ok(())
     }
 
     fn due_ms(&self, _: u64) -> Option<u64> {

@@ -82,6 +82,13 @@ impl Injection for Terminate {
         Ok(!self.stopping.is_empty())
     }
 
+    fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        let freed =
+            Vec::from_iter(self.stopping.extract_if(.., |node| scene.own.nodes.contains(node)));
+        scene.controls()?.await_termination(&freed);
+        scene.restart()
+    }
+
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         scene.controls()?.await_termination(&self.stopping);
         scene.restart()

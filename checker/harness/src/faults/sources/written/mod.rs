@@ -3,11 +3,13 @@
 //! ```text
 //!   kill leader            a fault lasts until it is healed,
 //!   pause n2 for 500ms     or for its own time
-//!   wait 2s                only this line lets time pass
+//!   wait 2s                only `wait` and `expect` let time pass
 //!   heal
 //! ```
 
+mod instruction;
 mod parse;
+mod print;
 #[cfg(test)]
 mod tests;
 
@@ -16,22 +18,26 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 
 use super::script::Script;
-use crate::faults::definition::FaultRequest;
-use crate::faults::schedule::{HealLines, Line, Schedule, Step};
+use crate::faults::definition::{Fault, FaultRequest};
+use crate::faults::schedule::{Directive, DirectiveKind, HealLines, Line, Schedule, Step};
 
+pub use instruction::Vocabulary;
 pub use parse::{instructions, stated_nodes};
+pub use print::{Hit, text_of_drawn, text_of_written};
 
 /// The duration of the load before the first line, and the least after the last heal.
 const MARGIN_MS: u64 = 1_000;
 
 /// How long a line waits for a leader, beyond twice the system's failover time.
-const LEADER_TIMEOUT_MS: u64 = 10_000;
+pub const LEADER_TIMEOUT_MS: u64 = 10_000;
 
 /// The faults of a text. Its times count from the first line.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct WrittenSchedule {
     /// In the order of their lines; never empty.
     pub faults: Vec<WrittenFault>,
+    #[serde(skip_serializing_if = "Vec::is_empty", serialize_with = "without_lines")]
+    directives: Vec<Directive>,
     /// The time after the last line.
     end_ms: u64,
     /// The time and the line of the last heal.
@@ -47,9 +53,15 @@ pub struct WrittenFault {
     pub line: u32,
     /// Its kind and its aim.
     pub request: FaultRequest,
+    /// The whole fault, if the line states its strength.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exact: Option<Fault>,
     at_ms: u64,
     /// `None` if neither a duration nor a line heals it.
     heal_ms: Option<u64>,
+    /// The end of its duration, if either that or a line may heal it first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expiry_ms: Option<u64>,
     /// See [`Line::has_duration`].
     has_duration: bool,
     /// See [`HealLines`].
@@ -76,7 +88,10 @@ impl WrittenSchedule {
         let mut steps = Vec::new();
         let mut end_ms = self.end_ms;
         for (number, written) in self.faults.iter().enumerate() {
-            let step = script.plain_step(written.request, number);
+            let step = match &written.exact {
+                Some(fault) => script.step_of(fault.clone(), number, 0),
+                None => script.plain_step(written.request, number),
+            };
             // A fault in the last lines gets the time that its kind usually has.
             if written.heal_ms.is_none() && written.at_ms == self.end_ms {
                 end_ms = end_ms.max(written.at_ms + step.heal_ms);
@@ -88,7 +103,7 @@ impl WrittenSchedule {
         let leader_timeout_ms = LEADER_TIMEOUT_MS + 2 * script.failover_ms;
         let timed = steps.into_iter().zip(&self.faults).map(|(step, written)| Step {
             at_ms: MARGIN_MS + written.at_ms,
-            heal_ms: MARGIN_MS + written.heal_ms.unwrap_or(end_ms),
+            heal_ms: MARGIN_MS + written.expiry_ms.or(written.heal_ms).unwrap_or(end_ms),
             line: Some(Line {
                 number: written.line,
                 leader_timeout_ms,
@@ -97,8 +112,18 @@ impl WrittenSchedule {
             ..step
         });
         let schedule = Schedule { steps: timed.collect() };
-        let load_ms = MARGIN_MS + end_ms.max(schedule.end_ms());
+        let healed_ms = self.faults.iter().map(|fault| fault.heal_ms.unwrap_or(end_ms)).max();
+        let load_ms = MARGIN_MS + end_ms.max(MARGIN_MS + healed_ms.unwrap_or(0));
         (schedule, load_ms)
+    }
+
+    /// In the order of their lines, and in the time of the steps.
+    pub fn directives(&self) -> Vec<Directive> {
+        let shifted = |directive: &Directive| Directive {
+            at_ms: MARGIN_MS + directive.at_ms,
+            ..directive.clone()
+        };
+        self.directives.iter().map(shifted).collect()
     }
 
     /// The order of the heals among the lines of their time.
@@ -118,6 +143,17 @@ impl WrittenSchedule {
         let earlier = self.faults[..position].iter();
         earlier.filter(move |fault| fault.is_active_at(at_ms) || fault.healed_by > Some(line))
     }
+}
+
+/// For the identity of a test, which no comment may change.
+fn without_lines<S: serde::Serializer>(directives: &[Directive], to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(directives.iter().map(|directive| {
+        let mut kind = directive.kind.clone();
+        if let DirectiveKind::Heal { lines } | DirectiveKind::Free { lines, .. } = &mut kind {
+            lines.fill(0);
+        }
+        (directive.at_ms, kind)
+    }))
 }
 
 impl WrittenFault {

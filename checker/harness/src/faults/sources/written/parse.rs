@@ -1,17 +1,17 @@
-//! Reads the lines of a written schedule.
+//! Reads the lines of a written schedule, and plans their times.
 
-use std::collections::BTreeMap;
+use quorate_client::wire::NodeId;
 
-use quorate_terminal::duration;
-
+use super::instruction::{Instruction, Vocabulary, split_word};
 use super::{LineError, WrittenFault, WrittenSchedule};
-use crate::faults::definition::{FaultRequest, Kind, NamedNodes, Roles};
-use crate::faults::kinds::ALL;
+use crate::faults::definition::{FaultRequest, Kind, NamedNodes, NodeName, Strength};
 use crate::faults::kinds::kill::RESTART_ALL;
+use crate::faults::schedule::{Condition, Directive, DirectiveKind};
 use crate::faults::sources::script::SHORT_MS;
 
 /// The limits of a schedule. The length of a line does not include its comment.
 const FAULTS_MAX: usize = 1_000;
+const DIRECTIVES_MAX: usize = 5_000;
 const HOURS_MAX: u64 = 12;
 const LINE_CHARS_MAX: usize = 300;
 const NODES_MAX: u16 = 32;
@@ -44,15 +44,11 @@ pub fn stated_nodes(text: &str) -> Result<Option<u16>, LineError> {
 }
 
 impl WrittenSchedule {
-    /// `kinds`: the words for the faults of the system.
-    pub fn parse(
-        text: &str,
-        kinds: &BTreeMap<String, Kind>,
-        roles: &Roles,
-    ) -> Result<WrittenSchedule, LineError> {
+    /// Fails with the first mistake.
+    pub fn parse(text: &str, vocabulary: &Vocabulary) -> Result<WrittenSchedule, LineError> {
         let mut parser = Parser {
-            kinds,
-            roles,
+            vocabulary,
+            freed: Vec::new(),
             schedule: WrittenSchedule::default(),
             open_restarts: Vec::new(),
             times_ms: Vec::new(),
@@ -74,8 +70,9 @@ impl WrittenSchedule {
 }
 
 struct Parser<'a> {
-    kinds: &'a BTreeMap<String, Kind>,
-    roles: &'a Roles,
+    vocabulary: &'a Vocabulary,
+    /// The line of a fault and a node, for each node that an earlier line has freed.
+    freed: Vec<(u32, NodeName)>,
     /// Its `end_ms` is the time of the next line.
     schedule: WrittenSchedule,
     /// The lines with a `restart-all` that has no duration. It ends by itself, but a line may also heal it.
@@ -94,43 +91,53 @@ impl Parser<'_> {
                 "expected one step of at most {LINE_CHARS_MAX} characters; give each step its own line"
             ));
         }
-        match split_word(instruction) {
-            ("wait", time) => {
-                self.schedule.end_ms = self.time_after(time.trim_start_matches("for "))?
+        match self.vocabulary.parse(instruction)? {
+            Instruction::Wait { ms } => self.schedule.end_ms = self.time_after(ms)?,
+            Instruction::Observe(condition) => {
+                if let Condition::WritesWithin { ms } = condition {
+                    self.time_after(ms)?;
+                }
+                self.add_directive(line, DirectiveKind::Observe(condition))?;
+                self.schedule.end_ms = self.time_after(condition.planned_ms())?;
             }
-            ("heal", selection) => self.heal(line, selection)?,
-            ("nodes", _) => {
-                return Err(String::from("`nodes` must be the first line; move it there"));
+            Instruction::Heal { kind, aim } => self.heal(line, kind, &aim)?,
+            Instruction::Start { request, strength, duration_ms } => {
+                self.add_fault(line, request, strength, duration_ms)?
             }
-            (word, rest) => self.add_fault(line, self.kind(word)?, rest)?,
         }
         Ok(())
     }
 
-    fn add_fault(&mut self, line: u32, kind: Kind, rest: &str) -> Result<(), String> {
+    fn add_directive(&mut self, line: u32, kind: DirectiveKind) -> Result<(), String> {
+        if self.schedule.directives.len() == DIRECTIVES_MAX {
+            return Err(format!(
+                "a schedule has at most {DIRECTIVES_MAX} lines that depend on its run; split it into several runs"
+            ));
+        }
+        self.schedule.directives.push(Directive { at_ms: self.schedule.end_ms, line, kind });
+        Ok(())
+    }
+
+    fn add_fault(
+        &mut self,
+        line: u32,
+        request: FaultRequest,
+        strength: Option<Strength>,
+        duration_ms: Option<u64>,
+    ) -> Result<(), String> {
         if self.schedule.faults.len() == FAULTS_MAX {
             return Err(format!(
                 "a schedule has at most {FAULTS_MAX} faults; split it into several runs"
             ));
         }
         let at_ms = self.schedule.end_ms;
-        let words = Vec::from_iter(rest.split_whitespace());
-        let (aim, time) =
-            words.split_at(words.iter().position(|word| *word == "for").unwrap_or(words.len()));
-        if aim.iter().any(|word| word.starts_with(|letter: char| letter.is_ascii_digit())) {
-            return Err(String::from(
-                "unexpected number; write a node as `n2`, and the time until the heal as `for 2s`. The seed decides the strength of a fault",
-            ));
-        }
-
-        let request = if aim.is_empty() {
-            FaultRequest::of_one_node(kind, false)
-        } else {
-            self.roles.aim(kind, &aim_text(&aim.join(" ")))?
-        };
-        let heal_ms = if !time.is_empty() {
-            Some(self.time_after(&time[1..].join(" "))?.max(at_ms + 1))
-        } else if kind == RESTART_ALL {
+        let exact = strength
+            .map(|strength| self.vocabulary.fault(request.kind, Some(strength)))
+            .transpose()?;
+        let exact = exact.zip(request.aim).map(|(fault, aim)| fault.at(aim));
+        let heal_ms = if let Some(duration_ms) = duration_ms {
+            Some(self.time_after(duration_ms)?.max(at_ms + 1))
+        } else if request.kind == RESTART_ALL {
             self.open_restarts.push(line);
             Some(at_ms + SHORT_MS)
         } else {
@@ -139,9 +146,11 @@ impl Parser<'_> {
         self.schedule.faults.push(WrittenFault {
             line,
             request,
+            exact,
             at_ms,
             heal_ms,
             has_duration: heal_ms.is_some(),
+            expiry_ms: None,
             healed_by: None,
             healed_after: None,
         });
@@ -149,99 +158,124 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// `selection`: nothing or `all`; or a kind, an aim, or both, as the line of the fault has them.
-    fn heal(&mut self, line: u32, selection: &str) -> Result<(), String> {
-        let (first, rest) = split_word(selection);
-        let kind = self.kinds.get(first).copied();
-        let aim = aim_text(if kind.is_some() { rest } else { selection });
-        let is_selected = |request: FaultRequest| {
-            let has_aim = aim.is_empty() || request.aim.is_some_and(|own| own.to_string() == aim);
-            selection == "all" || (has_aim && kind.is_none_or(|kind| kind == request.kind))
+    /// Heals the faults that were written with this kind and aim. Without any, frees the nodes of the aim.
+    fn heal(&mut self, line: u32, kind: Option<Kind>, aim: &str) -> Result<(), String> {
+        let faults = &self.schedule.faults;
+        let is_open = |at: &usize| {
+            let fault = &faults[*at];
+            fault.is_active_at(self.schedule.end_ms) || self.open_restarts.contains(&fault.line)
         };
-
-        let now_ms = self.schedule.end_ms;
-        let is_open = |fault: &&mut WrittenFault| {
-            fault.is_active_at(now_ms) || self.open_restarts.contains(&fault.line)
-        };
-        let open = self.schedule.faults.iter_mut().filter(is_open);
-        let (healed, others): (Vec<_>, Vec<_>) = open.partition(|fault| is_selected(fault.request));
-        if healed.is_empty() && others.is_empty() {
+        let open = Vec::from_iter((0..faults.len()).filter(is_open));
+        if open.is_empty() {
             return Err(String::from(
                 "no fault is active here, so there is nothing to heal; remove the line",
             ));
         }
-        if healed.is_empty() {
-            let lines = others.iter().take(LISTED_MAX).map(|fault| format!("`heal {fault}`"));
-            let lines = Vec::from_iter(lines).join(" or ");
-            return Err(format!("no active fault was written as {selection:?}; write {lines}"));
+
+        let mut of_kind = open.clone();
+        of_kind.retain(|at| kind.is_none_or(|kind| kind == faults[*at].request.kind));
+        let mut healed = of_kind.clone();
+        healed.retain(|at| {
+            aim.is_empty() || faults[*at].request.aim.is_some_and(|own| own.to_string() == aim)
+        });
+        if !healed.is_empty() {
+            return self.end(line, &healed);
         }
 
-        // A step must start before it is healed, and later lines must follow that.
-        let heal_ms = healed.iter().map(|fault| fault.at_ms + 1).fold(now_ms, u64::max);
-        for fault in healed {
-            if fault.is_active_at(heal_ms) {
-                fault.heal_ms = Some(heal_ms);
-                fault.has_duration = false;
-                if self.times_ms.last() == Some(&heal_ms) {
-                    fault.healed_by = Some(line);
-                    fault.healed_after = Some(self.times_ms.len());
-                }
-            }
-            self.open_restarts.retain(|line| *line != fault.line);
+        if let Ok(named) = aim.parse::<NamedNodes>()
+            && !named.has_sides()
+            && !named.needs_leader()
+            && named
+                .all()
+                .iter()
+                .all(|name| of_kind.iter().any(|at| self.may_hold(&faults[*at], *name)))
+        {
+            of_kind.retain(|at| named.all().iter().any(|name| self.may_hold(&faults[*at], *name)));
+            return self.free(line, &of_kind, named.all());
         }
-        self.schedule.end_ms = heal_ms;
-        self.times_ms.push(heal_ms);
-        self.schedule.last_heal = Some((heal_ms, line));
-        Ok(())
+        let lines = open.iter().take(LISTED_MAX).map(|at| format!("`heal {}`", faults[*at]));
+        Err(format!(
+            "no active fault has this kind and aim; write {}",
+            Vec::from_iter(lines).join(" or ")
+        ))
     }
 
-    fn kind(&self, word: &str) -> Result<Kind, String> {
-        if let Some(kind) = self.kinds.get(word) {
-            return Ok(*kind);
-        }
-        let known = Vec::from_iter(self.kinds.keys().map(String::as_str)).join(", ");
-        if ALL.iter().any(|kind| kind.name == word) {
-            return Err(format!(
-                "a running cluster has only the faults of --faults; use one of {known}, or give a fault in that file `alias = \"{word}\"`"
-            ));
-        }
-        let remedy = match word {
-            "stop" | "term" | "sigterm" | "shutdown" => String::from(
-                "write `terminate` for SIGTERM, `kill` for SIGKILL, or `pause` for SIGSTOP",
-            ),
-            "sleep" => String::from("write `wait 2s`"),
-            "restart" | "resume" | "start" | "recover" => {
-                String::from("`heal` ends a fault, and so restarts or resumes its nodes")
+    /// Whether a fault may have hit a node, and still holds it.
+    fn may_hold(&self, fault: &WrittenFault, node: NodeName) -> bool {
+        let may_hit = fault.request.fixed_nodes().is_none_or(|nodes| nodes.contains(&node));
+        may_hit && !self.freed.contains(&(fault.line, node))
+    }
+
+    /// Frees nodes of the faults at these positions.
+    fn free(&mut self, line: u32, positions: &[usize], names: &[NodeName]) -> Result<(), String> {
+        let mut lines = Vec::new();
+        let mut emptied = Vec::new();
+        for &at in positions {
+            let fault = &self.schedule.faults[at];
+            lines.push(fault.line);
+            self.schedule.end_ms = self.schedule.end_ms.max(fault.at_ms + 1);
+            self.freed.extend(names.iter().map(|name| (fault.line, *name)));
+            if fault
+                .request
+                .fixed_nodes()
+                .is_some_and(|nodes| !nodes.iter().any(|node| self.may_hold(fault, *node)))
+            {
+                emptied.push(at);
             }
-            _ => format!("expected wait, heal or a fault: {known}"),
-        };
-        Err(format!("unknown word {word:?}; {remedy}"))
+        }
+        let id =
+            |name: &NodeName| if let NodeName::Id(NodeId(id)) = name { Some(*id) } else { None };
+        let nodes = names.iter().filter_map(id).collect();
+        self.add_directive(line, DirectiveKind::Free { lines, nodes })?;
+        self.times_ms.push(self.schedule.end_ms);
+        self.end(line, &emptied)
+    }
+
+    /// Ends the faults at these positions.
+    fn end(&mut self, line: u32, positions: &[usize]) -> Result<(), String> {
+        let WrittenSchedule { faults, directives, end_ms, .. } = &mut self.schedule;
+        // A step must start before it is healed, and later lines must follow that.
+        let heal_ms = positions.iter().map(|at| faults[*at].at_ms + 1).fold(*end_ms, u64::max);
+        let observation = directives.iter().rfind(|directive| directive.condition().is_some());
+
+        let mut lines = Vec::new();
+        for &at in positions {
+            let fault = &mut faults[at];
+            self.open_restarts.retain(|line| *line != fault.line);
+            if !fault.is_active_at(heal_ms) {
+                continue;
+            }
+            // An observation may outlast the duration, so that must stay.
+            if fault.has_duration
+                && observation.is_some_and(|directive| directive.line > fault.line)
+            {
+                fault.expiry_ms = fault.heal_ms;
+                lines.push(fault.line);
+            } else {
+                fault.has_duration = false;
+            }
+            fault.heal_ms = Some(heal_ms);
+            if self.times_ms.last() == Some(&heal_ms) {
+                fault.healed_by = Some(line);
+                fault.healed_after = Some(self.times_ms.len());
+            }
+        }
+        *end_ms = heal_ms;
+        self.times_ms.push(heal_ms);
+        self.schedule.last_heal = Some((heal_ms, line));
+        if lines.is_empty() {
+            Ok(())
+        } else {
+            self.add_directive(line, DirectiveKind::Heal { lines })
+        }
     }
 
     /// The time of the schedule after a duration that starts now.
-    fn time_after(&self, text: &str) -> Result<u64, String> {
-        let Ok(time) = duration::seconds(text, 0.0..=f64::MAX) else {
-            return Err(format!("expected a time such as 2s or 500ms, found {text:?}"));
-        };
-        let end_ms = u128::from(self.schedule.end_ms) + time.as_millis();
-        if end_ms > u128::from(HOURS_MAX * 3_600_000) {
+    fn time_after(&self, duration_ms: u64) -> Result<u64, String> {
+        let end_ms = self.schedule.end_ms.saturating_add(duration_ms);
+        if end_ms > HOURS_MAX * 3_600_000 {
             return Err(format!("a schedule lasts at most {HOURS_MAX} hours; shorten it"));
         }
-        Ok(end_ms as u64)
-    }
-}
-
-/// Returns the first word and the rest. As in `--nemesis`, a colon may separate them.
-fn split_word(text: &str) -> (&str, &str) {
-    let (word, rest) = text.split_once([' ', ':']).unwrap_or((text, ""));
-    (word, rest.trim())
-}
-
-/// An aim as the checker prints it.
-fn aim_text(written: &str) -> String {
-    let text = written.replace(',', " ").replace(" from ", " | ");
-    match text.parse::<NamedNodes>() {
-        Ok(named) => named.to_string(),
-        Err(_) => text,
+        Ok(end_ms)
     }
 }

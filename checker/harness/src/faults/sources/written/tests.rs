@@ -1,14 +1,20 @@
 use std::collections::BTreeMap;
 
+use fastrand::Rng;
 use quorate_client::wire::NodeId;
 
+use super::instruction::Instruction;
 use super::*;
 use crate::faults::kinds::ALL;
-use crate::faults::{Clock, Options};
+use crate::faults::{Clock, Condition, Options, Roles, Strength, kinds};
+
+fn vocabulary() -> Vocabulary {
+    let kinds = ALL.iter().map(|kind| (kind.name.to_string(), *kind)).collect();
+    Vocabulary { kinds, roles: Default::default(), clock: Clock::Monotonic }
+}
 
 fn parse(text: &str) -> Result<WrittenSchedule, LineError> {
-    let kinds = ALL.iter().map(|kind| (kind.name.to_string(), *kind));
-    WrittenSchedule::parse(&text.replace('/', "\n"), &kinds.collect(), &Default::default())
+    WrittenSchedule::parse(&text.replace('/', "\n"), &vocabulary())
 }
 
 fn schedule(text: &str, seed: u64) -> (Schedule, u64) {
@@ -92,7 +98,7 @@ fn each_mistake_has_its_line_and_its_remedy() {
     let long = "x".repeat(301);
     for (text, line, words) in [
         ("", 1, "add a line"),
-        ("# first/wait 1s/kil n1", 3, "expected wait, heal or a fault"),
+        ("# first/wait 1s/kil n1", 3, "expected wait, expect, heal or a fault"),
         ("kill n1/sleep 2", 2, "wait 2s"),
         ("kill n1/wait", 2, "such as 2s"),
         ("kill n1/wait -1s", 2, "such as 2s"),
@@ -107,7 +113,28 @@ fn each_mistake_has_its_line_and_its_remedy() {
         ("heal", 1, "nothing to heal"),
         ("kill n1 for 1s/wait 1s/heal", 3, "nothing to heal"),
         ("restart-all/heal/heal", 3, "nothing to heal"),
-        ("kill leader/heal n1", 2, "`heal kill leader`"),
+        ("kill leader/heal follower", 2, "`heal kill leader`"),
+        ("kill n1 n2/heal n3", 2, "`heal kill n1 n2`"),
+        ("kill n1 n2/heal n1/heal n1", 3, "`heal kill n1 n2`"),
+        ("kill n1 n2/heal n1/heal n2/heal", 4, "nothing to heal"),
+        ("delay n1 400", 1, "such as 400ms"),
+        ("delay n1 21s", 1, "1ms to 20s"),
+        ("delay 1 400ms", 1, "after the nodes"),
+        ("delay n1 100ms 20ms", 1, "10..50ms"),
+        ("delay n1 30%", 1, "such as 400ms"),
+        ("delay n1 from n2 1s", 1, "n1 to n2"),
+        ("delay n1 to n1", 1, "twice"),
+        ("loss n1 0.3", 1, "such as 30%"),
+        ("loss n1 0%", 1, "0.1% to 100%"),
+        ("loss n1 101%", 1, "0.1% to 100%"),
+        ("bandwidth n1 5mb", 1, "in bits"),
+        ("clock n1 -5s", 1, "jump ahead"),
+        ("cpu n1 100%", 1, "99%"),
+        ("pause n1 to n2", 1, "two sides"),
+        ("wait 0 writes", 1, "wait 100 writes"),
+        ("expect reads within 1s", 1, "expect writes within 1s"),
+        ("expect no writes for 0s", 1, "at least 1ms"),
+        ("expect writes within 13h", 1, "12 hours"),
         ("kill n1; heal", 1, "its own line"),
         ("kill n1/nodes 5", 2, "first line"),
         ("nodes 99", 1, "1 to 32"),
@@ -117,5 +144,134 @@ fn each_mistake_has_its_line_and_its_remedy() {
     ] {
         let error = parse(text).expect_err(text);
         assert!(error.line == line && error.message.contains(words), "{text}: {error}");
+    }
+}
+
+#[test]
+fn only_a_strength_within_the_drawn_ones_implies_a_claim() {
+    for (kind, mild, severe) in [
+        ("delay", "30 ms", "0.4s"),
+        ("loss", "5 %", "5.1%"),
+        ("duplicate", "10%", "100%"),
+        ("bandwidth", "10mbps", "500 kbit"),
+        ("clock", "200%", "+2h"),
+        ("cpu", "10%", "9%"),
+    ] {
+        let is_severe =
+            |strength| schedule(&format!("{kind} n1 {strength}"), 1).0.steps[0].fault.is_severe();
+        assert!(!is_severe(mild) && is_severe(severe), "{kind}");
+    }
+}
+
+#[test]
+fn new_words_do_not_take_the_names_of_a_description() {
+    let mut vocabulary = vocabulary();
+    vocabulary.kinds.insert(String::from("expect"), kinds::own::kind("expect").unwrap());
+    vocabulary.roles = Roles::new(&["db", "to", "app"], |_, _| false);
+    let written =
+        WrittenSchedule::parse("expect n1\nkill db to app\nexpect writes within 1s", &vocabulary)
+            .unwrap();
+    assert_eq!(written.faults[1].request.fixed_nodes().unwrap().len(), 3);
+    assert_eq!(written.directives.len(), 1);
+}
+
+#[test]
+fn heal_of_a_node_prefers_the_faults_that_name_only_it() {
+    assert_eq!(
+        times("kill n2/pause n2 n3/wait 1/heal n2/wait 1"),
+        "kill n2 0..1000, pause n2 n3 0..2000, end 3000"
+    );
+    assert!(parse("kill n2/pause n2 n3/heal n2").unwrap().directives.is_empty());
+}
+
+fn random_instruction(random: &mut Rng) -> Option<Instruction> {
+    let ms = random.u64(1..30) * random.choice([1, 1_000])?;
+    let kind = *random.choice(ALL)?;
+    let aim = random.choice([
+        "n1",
+        "n2",
+        "n1 n2",
+        "leader",
+        "all",
+        "n1 | n3",
+        "follower to all",
+        "all to all",
+        "halves",
+    ])?;
+    let request = FaultRequest::aimed(kind, aim).unwrap_or(FaultRequest::of_one_node(kind, false));
+    let strengths = [
+        Strength::time(ms),
+        Strength::Time { least_ms: random.u64(..ms), most_ms: ms },
+        Strength::Share { per_mille: random.u64(..=1_000) },
+        Strength::Rate { kbit: ms },
+        Strength::Offset { ms: ms as i64 },
+    ];
+    let strength = random
+        .choice(strengths)
+        .filter(|strength| vocabulary().fault(kind, Some(*strength)).is_ok());
+    let start = Instruction::Start { request, strength, duration_ms: random.bool().then_some(ms) };
+    let conditions = [
+        Condition::Writes { count: ms },
+        Condition::WritesWithin { ms },
+        Condition::NoWrites { ms },
+        Condition::SameLeader { ms },
+    ];
+    let observe = Instruction::Observe(random.choice(conditions)?);
+    let heal = Instruction::Heal { kind: None, aim: random.choice(["", "n1", "n2"])?.into() };
+    random.choice([
+        start.clone(),
+        start,
+        Instruction::heal(request),
+        heal,
+        Instruction::Wait { ms },
+        observe,
+    ])
+}
+
+fn seeded() -> Rng {
+    let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
+    eprintln!("SEED={seed}");
+    Rng::with_seed(seed)
+}
+
+#[test]
+fn parsing_a_printed_line_gives_the_same_line() {
+    let mut random = seeded();
+    for _ in 0..5_000 {
+        let instruction = random_instruction(&mut random).unwrap();
+        assert_eq!(vocabulary().parse(&instruction.to_string().to_lowercase()), Ok(instruction));
+    }
+}
+
+#[test]
+fn parsing_a_printed_schedule_gives_the_same_faults_and_times() {
+    let mut random = seeded();
+    let read = |text: &str| {
+        let text = text.replace("bit/s", "bit");
+        let written = parse(&text).expect(&text);
+        let (schedule, load_ms) = schedule(&text, 1);
+        let directives = written.directives();
+        let steps = schedule.steps.iter().map(|step| {
+            (
+                step.at_ms,
+                step.heal_ms,
+                step.fault.request(),
+                step.fault.injection().written_strength(),
+            )
+        });
+        let conditions = directives.iter().filter_map(|one| Some((one.at_ms, one.condition()?)));
+        let meaning = (Vec::from_iter(steps), Vec::from_iter(conditions), load_ms);
+        (meaning, text_of_written(&schedule, &written.heal_lines(), &directives, &[], load_ms))
+    };
+    for _ in 0..500 {
+        let mut text = String::from("pause n1 n2\n");
+        for _ in 0..10 {
+            let longer = format!("{text}{}\n", random_instruction(&mut random).unwrap());
+            if WrittenSchedule::parse(&longer, &vocabulary()).is_ok() {
+                text = longer;
+            }
+        }
+        let (meaning, printed) = read(&text);
+        assert_eq!(read(&printed).0, meaning, "{text}\n{printed}");
     }
 }

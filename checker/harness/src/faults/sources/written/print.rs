@@ -1,0 +1,281 @@
+//! Prints the faults of a run as a schedule, with the nodes that they have hit.
+
+use std::ops::Range;
+
+use quorate_client::wire::NodeId;
+
+use super::MARGIN_MS;
+use super::instruction::Instruction;
+use crate::faults::definition::{
+    Aim, Blocks, Fault, FaultRequest, FaultyState, Kind, Needs, NodeName, Phase, Sides, Strength,
+    Struck, Target, node_names,
+};
+use crate::faults::kinds::partition::PARTITION;
+use crate::faults::schedule::{Directive, DirectiveKind, Entry, HealLines, Schedule, Step};
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// A drawn fault as it has struck.
+#[allow(missing_docs, reason = "the names say all")]
+pub struct Hit<'a> {
+    pub fault: &'a Fault,
+    pub struck: &'a Struck,
+    pub time_ns: Range<u64>,
+    pub has_effect: bool,
+    /// What has decided its moment, to follow its name.
+    pub moment: String,
+}
+
+/// A fault that one line can state.
+struct Part {
+    request: FaultRequest,
+    strength: Option<Strength>,
+    time_ms: Range<u64>,
+    comment: String,
+    has_effect: bool,
+}
+
+struct Printer {
+    text: String,
+    now_ms: u64,
+}
+
+/// The schedule with the measured times of these faults, for a load that ends at `end_ns`.
+pub fn text_of_drawn(hits: &[Hit<'_>], end_ns: u64) -> String {
+    let parts = Vec::from_iter(hits.iter().flat_map(parts_of));
+    // A heal names a kind and an aim, and would end all faults that share them.
+    let needs_duration = |part: &Part| {
+        let overlaps = |other: &&Part| {
+            other.time_ms.start <= part.time_ms.end && part.time_ms.start <= other.time_ms.end
+        };
+        let twins = parts.iter().filter(overlaps).filter(|other| other.request == part.request);
+        twins.count() > 1
+            || part.request.aim.is_none()
+            || !part.has_effect
+            || part.time_ms.is_empty()
+    };
+    let mut entries = Vec::new();
+    for (number, part) in parts.iter().enumerate() {
+        entries.push((part.time_ms.start, Entry::Start(number)));
+        if !needs_duration(part) {
+            entries.push((part.time_ms.end, Entry::Heal(number)));
+        }
+    }
+    entries.sort_unstable();
+
+    let first_ms = entries.first().map_or(0, |(time_ms, _)| *time_ms);
+    let mut printer = Printer { text: String::new(), now_ms: first_ms.min(MARGIN_MS) };
+    for (time_ms, entry) in entries {
+        printer.wait_until(time_ms);
+        if let Entry::Start(number) = entry {
+            let part = &parts[number];
+            let duration_ms =
+                needs_duration(part).then(|| part.time_ms.end.saturating_sub(time_ms).max(1));
+            let start =
+                Instruction::Start { request: part.request, strength: part.strength, duration_ms };
+            if !part.has_effect {
+                printer.text += "# no effect: ";
+            }
+            printer.add(&start, &part.comment);
+        } else if let Entry::Heal(number) = entry {
+            printer.add(&Instruction::heal(parts[number].request), "");
+        }
+    }
+    printer.wait_until(end_ns / NS_PER_MS);
+    printer.text
+}
+
+/// A written schedule with its planned times. `struck`: its first steps, as far as they have started.
+pub fn text_of_written(
+    schedule: &Schedule,
+    heals: &HealLines,
+    directives: &[Directive],
+    struck: &[&Struck],
+    end_ms: u64,
+) -> String {
+    let steps = &schedule.steps;
+    let requests = resolved_requests(steps, directives, struck)
+        .unwrap_or_else(|| steps.iter().map(|step| vec![step.fault.request()]).collect());
+    let mut printer = Printer { text: String::new(), now_ms: MARGIN_MS };
+    // The requests that a line can heal, each with the nodes that were freed of it.
+    let mut active: Vec<(FaultRequest, Vec<NodeName>)> = Vec::new();
+    for (time_ms, _, entry) in schedule.entries(0..steps.len(), heals, directives) {
+        printer.wait_until(time_ms);
+        let mut healed = Vec::new();
+        match entry {
+            Entry::Start(number) => {
+                for &request in &requests[number] {
+                    printer.add_step(&steps[number], request, struck.get(number).copied());
+                    active.push((request, Vec::new()));
+                }
+            }
+            Entry::Heal(number) => healed.push(number),
+            Entry::Directive(number) => match &directives[number].kind {
+                DirectiveKind::Observe(condition) => {
+                    printer.add(&Instruction::Observe(*condition), "");
+                    printer.now_ms = directives[number].end_ms();
+                }
+                DirectiveKind::Heal { lines } => healed = schedule.steps_of(lines),
+                DirectiveKind::Free { lines, nodes } => {
+                    let faults = Vec::from_iter(
+                        schedule.steps_of(lines).into_iter().map(|at| steps[at].fault.request()),
+                    );
+                    let Some(first) = faults.first() else { continue };
+                    let kind =
+                        faults.iter().all(|other| other.kind == first.kind).then_some(first.kind);
+                    printer.add(&Instruction::Heal { kind, aim: node_names(nodes) }, "");
+                    for (_, freed) in
+                        active.iter_mut().filter(|(request, _)| faults.contains(request))
+                    {
+                        freed.extend(nodes.iter().map(|node| NodeName::Id(NodeId(*node))));
+                    }
+                    active.retain(|(request, freed)| {
+                        request
+                            .fixed_nodes()
+                            .is_none_or(|nodes| nodes.iter().any(|node| !freed.contains(node)))
+                    });
+                }
+            },
+        }
+        for request in healed.into_iter().flat_map(|number| &requests[number]) {
+            if active.extract_if(.., |(other, _)| other == request).count() > 0 {
+                printer.add(&Instruction::heal(*request), "");
+            }
+        }
+    }
+    printer.wait_until(end_ms);
+    printer.text
+}
+
+/// The requests of each step, with its nodes by their names. `None` if that would change the meaning of some line.
+fn resolved_requests(
+    steps: &[Step],
+    directives: &[Directive],
+    struck: &[&Struck],
+) -> Option<Vec<Vec<FaultRequest>>> {
+    if directives.iter().any(|directive| matches!(directive.kind, DirectiveKind::Free { .. })) {
+        return None;
+    }
+    let mut all: Vec<Vec<FaultRequest>> = Vec::new();
+    for (number, step) in steps.iter().enumerate() {
+        let requests = match struck.get(number).filter(|struck| !struck.nodes.is_empty()) {
+            None => vec![step.fault.request()],
+            Some(struck) if step.fault.kind() != PARTITION => requests_of(&step.fault, struck),
+            Some(Struck { phases, nodes, .. }) if phases.len() == 1 => {
+                on_links(PARTITION, &phases[0].effect.cut, nodes)
+            }
+            Some(_) => return None,
+        };
+        // A heal names a kind and an aim, and would end all faults that share them.
+        let has_twin = steps.iter().zip(&all).any(|(earlier, theirs)| {
+            earlier.heal_ms >= step.at_ms && theirs.iter().any(|request| requests.contains(request))
+        });
+        if has_twin {
+            return None;
+        }
+        all.push(requests);
+    }
+    Some(all)
+}
+
+/// A fault may need several lines: one for its nodes, and some for the links that it cuts in each phase.
+fn parts_of(hit: &Hit<'_>) -> Vec<Part> {
+    let Hit { fault, struck, time_ns, .. } = hit;
+    let mut parts = Vec::new();
+    let mut add = |requests: Vec<FaultRequest>, from_ns: u64, next: Option<&Phase>| {
+        let to_ns = next.map_or(time_ns.end, |phase| phase.from_ns);
+        parts.extend(requests.into_iter().map(|request| Part {
+            request,
+            strength: fault.injection().written_strength(),
+            time_ms: from_ns / NS_PER_MS..to_ns / NS_PER_MS,
+            comment: format!("{fault}{}", hit.moment),
+            has_effect: hit.has_effect,
+        }));
+    };
+
+    // The cut of a command is only what its alias claims.
+    if fault.kind().needs != Needs::Commands {
+        let mut phases = struck.phases.clone();
+        phases.dedup_by(|next, one| one.effect.cut == next.effect.cut);
+        for (at, phase) in phases.iter().enumerate() {
+            add(
+                on_links(PARTITION, &phase.effect.cut, &struck.nodes),
+                phase.from_ns,
+                phases.get(at + 1),
+            );
+        }
+    }
+    if fault.traits().blocks != Blocks::Links {
+        let resumes = |pair: &&[Phase]| {
+            pair[0].effect.state == Some(FaultyState::Paused) && pair[1].effect.state.is_none()
+        };
+        let resumed = struck.phases.windows(2).find(resumes).map(|pair| &pair[1]);
+        add(requests_of(fault, struck), time_ns.start, resumed);
+    }
+    parts
+}
+
+/// For a fault that cuts no links.
+fn requests_of(fault: &Fault, struck: &Struck) -> Vec<FaultRequest> {
+    let kind = fault.kind();
+    if fault.lateness().is_some() {
+        return vec![aimed(kind, "all to all")];
+    }
+    if struck.nodes.is_empty()
+        || !fault.wants_leader() && matches!(fault.aim(), None | Some(Aim::Nodes(Target::All)))
+    {
+        return vec![fault.request()];
+    }
+    if !fault.has_sides() {
+        return vec![aimed(kind, &node_names(&struck.nodes))];
+    }
+    let requests = on_links(kind, &struck.links, &struck.nodes);
+    if requests.len() == 1 { requests } else { vec![fault.request()] }
+}
+
+fn on_links(kind: Kind, links: &[(u16, u16)], first: &[u16]) -> Vec<FaultRequest> {
+    Sides::of(links, first).iter().map(|sides| aimed(kind, &sides.join("|", "to"))).collect()
+}
+
+fn aimed(kind: Kind, nodes: &str) -> FaultRequest {
+    FaultRequest { kind, aim: nodes.parse().ok().map(Aim::Named) }
+}
+
+impl Printer {
+    fn wait_until(&mut self, time_ms: u64) {
+        if time_ms > self.now_ms {
+            self.add(&Instruction::Wait { ms: time_ms - self.now_ms }, "");
+            self.now_ms = time_ms;
+        }
+    }
+
+    fn add_step(&mut self, step: &Step, request: FaultRequest, struck: Option<&Struck>) {
+        // Without a duration, `restart-all` could end before the line that heals it.
+        let has_duration = step.line.is_some_and(|line| line.has_duration);
+        let is_extended = !has_duration && request.aim.is_none();
+        let duration_ms = (has_duration || is_extended)
+            .then_some(step.heal_ms - step.at_ms + u64::from(is_extended));
+        let strength = step.fault.injection().written_strength();
+        let comment = match struck {
+            _ if request != step.fault.request() => step.fault.name(),
+            Some(struck) if struck.nodes.is_empty() => String::from("it hit no node"),
+            Some(Struck { leader: Some(leader), .. }) if step.fault.isolates() => {
+                format!("n{leader} led")
+            }
+            Some(struck) if request.fixed_nodes().is_none() && !step.fault.isolates() => {
+                format!("it hit {}", node_names(&struck.nodes))
+            }
+            _ => String::new(),
+        };
+        self.add(&Instruction::Start { request, strength, duration_ms }, &comment);
+    }
+
+    fn add(&mut self, instruction: &Instruction, comment: &str) {
+        if comment.is_empty() {
+            self.text += &format!("{instruction}\n");
+        } else {
+            self.text +=
+                &format!("{instruction:<28}  # {}\n", comment.replace(char::is_control, " "));
+        }
+    }
+}
