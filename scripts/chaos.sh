@@ -28,7 +28,7 @@
 #                 with optimisation for all, soak, search and deterministic
 #   SECONDS_EACH  duration of each run; the default depends on KIND
 #   SEED          seed of the first run, which each further run increments; random by default
-#   STORE         directory for the results, relative to the clone; by default store/chaos-KIND-TIME
+#   STORE         directory for the results, relative to the clone; by default store/chaos-KIND-TIME-PID
 # Faults that this machine does not support are named first, and left out. Ctrl-C ends the current run and skips
 # the others. The table shows the results so far. Exits with the worst exit code of all runs.
 set -euo pipefail
@@ -117,7 +117,7 @@ if [[ $mode =~ ^(search|deterministic)$ ]]; then
 fi
 
 if [ -z "$store" ]; then
-    store="${STORE:-store/chaos-$mode-$(date +%Y%m%dT%H%M%S)}"
+    store="${STORE:-store/chaos-$mode-$(date +%Y%m%dT%H%M%S)-$$}"
     [[ $store == /* || $caller == "$PWD" ]] || store=$PWD/$store
 fi
 # The paths in the arguments are relative to this directory.

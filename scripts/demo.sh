@@ -23,11 +23,12 @@ if [ -n "${BIN-}" ]; then
 else
     need cargo "https://rustup.rs, or apt-get install rustup && rustup default stable"
     need cc "apt-get install gcc libc6-dev, or similar"
-    echo "== building the node and the checker without optimisation; the first time, this takes a few minutes"
+    echo "== building without optimisation; the first time, this takes a few minutes"
     cargo build --locked --profile demo --bins -p node -p checker
 fi
 
 has_arguments=$#
+[ $# -gt 0 ] || export CHECKER_COLUMNS=${CHECKER_COLUMNS:-80}
 [ $# -gt 0 ] || set -- --schedule scripts/schedules/demo.txt
 printf '\n== checker run %s\n' "$*"
 code=0
@@ -42,15 +43,16 @@ if [ "$has_arguments" -gt 0 ]; then
 else
     cat <<'END'
 
-Clients read, wrote and swapped (cas) values while the faults hit (affected) nodes and packets.
-A ballot such as b2.1p35 names a leadership: round 2, led by n1, with its priority.
-Valid means linearizable: a single copy of the data could have given every answer, in real-time order.
-An indeterminate operation got no answer, so the check allows that it happened, or that it did not.
-To choose the faults yourself, edit a copy of scripts/schedules/demo.txt, and run scripts/chaos.sh on it.
+Clients read, wrote and swapped (cas) values while the faults hit the nodes.
+  valid          one copy of the data could have given all answers, in the order
+                 of real time (linearizability), and writes returned in time
+  indeterminate  an operation without an answer; it may or may not have happened
+  b2.1p35        a ballot: round 2, led by n1, with its priority
+To choose the faults, run scripts/chaos.sh on a copy of the schedule.
 END
 fi
 
 words=(valid invalid unknown vacuous crashed)
-printf '\n%s; the report shows every operation and fault: %s\n' \
+printf '\n%s; the report shows every operation and fault:\n  %s\n' \
     "${words[code]-exit code $code}" "$PWD/store/latest/report.html"
 exit $code
