@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
+use crate::faults::Condition;
 use crate::storage::{Calls, Expectation, Results, StoredFinding};
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding};
@@ -121,7 +122,11 @@ impl Output<'_> {
                     | Fact::WritesStalled { since_ns, .. }
                     | Fact::LinksCongested { since_ns, .. },
                 ) => Some(*since_ns),
-                Evidence::Fact(Fact::ExpectationFailed(observation)) => Some(observation.from_ns),
+                Evidence::Fact(Fact::ExpectationFailed(observation))
+                    if matches!(observation.condition, Condition::WritesWithin { .. }) =>
+                {
+                    Some(observation.from_ns)
+                }
                 _ => None,
             },
             text: self.sentence(finding),

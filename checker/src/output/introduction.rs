@@ -6,6 +6,7 @@ use std::time::Duration;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
+use crate::faults::{Condition, Directive};
 use crate::plan::Plan;
 use crate::storage::Label;
 
@@ -67,10 +68,16 @@ fn duration(plan: &Plan) -> String {
     // A load continues until it has covered its faults.
     let is_exact =
         plan.as_maelstrom.is_some() || plan.nemesis.is_empty() || plan.has_written_schedule;
+    let open_waits = plan
+        .directives
+        .iter()
+        .filter_map(Directive::condition)
+        .filter(|condition| condition.duration_ms().is_none());
+    let open_ms: u64 = open_waits.map(Condition::planned_ms).sum();
     format!(
         "{} s{}{}",
-        plan.time_limit_ms as f64 / 1000.0,
-        if is_exact { "" } else { " or more" },
+        plan.time_limit_ms.saturating_sub(open_ms) as f64 / 1000.0,
+        if is_exact && open_ms == 0 { "" } else { " or more" },
         if plan.deterministic.is_some() { ", in virtual time" } else { "" }
     )
 }

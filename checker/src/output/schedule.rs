@@ -39,7 +39,7 @@ impl Output<'_> {
         }
         options.extend(label.settings.iter().map(|setting| format!(" --set {setting}")));
         format!(
-            "# The faults of a run of {} with seed {}. Its load:\n#   {options}\nnodes {}\n\n{lines}",
+            "# The faults of a run of {} with seed {}. For a similar load:\n#   {options}\nnodes {}\n\n{lines}",
             label.system, plan.seed, plan.nodes
         )
     }

@@ -36,7 +36,11 @@ fn fold(mut line: &str, columns: usize, indent: usize) -> String {
     let mut room = columns;
     while let Some((end, _)) = line.char_indices().nth(room) {
         let in_second_half = |separator: &'static str| {
-            let at = line[..end].rfind(separator).filter(|at| *at > end / 2)?;
+            // A number keeps its unit.
+            let is_allowed =
+                |at: &usize| separator != " " || !line[..*at].ends_with(char::is_numeric);
+            let mut places = line[..end].rmatch_indices(separator).map(|(at, _)| at);
+            let at = places.find(is_allowed).filter(|at| *at > end / 2)?;
             Some((at, separator))
         };
         let words = line.len() - line.trim_start().len();

@@ -151,10 +151,19 @@ impl<'a> PendingLine<'a> {
         narrator.add_result(observation.to_ns, text);
 
         if observation.outcome == Outcome::Failed {
-            let fact = Fact::ExpectationFailed(observation.clone());
-            starvation::record_if_starved(self.context, &fact);
-            facts.add(fact);
+            facts.add(Fact::ExpectationFailed(observation.clone()));
         }
+    }
+}
+
+/// Call it after the last line: on an overloaded machine, it takes seconds.
+pub(super) fn record_if_starved(context: &RunContext<'_>, observations: &[Observation]) {
+    let is_late =
+        |one: &&Observation| one.outcome == Outcome::Failed && one.condition.depends_on_speed();
+    if let Some(first) = observations.iter().find(is_late)
+        && let Some(fact) = starvation::find(context, None)
+    {
+        context.facts.add_at(first.from_ns, fact);
     }
 }
 

@@ -25,6 +25,11 @@ pub(super) fn short_name(injected: &InjectedFault, roles: &Roles) -> String {
 pub(super) fn targets(injected: &InjectedFault) -> String {
     if let Some(struck) = injected.record.struck.as_ref().filter(|struck| !struck.links.is_empty())
     {
+        if struck.links.len() == struck.nodes.len() * (struck.nodes.len() - 1)
+            && struck.nodes.len() > 1
+        {
+            return format!("between {}", node_names(&struck.nodes));
+        }
         let all = Sides::of(&struck.links, &struck.nodes);
         return Vec::from_iter(all.iter().map(|sides| sides.join("|", "to"))).join("; ");
     }

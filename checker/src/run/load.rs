@@ -26,6 +26,9 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for clients that use only one node, which is usually not the leader.
 const TIMEOUT_PINNED: Duration = Duration::from_millis(250);
 
+/// The one writer that waits for the slow links and disks of a written schedule. The others still notice a failover soon.
+const PATIENT_CLIENT: usize = 0;
+
 /// The least timeout of the background client, whose values are large.
 const TIMEOUT_BACKGROUND: Duration = Duration::from_secs(5);
 
@@ -132,8 +135,7 @@ impl Clients {
             let turn = if policy.pins_all_clients { number } else { number / 2 };
             let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
             let mut timeout = nodes.system().operation_timeout(is_pinned).unwrap_or(usual_timeout);
-            // One writer waits for slow links and disks. The others still notice a failover soon.
-            if number == 0 {
+            if number == PATIENT_CLIENT {
                 timeout += plan.written_latency();
             }
             let access =
@@ -166,8 +168,13 @@ impl Clients {
         let mut threads = Vec::new();
         for (number, client) in self.regular.into_iter().enumerate() {
             let starts = plan.original.starts.get(number).map_or(&[][..], Vec::as_slice);
-            let generator =
+            let mut generator =
                 plan.generator(number).in_phases(&plan.phases, recorder.started(), starts);
+            // Each function must still succeed at another writer.
+            if number == PATIENT_CLIENT && !plan.written_latency().is_zero() && plan.concurrency > 2
+            {
+                generator = generator.with_only_writes();
+            }
             let load = ClientLoad { number, generator, starts };
             let shared =
                 if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::audit::Auditor;
-use super::conditions::PendingLine;
+use super::conditions::{self, PendingLine};
 use super::context::RunContext;
 use super::recovery::{POLL_INTERVAL, Recovery};
 use crate::faults::{
@@ -87,6 +87,7 @@ impl<'a> Pacing<'a> {
         }
 
         let is_complete = self.execute(&plan.schedule, &plan.actions())? || self.has_left_sweep;
+        conditions::record_if_starved(self.context, &self.observations);
         let has_reached_limit =
             is_complete && self.wait_until(self.now_ms() + self.end_ms() - plan.time_limit_ms);
         if has_reached_limit && policy.pace.may_extend {

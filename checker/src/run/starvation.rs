@@ -41,20 +41,22 @@ pub(super) fn record_if_starved(context: &RunContext<'_>, failure: &Fact) {
         | Fact::LinksCongested { .. }
         | Fact::MemberChangeUnfinished { .. }
         | Fact::ReplicasLag { .. } => None,
-        Fact::ExpectationFailed(ref observation) if observation.condition.depends_on_speed() => {
-            None
-        }
         _ => return,
     };
+    if let Some(fact) = find(context, node) {
+        context.facts.add(fact);
+    }
+}
+
+/// Measures whether other work starves this node, or any node.
+pub(super) fn find(context: &RunContext<'_>, node: Option<u16>) -> Option<Fact> {
     if context.plan.deterministic.is_some() {
-        return;
+        return None;
     }
     let processors = thread::available_parallelism().map_or(1, usize::from);
     let mut overload = Overload::default();
     overload.sample();
-    if overload.sentence(processors).is_none() {
-        return;
-    }
+    overload.sentence(processors)?;
 
     let all = measure();
     let own_share = all.values().map(|times| times.running_s).sum::<f64>() / processors as f64;
@@ -64,13 +66,12 @@ pub(super) fn record_if_starved(context: &RunContext<'_>, failure: &Fact) {
         .filter_map(|id| context.nodes.process(id))
         .flat_map(|pid| threads_below(pid).into_keys());
     let times = Vec::from_iter(threads.filter_map(|id| all.get(&id).copied()));
-    if let Some(share) = starved_share(&times, own_share) {
-        let what = format!(
-            "other work on this machine let a node wait for a processor {:.0} % of the time; stop that work, or use --deterministic",
-            100.0 * share.min(1.0)
-        );
-        context.facts.add(Fact::NodeStarved { node, what });
-    }
+    let share = starved_share(&times, own_share)?;
+    let what = format!(
+        "other work on this machine let a node wait for a processor {:.0} % of the time; stop that work, or use --deterministic",
+        100.0 * share.min(1.0)
+    );
+    Some(Fact::NodeStarved { node, what })
 }
 
 /// The share of the time for which the most starved of these threads has waited, if one was starved.

@@ -187,7 +187,11 @@ impl fmt::Display for Table<'_> {
                 write!(line, "  {} without effect", cost.idle)?;
             }
             if cost.shared > 0 {
-                write!(line, "  {} beside other faults, not measured", cost.shared)?;
+                write!(line, "  {} beside other faults", cost.shared)?;
+                let longer = format!("{line}, not measured");
+                if fits(&longer) {
+                    line = longer;
+                }
             }
             writeln!(f, "{}", folded(&line, 4))?;
         }

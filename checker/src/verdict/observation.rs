@@ -45,7 +45,9 @@ impl Observation {
             (Condition::WritesWithin { .. }, _, Some(first)) => {
                 format!("the first write succeeded after {first}")
             }
-            (Condition::WritesWithin { .. }, _, None) => format!("no write succeeded in {lasted}"),
+            (Condition::WritesWithin { .. }, _, None) => {
+                format!("no new write succeeded in {lasted}")
+            }
             (Condition::NoWrites { .. }, Outcome::Failed, Some(first)) => {
                 format!("{ok} succeeded, the first after {first}")
             }

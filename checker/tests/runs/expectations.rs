@@ -21,7 +21,7 @@ fn each_expectation_holds_fails_or_stays_untested() {
         (
             "kill n1 n2/expect writes within 1s",
             1,
-            "line 2 failed: expect writes within 1s; no write",
+            "line 2 failed: expect writes within 1s; no new write",
         ),
         ("pause n1 n2 for 2s/expect no writes for 2s", 0, "held: 0 of "),
         ("pause n1 n2 for 1s/expect no writes for 2s", 1, "succeeded, the first after 1."),
@@ -32,6 +32,7 @@ fn each_expectation_holds_fails_or_stays_untested() {
         ("kill n1 n2/wait 5 writes", 3, "line 2 untested: wait 5 writes; 0 writes succeeded in 3"),
         ("kill n1 n2 for 1s/wait 5 writes/heal", 0, "5 writes succeeded in 1."),
         ("pause n3 for 1h/wait 5 writes/heal", 0, "heal pause n3"),
+        ("disk-slow all 1500ms/wait 5s/expect no writes for 9s", 1, "FAILED"),
         ("delay all 400ms/wait 40s", 0, "late by 400 ms"),
         ("disk-slow all 2s/expect no writes for 1900ms/expect writes within 20s", 0, "2 of 2 held"),
     ] {
@@ -169,7 +170,7 @@ fn links_have_the_written_delay_loss_and_direction() {
         shell.run(lines, &format!("probe.toml --rate 20 --keys 1 {time}"), 0, &[]);
         for link @ (from, to) in [(1, 2), (2, 1), (2, 3), (3, 2), (3, 1), (1, 3)] {
             let log = shell.expect(
-                &format!("grep -h '^probe {from}' store/latest/nodes/{to}/*log | sort -n -k3"),
+                &format!("grep -ho 'probe {from}.*' store/latest/nodes/{to}/*log | sort -n -k3"),
                 0,
                 &[],
             );

@@ -110,7 +110,11 @@ pub struct Generator {
     deletes: Option<Deletes>,
     /// Present if some of its writes go to keys that are written only once.
     write_once: Option<WriteOnce>,
+    only_writes: bool,
 }
+
+/// A workload that draws no write in this many tries has none.
+const WRITE_DRAWS_MAX: u32 = 32;
 
 /// The state from which a [`Workload`] draws the operations of one client.
 #[derive(Clone)]
@@ -158,6 +162,7 @@ impl Generator {
         Generator {
             workload,
             draws,
+            only_writes: false,
             phases: None,
             starts: Vec::new().into_iter(),
             deletes: None,
@@ -192,6 +197,11 @@ impl Generator {
         self
     }
 
+    /// Returns the same generator with only plain writes, as far as its workload has them.
+    pub fn with_only_writes(self) -> Generator {
+        Generator { only_writes: true, deletes: None, ..self.without_cas() }
+    }
+
     /// Returns the next operation. Each written value is unique among all clients.
     pub fn draw(&mut self, seen_values: &SeenValues) -> Operation {
         if let Some((phases, started)) = &self.phases {
@@ -206,7 +216,12 @@ impl Generator {
         {
             return operation;
         }
-        let operation = (self.workload.next)(&mut self.draws, seen_values);
+        let mut operation = (self.workload.next)(&mut self.draws, seen_values);
+        let mut draws_left = if self.only_writes { WRITE_DRAWS_MAX } else { 0 };
+        while draws_left > 0 && operation.written_keys().is_empty() {
+            operation = (self.workload.next)(&mut self.draws, seen_values);
+            draws_left -= 1;
+        }
         match &mut self.write_once {
             Some(write_once) => write_once.redirect(operation),
             None => operation,

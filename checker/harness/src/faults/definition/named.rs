@@ -132,6 +132,9 @@ impl FromStr for NodeName {
         match word {
             "leader" => Ok(NodeName::Leader),
             "follower" => Ok(NodeName::Follower),
+            "to" => {
+                Err(String::from("`to` needs nodes on both sides, as in n1 to n2 or all to n2"))
+            }
             _ => match word.strip_prefix('n').map(str::parse) {
                 Some(Ok(id)) => Ok(NodeName::Id(NodeId(id))),
                 _ => Err(format!(

@@ -58,9 +58,14 @@ impl Directive {
 impl Condition {
     /// The time that it takes in the plan. A wait of unknown length counts as the least that orders the lines.
     pub fn planned_ms(self) -> u64 {
+        self.duration_ms().unwrap_or(1)
+    }
+
+    /// `None` if it waits for writes.
+    pub fn duration_ms(self) -> Option<u64> {
         match self {
-            Condition::NoWrites { ms } | Condition::SameLeader { ms } => ms,
-            Condition::Writes { .. } | Condition::WritesWithin { .. } => 1,
+            Condition::NoWrites { ms } | Condition::SameLeader { ms } => Some(ms),
+            Condition::Writes { .. } | Condition::WritesWithin { .. } => None,
         }
     }
 

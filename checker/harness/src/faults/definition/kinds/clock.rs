@@ -54,7 +54,7 @@ fn with_strength(
             Ok(rate(share as u32 / 10, 0))
         }
         _ => Err(
-            "a wrong rate of the monotonic clock from 1% to 10000%, such as 200%, or a jump ahead by up to 30 days, such as +5s",
+            "a rate from 1% to 10000%, such as 200%, or a jump ahead by up to 30 days, such as +5s; this system reads a monotonic clock, which never goes back",
         ),
     }
 }

@@ -11,6 +11,7 @@ use crate::faults::definition::{
 use crate::faults::kinds::ALL;
 use crate::faults::schedule::Condition;
 
+const DIRECTIONS: &str = "unclear direction; write `n1 to n2` for one, or `n1 | n2` for both";
 const WRITES_MAX: u64 = 1_000_000;
 
 /// A line without its comment. [`Vocabulary::parse`] is the inverse of `Display`.
@@ -85,6 +86,9 @@ impl Vocabulary {
     }
 
     fn parse_fault(&self, kind: Kind, text: &str) -> Result<Instruction, String> {
+        if text.contains(['<', '>', '→']) {
+            return Err(String::from(DIRECTIONS));
+        }
         let words = Vec::from_iter(text.split_whitespace());
         let (words, time) = split_before(&words, |word| word == "for");
         let (aim, strength_words) = split_before(words, |word| {
@@ -106,9 +110,7 @@ impl Vocabulary {
                     && kind.acts_on_links
                     && !matches!(kind.aims, Aims::Links) =>
             {
-                return Err(String::from(
-                    "write `n1 to n2` for one direction, or `n1 | n2` for both",
-                ));
+                return Err(String::from(DIRECTIONS));
             }
             _ => self.roles.aim(kind, &aim_text(&aim.join(" ")))?,
         };
@@ -144,7 +146,9 @@ impl Vocabulary {
 
 fn parse_wait(text: &str) -> Result<Instruction, String> {
     let Some(count) = text.strip_suffix("writes").or(text.strip_suffix("write")) else {
-        return parse_ms(text).map(|ms| Instruction::Wait { ms });
+        let ms =
+            parse_ms(text).map_err(|why| why + "; or count writes, as in `wait 100 writes`")?;
+        return Ok(Instruction::Wait { ms });
     };
     match count.trim().parse() {
         Ok(count @ 1..=WRITES_MAX) => Ok(Instruction::Observe(Condition::Writes { count })),

@@ -195,7 +195,7 @@ impl Parser<'_> {
         }
         let lines = open.iter().take(LISTED_MAX).map(|at| format!("`heal {}`", faults[*at]));
         Err(format!(
-            "no active fault has this kind and aim; write {}",
+            "expected only the kind and the aim of an active fault; write {}",
             Vec::from_iter(lines).join(" or ")
         ))
     }

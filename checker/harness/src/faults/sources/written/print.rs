@@ -1,5 +1,6 @@
 //! Prints the faults of a run as a schedule, with the nodes that they have hit.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use quorate_client::wire::NodeId;
@@ -7,8 +8,8 @@ use quorate_client::wire::NodeId;
 use super::MARGIN_MS;
 use super::instruction::Instruction;
 use crate::faults::definition::{
-    Aim, Blocks, Fault, FaultRequest, FaultyState, Kind, Needs, NodeName, Phase, Sides, Strength,
-    Struck, Target, node_names,
+    Aim, Blocks, Fault, FaultRequest, FaultyState, Kind, Needs, NodeName, Phase, Shape, Sides,
+    Strength, Struck, Target, node_names,
 };
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::schedule::{Directive, DirectiveKind, Entry, HealLines, Schedule, Step};
@@ -33,6 +34,14 @@ struct Part {
     time_ms: Range<u64>,
     comment: String,
     has_effect: bool,
+}
+
+/// A printed fault that no line has healed.
+struct Active {
+    step: usize,
+    request: FaultRequest,
+    /// The nodes that a line can still free of it; `None` if they are unknown.
+    held: Option<Vec<NodeName>>,
 }
 
 struct Printer {
@@ -94,11 +103,10 @@ pub fn text_of_written(
     end_ms: u64,
 ) -> String {
     let steps = &schedule.steps;
-    let requests = resolved_requests(steps, directives, struck)
+    let requests = resolved_requests(steps, struck)
         .unwrap_or_else(|| steps.iter().map(|step| vec![step.fault.request()]).collect());
     let mut printer = Printer { text: String::new(), now_ms: MARGIN_MS };
-    // The requests that a line can heal, each with the nodes that were freed of it.
-    let mut active: Vec<(FaultRequest, Vec<NodeName>)> = Vec::new();
+    let mut active: Vec<Active> = Vec::new();
     for (time_ms, _, entry) in schedule.entries(0..steps.len(), heals, directives) {
         printer.wait_until(time_ms);
         let mut healed = Vec::new();
@@ -106,7 +114,12 @@ pub fn text_of_written(
             Entry::Start(number) => {
                 for &request in &requests[number] {
                     printer.add_step(&steps[number], request, struck.get(number).copied());
-                    active.push((request, Vec::new()));
+                    active.push(Active::new(
+                        number,
+                        request,
+                        &steps[number].fault,
+                        struck.get(number).copied(),
+                    ));
                 }
             }
             Entry::Heal(number) => healed.push(number),
@@ -117,28 +130,18 @@ pub fn text_of_written(
                 }
                 DirectiveKind::Heal { lines } => healed = schedule.steps_of(lines),
                 DirectiveKind::Free { lines, nodes } => {
-                    let faults = Vec::from_iter(
-                        schedule.steps_of(lines).into_iter().map(|at| steps[at].fault.request()),
-                    );
-                    let Some(first) = faults.first() else { continue };
-                    let kind =
-                        faults.iter().all(|other| other.kind == first.kind).then_some(first.kind);
-                    printer.add(&Instruction::Heal { kind, aim: node_names(nodes) }, "");
-                    for (_, freed) in
-                        active.iter_mut().filter(|(request, _)| faults.contains(request))
-                    {
-                        freed.extend(nodes.iter().map(|node| NodeName::Id(NodeId(*node))));
+                    for node in nodes {
+                        printer.free(
+                            NodeName::Id(NodeId(*node)),
+                            &schedule.steps_of(lines),
+                            &mut active,
+                        );
                     }
-                    active.retain(|(request, freed)| {
-                        request
-                            .fixed_nodes()
-                            .is_none_or(|nodes| nodes.iter().any(|node| !freed.contains(node)))
-                    });
                 }
             },
         }
         for request in healed.into_iter().flat_map(|number| &requests[number]) {
-            if active.extract_if(.., |(other, _)| other == request).count() > 0 {
+            if active.extract_if(.., |other| other.request == *request).count() > 0 {
                 printer.add(&Instruction::heal(*request), "");
             }
         }
@@ -148,20 +151,15 @@ pub fn text_of_written(
 }
 
 /// The requests of each step, with its nodes by their names. `None` if that would change the meaning of some line.
-fn resolved_requests(
-    steps: &[Step],
-    directives: &[Directive],
-    struck: &[&Struck],
-) -> Option<Vec<Vec<FaultRequest>>> {
-    if directives.iter().any(|directive| matches!(directive.kind, DirectiveKind::Free { .. })) {
-        return None;
-    }
+fn resolved_requests(steps: &[Step], struck: &[&Struck]) -> Option<Vec<Vec<FaultRequest>>> {
     let mut all: Vec<Vec<FaultRequest>> = Vec::new();
     for (number, step) in steps.iter().enumerate() {
         let requests = match struck.get(number).filter(|struck| !struck.nodes.is_empty()) {
             None => vec![step.fault.request()],
             Some(struck) if step.fault.kind() != PARTITION => requests_of(&step.fault, struck),
-            Some(Struck { phases, nodes, .. }) if phases.len() == 1 => {
+            Some(Struck { phases, nodes, .. })
+                if step.fault.aim() != Some(Shape::Constrained.into()) =>
+            {
                 on_links(PARTITION, &phases[0].effect.cut, nodes)
             }
             Some(_) => return None,
@@ -188,7 +186,7 @@ fn parts_of(hit: &Hit<'_>) -> Vec<Part> {
             request,
             strength: fault.injection().written_strength(),
             time_ms: from_ns / NS_PER_MS..to_ns / NS_PER_MS,
-            comment: format!("{fault}{}", hit.moment),
+            comment: format!("was: {fault}{}", hit.moment),
             has_effect: hit.has_effect,
         }));
     };
@@ -241,7 +239,42 @@ fn aimed(kind: Kind, nodes: &str) -> FaultRequest {
     FaultRequest { kind, aim: nodes.parse().ok().map(Aim::Named) }
 }
 
+impl Active {
+    fn new(step: usize, request: FaultRequest, fault: &Fault, struck: Option<&Struck>) -> Active {
+        let mut held = request.fixed_nodes().map(<[NodeName]>::to_vec);
+        if let Some(struck) = struck
+            && !fault.request().names_several()
+        {
+            let nodes = Vec::from_iter(struck.nodes.iter().copied().map(NodeId));
+            if let minority @ [_, ..] = fault.blocked_minority(&nodes) {
+                held = Some(minority.iter().copied().map(NodeName::Id).collect());
+            }
+        }
+        Active { step, request, held }
+    }
+}
+
 impl Printer {
+    /// Frees a node of the faults of these steps.
+    fn free(&mut self, node: NodeName, steps: &[usize], active: &mut Vec<Active>) {
+        // A line prefers the faults that name only this node, so the others need a second one.
+        let mut lines = BTreeSet::new();
+        for Active { request, held, .. } in
+            active.iter_mut().filter(|fault| steps.contains(&fault.step))
+        {
+            if held
+                .as_mut()
+                .is_none_or(|held| held.extract_if(.., |other| *other == node).count() > 0)
+            {
+                lines.insert((request.kind, request.fixed_nodes() == Some(&[node])));
+            }
+        }
+        for (kind, _) in lines {
+            self.add(&Instruction::Heal { kind: Some(kind), aim: node.to_string() }, "");
+        }
+        active.retain(|fault| fault.held.as_ref().is_none_or(|held| !held.is_empty()));
+    }
+
     fn wait_until(&mut self, time_ms: u64) {
         if time_ms > self.now_ms {
             self.add(&Instruction::Wait { ms: time_ms - self.now_ms }, "");
