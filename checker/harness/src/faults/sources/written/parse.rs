@@ -182,6 +182,7 @@ impl Parser<'_> {
             return self.end(line, &healed);
         }
 
+        of_kind.retain(|at| faults[*at].is_active_at(self.schedule.end_ms));
         if let Ok(named) = aim.parse::<NamedNodes>()
             && !named.has_sides()
             && !named.needs_leader()
