@@ -3,8 +3,6 @@
 
 #[path = "wal_crash/damage.rs"]
 mod damage;
-#[path = "wal_crash/disk.rs"]
-mod disk;
 #[path = "wal_crash/files.rs"]
 mod files;
 #[path = "wal_crash/golden.rs"]
@@ -14,7 +12,7 @@ mod migration;
 #[path = "wal_crash/workload.rs"]
 mod workload;
 
-use disk::{Crash, Fault, TestDisk};
+use node::internal::disk::{Crash, Fault, TestDisk};
 use node::protocol::{Ballot, Entries, GroupId, Index, Record};
 use node::storage::Storage;
 use node::wal::format::Header;

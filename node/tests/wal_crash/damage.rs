@@ -1,9 +1,9 @@
 //! Damaged logs: truncation, flipped bits, missing parts, and records that no node writes.
 
-use super::disk::TestDisk;
 use super::workload::{DIR, LARGE, SMALL};
 use super::{open, position, seed, segment, segments, written};
 use fastrand::Rng;
+use node::internal::disk::TestDisk;
 use node::protocol::{Ballot, Contradiction, Durable, Entries, GroupId, Index, NodeId, Record};
 use node::storage::Storage;
 use node::wal::format::{self, HEADER_BYTES, Header, Item};

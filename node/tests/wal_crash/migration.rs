@@ -1,8 +1,8 @@
 //! The conversion of a directory of d4d5065, with failed operations and crashes.
 
-use crate::disk::{Crash, Fault, TestDisk};
 use node::backup;
 use node::identity::{DataDir, Identity};
+use node::internal::disk::{Crash, Fault, TestDisk};
 use node::internal::migration::migrate;
 use node::kv::Store;
 use node::protocol::{Ballot, Index, NodeId, StateMachine, Summary};

@@ -1,9 +1,9 @@
 //! A workload for the log: valid records of a few groups, the snapshots that they need, and all
 //! states so far, for comparison with the state after a start.
 
-use super::disk::TestDisk;
 use fastrand::Rng;
 use node::identity::{self, DataDir, DiskId, Identity, Refused};
+use node::internal::disk::TestDisk;
 use node::protocol::{Ballot, Durable, Entries, GroupId, Index, NodeId, Record};
 use node::snapshot::Images;
 use node::storage::Storage;

@@ -2,9 +2,9 @@
 //! behaves as on Linux: the data that it did not write can still be read, but counts as written, so
 //! that no later sync writes it.
 
+use crate::protocol::ImageBytes;
+use crate::storage::Storage;
 use fastrand::Rng;
-use node::protocol::ImageBytes;
-use node::storage::Storage;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
@@ -64,6 +64,8 @@ pub enum Crash {
     Some(u64),
 }
 
+/// An open file.
+#[derive(Clone)]
 pub struct Handle(usize);
 
 impl TestDisk {
@@ -138,6 +140,7 @@ impl TestDisk {
         state.durable_names = state.names.clone();
     }
 
+    /// Returns an independent copy.
     pub fn copy(&self) -> TestDisk {
         self.after(Crash::All)
     }
