@@ -13,7 +13,7 @@ use crate::load::Tally;
 use crate::nodes::CommandKind;
 use crate::nodes::subject::Serving;
 use crate::verdict::Verdict;
-use crate::verdict::observation::LineOutcome;
+use crate::verdict::observation::LineResult;
 use crate::verdict::record::{CommandRecord, Fact, InjectedFault};
 
 /// Shorter outages are not worth a line.
@@ -92,7 +92,7 @@ impl Output<'_> {
             .load
             .observations
             .iter()
-            .filter(|one| one.condition.is_expectation() && one.outcome == LineOutcome::Held);
+            .filter(|one| one.condition.is_expectation() && one.outcome == LineResult::Held);
         writeln!(out, "  expectations: {} of {all} held", held.count())
     }
 

@@ -8,7 +8,7 @@ use crate::faults::Condition;
 use crate::faults::written::LEADER_TIMEOUT_MS;
 use crate::load::WriteCount;
 use crate::nodes::Ballot;
-use crate::verdict::observation::{LineOutcome, Observation};
+use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::Fact;
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -73,26 +73,26 @@ impl<'a> PendingLine<'a> {
         let mut leader = None;
 
         let outcome = match self.condition {
-            Condition::Writes { count: wanted } if count.ok >= wanted => LineOutcome::Held,
+            Condition::Writes { count: wanted } if count.ok >= wanted => LineResult::Held,
             Condition::Writes { .. } => {
                 let timeout_ns = (policy.recovery_timeout + self.context.plan.written_latency())
                     .as_nanos() as u64;
                 let due_ns = count.latest_ok_ns.unwrap_or(count.from_ns) + timeout_ns;
                 (now_ns > due_ns.min(count.from_ns + WAIT_NS_MAX))
-                    .then_some(LineOutcome::Untested)?
+                    .then_some(LineResult::Untested)?
             }
             Condition::WritesWithin { .. } => {
                 // The line waits on, to measure by how much it has failed.
                 let has_given_up = now_ns > count.deadline_ns + policy.write_gap_max_ns();
                 to_ns = count.first_ok_ns.or(has_given_up.then_some(now_ns))?;
                 match count {
-                    WriteCount { ok: 1.., .. } => LineOutcome::Held,
-                    WriteCount { tried: 0, failed_later: 0, .. } => LineOutcome::Untested,
-                    _ => LineOutcome::Failed,
+                    WriteCount { ok: 1.., .. } => LineResult::Held,
+                    WriteCount { tried: 0, failed_later: 0, .. } => LineResult::Untested,
+                    _ => LineResult::Failed,
                 }
             }
             Condition::NoWrites { .. } if now_ns < count.deadline_ns => return None,
-            Condition::NoWrites { .. } if count.ok > 0 => LineOutcome::Failed,
+            Condition::NoWrites { .. } if count.ok > 0 => LineResult::Failed,
             Condition::NoWrites { .. } => held_if_tried(&count),
             Condition::SameLeader { ms } => {
                 let outcome = self.decide_leader(ms, &count, now_ns)?;
@@ -118,7 +118,7 @@ impl<'a> PendingLine<'a> {
         duration_ms: u64,
         count: &WriteCount,
         now_ns: u64,
-    ) -> Option<LineOutcome> {
+    ) -> Option<LineResult> {
         let RunContext { plan, nodes, leaders, recorder, .. } = self.context;
         let Some(first) = &self.leader else {
             self.leader = leaders.find(nodes, 0).and(leaders.current(0));
@@ -127,8 +127,7 @@ impl<'a> PendingLine<'a> {
                 return None;
             }
             let timeout_ms = LEADER_TIMEOUT_MS + 2 * plan.script().failover_ms;
-            return (now_ns > count.from_ns + timeout_ms * NS_PER_MS)
-                .then_some(LineOutcome::Failed);
+            return (now_ns > count.from_ns + timeout_ms * NS_PER_MS).then_some(LineResult::Failed);
         };
 
         let is_over = now_ns >= count.deadline_ns;
@@ -137,8 +136,8 @@ impl<'a> PendingLine<'a> {
         }
         match leaders.current(0) {
             Some(current) if current == *first => is_over.then(|| held_if_tried(count)),
-            Some((_, ballot)) if ballot >= first.1 => Some(LineOutcome::Failed),
-            _ => (now_ns > count.deadline_ns + STATUS_TIMEOUT_NS).then_some(LineOutcome::Failed),
+            Some((_, ballot)) if ballot >= first.1 => Some(LineResult::Failed),
+            _ => (now_ns > count.deadline_ns + STATUS_TIMEOUT_NS).then_some(LineResult::Failed),
         }
     }
 
@@ -146,13 +145,13 @@ impl<'a> PendingLine<'a> {
         let RunContext { recorder, narrator, facts, .. } = self.context;
         recorder.note(&observation.to_string());
         let text = match (self.condition, observation.outcome) {
-            (Condition::Writes { .. }, LineOutcome::Held) => observation.measured(),
-            (_, LineOutcome::Failed) => format!("FAILED: {}", observation.measured()),
+            (Condition::Writes { .. }, LineResult::Held) => observation.measured(),
+            (_, LineResult::Failed) => format!("FAILED: {}", observation.measured()),
             (_, outcome) => format!("{outcome}: {}", observation.measured()),
         };
         narrator.add_result(observation.to_ns, text);
 
-        if observation.outcome == LineOutcome::Failed {
+        if observation.outcome == LineResult::Failed {
             facts.add(Fact::ExpectationFailed(observation.clone()));
         }
     }
@@ -161,7 +160,7 @@ impl<'a> PendingLine<'a> {
 /// Call it after the last line: on an overloaded machine, it takes seconds.
 pub(super) fn record_if_starved(context: &RunContext<'_>, observations: &[Observation]) {
     let is_late =
-        |one: &&Observation| one.outcome == LineOutcome::Failed && one.condition.depends_on_speed();
+        |one: &&Observation| one.outcome == LineResult::Failed && one.condition.depends_on_speed();
     if let Some(first) = observations.iter().find(is_late)
         && let Some(fact) = starvation::find(context, None)
     {
@@ -169,6 +168,6 @@ pub(super) fn record_if_starved(context: &RunContext<'_>, observations: &[Observ
     }
 }
 
-fn held_if_tried(count: &WriteCount) -> LineOutcome {
-    if count.tried > 0 { LineOutcome::Held } else { LineOutcome::Untested }
+fn held_if_tried(count: &WriteCount) -> LineResult {
+    if count.tried > 0 { LineResult::Held } else { LineResult::Untested }
 }

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::error::{Error, read};
 use crate::load::{FaultRecord, Tally, Totals};
 use crate::verdict::Verdict;
-use crate::verdict::observation::{LineOutcome, Observation};
+use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart};
 
 pub const RESULTS: &str = "results.json";
@@ -82,7 +82,7 @@ pub struct Results {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Expectation {
     pub line: u32,
-    pub outcome: LineOutcome,
+    pub outcome: LineResult,
     pub expected: String,
     pub measured: String,
     pub from_ns: u64,

@@ -13,7 +13,7 @@ pub(crate) struct Observation {
     pub condition: Condition,
     pub from_ns: u64,
     pub to_ns: u64,
-    pub outcome: LineOutcome,
+    pub outcome: LineResult,
     /// The numbers of the writes that were tried in time, and that have succeeded in time.
     pub tried: u64,
     pub ok: u64,
@@ -25,7 +25,7 @@ pub(crate) struct Observation {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum LineOutcome {
+pub(crate) enum LineResult {
     Held,
     Failed,
     /// No write was tried, or a wait has reached its limit.
@@ -41,14 +41,14 @@ impl Observation {
         let first = self.first_write_ns.map(seconds);
         match (self.condition, self.outcome, first) {
             (Condition::Writes { .. }, ..) => format!("{ok} succeeded in {lasted}"),
-            (_, LineOutcome::Untested, _) => String::from("no write was tried in that time"),
+            (_, LineResult::Untested, _) => String::from("no write was tried in that time"),
             (Condition::WritesWithin { .. }, _, Some(first)) => {
                 format!("the first write succeeded after {first}")
             }
             (Condition::WritesWithin { .. }, _, None) => {
                 format!("no new write succeeded in {lasted}")
             }
-            (Condition::NoWrites { .. }, LineOutcome::Failed, Some(first)) => {
+            (Condition::NoWrites { .. }, LineResult::Failed, Some(first)) => {
                 format!("{ok} succeeded, the first after {first}")
             }
             (Condition::NoWrites { .. }, ..) => {
@@ -56,7 +56,7 @@ impl Observation {
             }
             (Condition::SameLeader { .. }, outcome, _) => match self.leaders {
                 [None, _] => format!("no node led for {lasted}"),
-                [Some(old), _] if outcome == LineOutcome::Held => format!("n{old} kept the lead"),
+                [Some(old), _] if outcome == LineResult::Held => format!("n{old} kept the lead"),
                 [Some(old), None] => format!("n{old} lost the lead, and no node took it"),
                 [Some(old), Some(new)] if old == new => {
                     format!("n{old} needed a new election after {lasted}")
@@ -67,7 +67,7 @@ impl Observation {
     }
 }
 
-impl Display for LineOutcome {
+impl Display for LineResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)
     }

@@ -5,7 +5,7 @@ use super::kinds::{UNUSED_DISKS, misses_the_data};
 use super::{Gap, Remedy, absent_function, has_successes, left_out};
 use crate::faults::{Condition, Idle};
 use crate::plan::Policy;
-use crate::verdict::observation::LineOutcome;
+use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED, LINE_UNTESTED};
 
@@ -50,7 +50,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
             ),
         );
     }
-    for observation in load.observations.iter().filter(|one| one.outcome == LineOutcome::Untested) {
+    for observation in load.observations.iter().filter(|one| one.outcome == LineResult::Untested) {
         let remedy = match observation.condition {
             Condition::Writes { .. } => "heal a fault before this line, or wait for a time",
             _ => "state a longer time, or raise --rate or --concurrency",
