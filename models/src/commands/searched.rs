@@ -93,6 +93,9 @@ impl Searched {
 /// `command`: the one that opens it in the explorer.
 pub fn print_counterexample(counterexample: &Counterexample, command: &str) {
     println!("  VIOLATED: {}", counterexample.property);
+    if let Some(meaning) = quorate_core::oracle::meaning(counterexample.property) {
+        println!("  {meaning}");
+    }
     match counterexample.length {
         0 => println!("  during the fixed steps with which this model starts:"),
         length => println!("  after {}:", counted(length as u64, "step")),

@@ -1,16 +1,19 @@
 //! Passes each step to the oracle and to the reference of level 2, and checks the history of the clients.
 
+use super::client::{Action, written};
 use super::link::request_name;
 use super::node::{Node, node_at};
 use super::trace::Subject;
 use super::world::World;
 use node::internal::driver::Applied;
 use node::kv::Store;
+use node::kv::{Command, Reply};
 use node::protocol::invariants::Observed;
 use node::protocol::{Body, Index, Input, Message, Output, Replica, Request};
 use quorate_consistency::check::{Verdict, check};
 use quorate_consistency::linearizability::Bounds;
 use quorate_core::oracle::{self, Host};
+use std::collections::BTreeMap;
 use std::mem;
 
 pub type Violation = String;
@@ -165,7 +168,12 @@ impl World {
         };
         let to = Observed::of(replica).applied;
         let compared = reference.compare(replica.machine(), (from, to));
-        compared.map_err(|wrong| format!("after {to} entries, {} has {wrong}", node_at(at)))
+        compared.map_err(|wrong| {
+            self.dispute.entry = to.0.checked_sub(1).map(Index);
+            let key =
+                reference.differing_key(replica.machine(), to).map(|key| format!("\n  {key}"));
+            format!("after {to} entries, {} has {wrong}{}", node_at(at), key.unwrap_or_default())
+        })
     }
 
     /// Checks the whole logs of all nodes.
@@ -188,11 +196,38 @@ impl World {
 
         let verdict = check(mem::take(&mut self.history), None, &BOUNDS)
             .map_err(|unproven| unproven.to_string())?;
-        if let Verdict::Invalid { operations, .. } = &verdict {
+        if let Verdict::Invalid { key, operations, .. } = &verdict {
+            self.dispute.key = Some(*key);
+            self.dispute.value =
+                operations.iter().rev().find_map(|operation| match operation.action {
+                    Action::Read(value) => value,
+                    _ => None,
+                });
             self.dispute.until_us = operations.iter().filter_map(|done| done.completed).max();
             return Err(format!("not linearizable (times in microseconds): {verdict}"));
         }
         self.tally.histories_undecided += u64::from(verdict != Verdict::Valid);
+        self.check_writes_run_once()
+    }
+
+    /// Each value is written by one operation. A client sees its second execution only with luck.
+    fn check_writes_run_once(&mut self) -> Result<(), Violation> {
+        let mut executions = BTreeMap::new();
+        for (index, decided) in self.oracle.decided().iter().enumerate() {
+            if let Some(Reply::Put | Reply::Swapped(_)) = decided.reply
+                && let Ok(command) = Command::decode(&decided.entry)
+                && let Some((key, Some(value))) = written(&command)
+                && let ticket = (command.session, command.number)
+                && let (first, first_ticket) = *executions.entry(value).or_insert((index, ticket))
+                && first_ticket != ticket
+            {
+                self.dispute.key = Some(key);
+                self.dispute.value = Some(value);
+                return Err(format!(
+                    "a write takes effect once: Some({value}) is written to key {key} by entry {first}, and again by entry {index}"
+                ));
+            }
+        }
         Ok(())
     }
 
@@ -200,7 +235,7 @@ impl World {
     pub(super) fn record_dispute(&mut self, violation: &oracle::Violation) -> Violation {
         self.dispute.entry = violation.entry;
         self.dispute.ballot = violation.ballot;
-        violation.to_string()
+        format!("{violation}\n  {}", oracle::meaning(violation.property).unwrap_or_default())
     }
 }
 

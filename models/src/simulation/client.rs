@@ -22,7 +22,7 @@ use std::rc::Rc;
 use std::time::Instant;
 
 /// An action on a key, whose value is none if the key is missing.
-type Action = check::Action<Option<u64>>;
+pub type Action = check::Action<Option<u64>>;
 
 /// An operation for the history, with its key.
 pub type Recorded = (u8, Operation<Option<u64>>);
@@ -202,6 +202,11 @@ impl Client {
     /// Whether the client is idle, and may continue.
     pub fn may_start(&self, now_us: u64) -> bool {
         self.pending.is_none() && self.until_us.is_none_or(|until_us| now_us < until_us)
+    }
+
+    /// The key and the action of the operation in progress.
+    pub fn action(&self) -> Option<(u8, Action)> {
+        self.pending.as_ref()?.action
     }
 
     /// Starts an operation on a key.
@@ -427,6 +432,18 @@ fn draw(value: u64, reads: u64, random: &mut Rng) -> Action {
             Action::Cas { old, new: Some(value), seen: Seen::Matched }
         }
     }
+}
+
+/// The key and the value that a command of [`Client::start`] writes, as the history names them.
+pub fn written(command: &node::kv::Command<'_>) -> Option<(u8, Option<u64>)> {
+    use node::kv::Operation::{Cas, Delete, Open, Put};
+    let (key, value) = match command.operation {
+        Put { key, value } | Cas { key, new: value, .. } => (key, decode(value).ok()),
+        Delete { key } => (key, None),
+        Open => return None,
+    };
+    let [b'K', number] = key else { return None };
+    Some((number - b'0', value))
 }
 
 fn decode(value: &[u8]) -> Result<u64, String> {

@@ -1,27 +1,38 @@
 //! The data directory of a simulated node: the real files, and the state that they must contain.
 
-use super::files::{Files, directory};
+use super::host::Threads;
 use fastrand::Rng;
 use node::identity::DataDir;
 use node::internal::Stored;
-use node::internal::driver::{Batch, Progress, Recovered, Segments, recover};
+use node::internal::disk::{Crash, TestDisk};
+use node::internal::driver::{Batch, Progress, Recovered, Segments, carry_out, recover};
 use node::kv::Store;
 use node::protocol::{Config, Durable, GroupId, Index};
+use node::snapshot::Images;
 use node::storage::Storage;
-use node::wal::format::{HEADER_BYTES, MARK_BYTES};
+use node::wal::format::HEADER_BYTES;
 use node::wal::{Options, read_groups};
 use node::{memory, snapshot};
+use std::path::Path;
 
 /// The only group of a simulated cluster.
 const GROUP: GroupId = GroupId(0);
 
 const NEVER_FAILS: &str = "writes to files in memory succeed";
 
+/// No job of a thread has more operations on files.
+const OPERATIONS_MAX: u64 = 10;
+
+/// The path of the data directory, with which the path of a file is its name.
+pub fn directory() -> &'static Path {
+    Path::new("")
+}
+
 /// The disk of one node.
 pub struct Disk {
-    pub files: Files,
+    pub files: TestDisk,
     /// None while the node is down.
-    segments: Option<Segments<Files>>,
+    segments: Option<Segments<TestDisk>>,
     segment_bytes: u64,
     /// The offset of the last batch in the last segment.
     last_batch: usize,
@@ -53,7 +64,7 @@ impl Clone for Disk {
 impl Disk {
     /// Creates a formatted disk.
     pub fn new(identity: Stored, segment_bytes: u64) -> Disk {
-        let files = Files::default();
+        let files = TestDisk::default();
         identity.write(&files, directory()).expect(NEVER_FAILS);
         Disk {
             files,
@@ -73,8 +84,7 @@ impl Disk {
         initial: &Store,
         random: u32,
     ) -> Result<Recovered, String> {
-        let loaded = DataDir::load(self.files.clone(), directory(), &self.identity.record.identity);
-        let mut dir = loaded.map_err(|refused| refused.to_string())?;
+        let mut dir = self.load()?;
         let (segments, recovered) = recover(
             self.files.clone(),
             directory(),
@@ -119,17 +129,46 @@ impl Disk {
         self.segments.as_ref().expect("the node runs").progress()
     }
 
-    /// Writes only the start of a batch. Returns the number of unsynced records that survive.
-    pub fn tear(&mut self, batch: &mut Batch, random: &mut Rng) -> Result<usize, String> {
-        // Not within the mark: its bytes are random, so the result would not follow from the seed.
-        let kept_bytes = if random.u8(0..3) == 0 {
-            batch.size_bytes()
-        } else {
-            random.usize(MARK_BYTES..=batch.size_bytes())
-        };
-        self.files.tear_next_append(kept_bytes);
-        self.commit(batch);
+    /// Stops each thread somewhere in its work, and loses some of what is not synced. Returns the number of unsynced
+    /// records that survive.
+    pub fn crash(&mut self, threads: &mut Threads, random: &mut Rng) -> Result<usize, String> {
+        let Some(mut segments) = self.segments.take() else { return Ok(0) };
+        // The only errors are those of the stop.
+        if let Some(order) = threads.orders.pop_front() {
+            self.files.stop_after(random.u64(..=OPERATIONS_MAX));
+            let _ = carry_out(&Images::new(self.files.clone(), directory()), order, &mut None);
+        }
+        let recording = threads.recording.take();
+        if let Some(identity) = &recording {
+            self.files.stop_after(random.u64(..=OPERATIONS_MAX));
+            let _ = identity.write(&self.files, directory());
+        }
+        let is_writing = !threads.syncing.is_empty();
+        if is_writing {
+            // Most batches need one write and one sync.
+            self.files.stop_after(if random.bool() { 1 } else { random.u64(..=OPERATIONS_MAX) });
+            let _ = segments.commit(&mut threads.syncing);
+        }
 
+        self.files = self.files.after(match random.u8(0..4) {
+            0 => Crash::All,
+            1 => Crash::Nothing,
+            _ => Crash::Some(random.u64(..)),
+        });
+        if let Some(identity) = recording
+            && *self.load()?.record() == identity.record
+        {
+            self.identity = identity;
+        }
+        if is_writing { self.surviving_records() } else { Ok(0) }
+    }
+
+    fn load(&self) -> Result<DataDir<TestDisk>, String> {
+        DataDir::load(self.files.clone(), directory(), &self.identity.record.identity)
+            .map_err(|refused| refused.to_string())
+    }
+
+    fn surviving_records(&self) -> Result<usize, String> {
         let mut groups = read_groups(&self.files, directory(), self.options())
             .map_err(|refused| refused.to_string())?;
         let found = groups.remove(&GROUP).unwrap_or_default();
@@ -137,7 +176,9 @@ impl Disk {
         let mut unsynced = self.records.unsynced.iter().flat_map(|write| &write.records);
         let mut kept = 0;
         while state != found {
-            let record = unsynced.next().ok_or("a torn log has no prefix of its records")?;
+            let record = unsynced
+                .next()
+                .ok_or("after a crash, its log lacks a record that it has reported as synced")?;
             state.replay(record).map_err(|contradiction| contradiction.to_string())?;
             kept += 1;
         }
@@ -165,11 +206,11 @@ impl Disk {
             let last = names.into_iter().rfind(|name| name.starts_with("wal-"));
             (last.expect("the node has run"), self.last_batch)
         };
-        let flipped = self.files.edit(&name, |content| {
-            let at = random.usize(0..end.min(content.len()));
-            content[at] ^= 1 << random.u8(0..8);
-        });
-        flipped.expect("the snapshot that the log names exists");
+        let mut content =
+            self.files.bytes(name.as_ref()).expect("the snapshot that the log names exists");
+        let at = random.usize(0..end.min(content.len()));
+        content[at] ^= 1 << random.u8(0..8);
+        self.files.set(name.as_ref(), content);
         self.damaged = true;
     }
 

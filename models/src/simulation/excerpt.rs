@@ -12,6 +12,9 @@ use std::collections::BTreeSet;
 pub struct Dispute {
     pub entry: Option<Index>,
     pub ballot: Option<Ballot>,
+    pub key: Option<u8>,
+    /// The value of that key that was written twice, or that the last operation of the counterexample has read.
+    pub value: Option<u64>,
     /// The end of the last operation in the counterexample, if the clients' history is invalid.
     pub until_us: Option<u64>,
 }
@@ -26,6 +29,9 @@ pub fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
         .partition_point(|line| dispute.until_us.is_none_or(|until_us| line.at_us <= until_us));
     let start = trace[..end].iter().rposition(|line| line.subject == Subject::NewCluster);
     let trace = &trace[start.unwrap_or(0)..end];
+    if let Some(key) = dispute.key {
+        return about_key(trace, key, dispute);
+    }
     let (earlier, last_step) =
         trace.split_at(trace.iter().rposition(|line| line.is_input).unwrap_or(0));
 
@@ -62,6 +68,30 @@ pub fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
     lines
 }
 
+/// All lines of the disputed value, and the latest others of its key.
+fn about_key(trace: &[Line], key: u8, dispute: Dispute) -> Vec<String> {
+    let is_disputed =
+        |line: &Line| dispute.value.is_some() && line.subject == Subject::Key(key, dispute.value);
+    let last = trace.iter().rposition(is_disputed);
+    let end =
+        if dispute.until_us.is_some() { trace.len() } else { last.map_or(0, |last| last + 1) };
+    let mut room = LINES_MAX.saturating_sub(trace.iter().filter(|line| is_disputed(line)).count());
+    let mut lines = Vec::new();
+    for line in trace[..end].iter().rev() {
+        let is_related = matches!(line.subject, Subject::Key(other, _) if other == key)
+            || line.subject == Subject::Fault;
+        if is_disputed(line) {
+            lines.push(format!("{line}  <--"));
+        } else if is_related && room > 0 {
+            room -= 1;
+            lines.push(line.to_string());
+        }
+    }
+    lines.push(format!("the steps that concern key {key}, with any faults between them; <-- marks the disputed value:"));
+    lines.reverse();
+    lines
+}
+
 /// Starts where the entry first appears. Omits repetitions, and all but the first acknowledgement of a node.
 fn about_entry(trace: &[Line], entry: Index) -> Vec<&Line> {
     let start = trace.iter().position(|line| content(line, entry).is_some()).unwrap_or(0);
@@ -76,9 +106,11 @@ fn about_entry(trace: &[Line], entry: Index) -> Vec<&Line> {
         Subject::Accepted(ballot, node, end) => {
             entry < *end && acknowledgements.insert((ballot, node))
         }
-        Subject::Routine | Subject::NewCluster | Subject::Client | Subject::Confirmation(_) => {
-            false
-        }
+        Subject::Routine
+        | Subject::NewCluster
+        | Subject::Client
+        | Subject::Key(..)
+        | Subject::Confirmation(_) => false,
     });
     lines
 }
@@ -91,7 +123,11 @@ fn about_ballot(trace: &[Line], ballot: Ballot) -> Vec<&Line> {
         | Subject::Entries(other, ..)
         | Subject::Indexes(other, _)
         | Subject::Accepted(other, ..) => other == ballot,
-        Subject::Routine | Subject::Fault | Subject::NewCluster | Subject::Client => false,
+        Subject::Routine
+        | Subject::Fault
+        | Subject::NewCluster
+        | Subject::Client
+        | Subject::Key(..) => false,
     };
     let start = trace.iter().position(has_ballot).unwrap_or(0);
     trace[start..]

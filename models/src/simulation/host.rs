@@ -2,7 +2,7 @@
 //! is checked.
 
 use super::checks::Violation;
-use super::files::directory;
+use super::disk::directory;
 use super::lasting::Ailment;
 use super::node::node_at;
 use super::plan::Fault;
@@ -36,7 +36,7 @@ pub struct Threads {
     /// The writes that share the next sync.
     waiting: Batch,
     /// The orders for snapshots. The first one is being carried out.
-    orders: VecDeque<Order>,
+    pub orders: VecDeque<Order>,
     /// The content of the identity file that is being written.
     pub recording: Option<Stored>,
     /// A costly entry of this turn.

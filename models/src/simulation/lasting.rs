@@ -88,12 +88,27 @@ impl World {
             self.cut_links(&voters);
         }
         self.tally.lasting_faults_us_max = self.serve(timeouts, LASTING_TIMEOUTS_MAX, false)?;
+        self.check_named_leaders()?;
         let has_stuck_save = |node: &&Node| matches!(node.ailment, Some(Ailment::StuckSave));
         if self.nodes.iter().filter(has_stuck_save).filter_map(Node::replica).any(Replica::is_full)
         {
             self.tally.effective(Fault::StuckSave);
         }
         Ok(())
+    }
+
+    /// A member that names a leader lets its clients trust its state, so it must receive the decisions.
+    pub(super) fn check_named_leaders(&mut self) -> Result<(), Violation> {
+        let decided = Index(self.decided_count());
+        self.wait(LASTING_TIMEOUTS_MAX, |world| {
+            let is_stale = |replica: &Replica<_>| {
+                replica.heard_leader().is_some() && replica.status().decided < decided
+            };
+            world
+                .members()
+                .any(is_stale)
+                .then_some("a member names a leader, but does not receive its decisions")
+        })
     }
 
     /// Limits the rate of all links. Meanwhile, `victim` misses some writes, and must catch up.

@@ -89,7 +89,13 @@ impl World {
             | Fault::WriteFlood
             | Fault::ReadFlood
             | Fault::StalledDisks
-            | Fault::Reordering => unreachable!("not drawn in the fault phase"),
+            | Fault::Reordering
+            | Fault::SlowLinks
+            | Fault::SlowPeer
+            | Fault::Flapping
+            | Fault::BrokenLinks
+            | Fault::DiskPause
+            | Fault::Burst => unreachable!("not drawn in the fault phase"),
             Fault::SlowDisk => {
                 self.nodes[victim].slow_disk_until_us = self.queue.now_us() + for_us;
                 Ok(())

@@ -35,6 +35,8 @@ pub struct Active {
     pub loss: u64,
     /// Additional delay of each datagram.
     pub delay_us: u64,
+    /// Ordered pairs of positions, each with the steady latency that is added to its link.
+    pub latencies_us: Vec<((usize, usize), u64)>,
     /// The limits of each link.
     pub bottleneck: Option<Bottleneck>,
     /// Whether the fault has affected a datagram yet.
@@ -50,6 +52,7 @@ impl Active {
             cuts: Vec::new(),
             loss: 0,
             delay_us: 0,
+            latencies_us: Vec::new(),
             bottleneck: None,
             effective: false,
         }
@@ -151,6 +154,9 @@ impl Links {
             };
             queued_us = wait_us;
         }
+        let latencies = self.active.iter().flat_map(|active| &active.latencies_us);
+        queued_us +=
+            latencies.filter(|(pair, _)| *pair == (from, to)).map(|(_, us)| us).sum::<u64>();
         if let Some(late_us) = Links::replay_delay_us(&self.behaviour, random) {
             tally.replayed += 1;
             arrives(late_us, message.clone());

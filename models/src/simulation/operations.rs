@@ -1,7 +1,7 @@
 //! Runs the operations of clients: their datagrams, their timeouts and their results.
 
 use super::checks::Violation;
-use super::client::{End, Step};
+use super::client::{Action, End, Step};
 use super::datagrams::{Datagram, client_address};
 use super::link::request_name;
 use super::queue::Event;
@@ -27,10 +27,17 @@ impl World {
     pub(super) fn turn(&mut self, client: usize) -> Result<(), Violation> {
         let now_us = self.queue.now_us();
         let own = self.clients[client].own();
+        let action = self.clients[client].action();
+        let subject = match action {
+            Some((key, Action::Write(value) | Action::Cas { new: value, .. })) => {
+                Subject::Key(key, value)
+            }
+            _ => Subject::Client,
+        };
         let Step { events, requests, datagrams, timeout_us, end } =
             self.clients[client].turn(now_us, &mut self.ids)?;
         for (node, event) in events {
-            self.trace.note(now_us, Subject::Client, || {
+            self.trace.note(now_us, subject.clone(), || {
                 format!("c{own} <- {node} {}", event_text(&event))
             });
             if let LinkEvent::Response(response) = event {
@@ -46,6 +53,19 @@ impl World {
         }
         for (to, bytes) in datagrams {
             self.send(client_address(own), to, bytes);
+        }
+        if let (Some((key, action)), Some(End::Done(recorded))) = (action, &end) {
+            let subject = match recorded.as_ref().map(|(_, operation)| operation.action) {
+                Some(Action::Read(value)) => Subject::Key(key, value),
+                _ => subject,
+            };
+            self.trace.note(now_us, subject, || match recorded {
+                Some((_, operation)) if operation.completed.is_some() => {
+                    format!("c{own}, key {key}: {:?} is ok", operation.action)
+                }
+                Some(_) => format!("c{own}, key {key}: {action:?} is indeterminate"),
+                None => format!("c{own}, key {key}: {action:?} has failed"),
+            });
         }
         end.map_or(Ok(()), |end| self.end(client, end))
     }

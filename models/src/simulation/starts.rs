@@ -88,13 +88,10 @@ impl World {
     /// Crashes a node, which may lose its unsynced records.
     pub(super) fn crash(&mut self, at: usize) -> Result<(), Violation> {
         let Node { disk, threads, .. } = &mut self.nodes[at];
-        let has_written = !threads.syncing.is_empty() && self.random.u8(0..4) > 0;
-        let mut kept = 0;
-        if has_written {
-            kept = disk
-                .tear(&mut threads.syncing, &mut self.random)
-                .map_err(|wrong| format!("{}: {wrong}", node_at(at)))?;
-        }
+        let has_written = !threads.syncing.is_empty();
+        let kept = disk
+            .crash(threads, &mut self.random)
+            .map_err(|wrong| format!("{}: {wrong}", node_at(at)))?;
         let lost = disk.records.unsynced_records() - kept;
         self.stop(at, kept)?;
 
@@ -109,11 +106,6 @@ impl World {
     pub(super) fn stop(&mut self, at: usize, kept: usize) -> Result<(), Violation> {
         self.sweep()?;
         let node = &mut self.nodes[at];
-        if let Some(written) = node.threads.recording.take()
-            && self.random.bool()
-        {
-            node.disk.record(written);
-        }
         node.disk.close(kept).map_err(|broken| format!("n{}: {broken}", at + 1))?;
 
         node.driver = None;

@@ -1,8 +1,9 @@
 //! Records the steps of a run: always as a hash, and as text on request.
 
+use super::client::written;
 use super::link::request_name;
 use crate::hash::WordHasher;
-use node::kv::Store;
+use node::kv::{Command, Operation, Store};
 use node::protocol::invariants::Observed;
 use node::protocol::{
     Ballot, Body, Entries, Envelope, Index, Input, Message, NodeId, Record, Request, Timer,
@@ -39,6 +40,8 @@ pub enum Subject {
     /// The cluster is formatted again, so indexes and ballots start from zero.
     NewCluster,
     Client,
+    /// A copy of a write, a reply to it, or the outcome of an operation: with its key and its value.
+    Key(u8, Option<u64>),
     /// The start or the end of a leadership.
     Election(Ballot),
     /// The confirmation of a leadership for reads.
@@ -149,6 +152,21 @@ fn describe(node: NodeId, input: &Input<'_>) -> (Subject, String) {
         Input::HandOver(Some(to)) => (Subject::Fault, format!("{node} hands over to {to}")),
         Input::Request(Request { number, body, .. }) => {
             let (client, number) = request_name(*number);
+            if let Body::Write(entry) = body
+                && let Ok(command) = Command::decode(entry)
+                && let Some((key, value)) = written(&command)
+            {
+                let verb = if matches!(command.operation, Operation::Cas { .. }) {
+                    "swaps"
+                } else {
+                    "sets"
+                };
+                let ticket = format!("{}#{}", command.session, command.number);
+                return (
+                    Subject::Key(key, value),
+                    format!("c{client} -> {node} #{number} {ticket} {verb} key {key} to {value:?}"),
+                );
+            }
             let request = match body {
                 Body::Read(key) => format!("get {}", key.escape_ascii()),
                 Body::Write(entry) => entry_text::<Store>(entry),

@@ -11,6 +11,7 @@ use super::node::{Node, node_at};
 use super::overload::Load;
 use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
+use super::steady::TROUBLES;
 use super::tally::{Case, Tally};
 use super::trace::{Subject, Trace};
 use crate::watchdog;
@@ -118,7 +119,11 @@ impl World {
     /// clients must make progress.
     pub fn run(&mut self) -> Result<Tally, Violation> {
         if let Some(fault) = self.plan.overload {
-            self.survive_overload(fault)?;
+            if TROUBLES.contains(&fault) {
+                self.serve_steadily(fault)?;
+            } else {
+                self.survive_overload(fault)?;
+            }
             return Ok(self.tally());
         }
         self.start()?;

@@ -23,6 +23,7 @@ mod keys;
 mod leaf;
 #[doc(hidden)]
 pub mod mvcc;
+mod parts;
 mod tree;
 
 use alloc::vec::Vec;

@@ -316,10 +316,8 @@ impl Groups {
         let at = self.position(group)?;
         self.hand_over(host, at, to);
         let replica = &self.groups[at].replica;
-        let (status, node) = (replica.status(), replica.config().node);
-        let is_known = status.connected && status.leader.is_raised();
-        let leader = Some(status.leader.node).filter(|_| is_known);
-        leader.filter(|leader| *leader != node || status.leads.is_some())
+        let leader = replica.heard_leader()?.node;
+        (leader != replica.config().node || replica.status().leads.is_some()).then_some(leader)
     }
 
     /// Runs due timers. `note_transit` reports to a replica which of its messages are still on their way.

@@ -18,11 +18,9 @@ impl Leaders {
     /// Records the leader of `replica`. A candidate does not count, nor a leader without a quorum.
     pub fn update(&mut self, replica: &Replica<Store>) {
         let status = replica.status();
-        let is_established = match status.leader.node == replica.config().node {
-            true => status.leads.is_some(),
-            false => status.phase == "follower" && status.promised == status.leader,
-        };
-        let ballot = (status.connected && is_established).then_some(status.leader);
+        let is_established =
+            |ballot: &Ballot| status.promised == *ballot && status.phase != "prepare";
+        let ballot = replica.heard_leader().filter(is_established);
         self.current = ballot.map(|ballot| ballot.node);
         if let Some(ballot) = ballot
             && self.last.is_none_or(|(last, _)| last != ballot)

@@ -44,7 +44,7 @@ pub struct Observed<'a> {
     replica: &'a Replica<Store>,
     /// The number of entries in the store.
     pub applied: Index,
-    /// The leader, while this node is connected to a quorum and knows one.
+    /// The leader, while this node receives its decisions.
     pub leader: Option<NodeId>,
     /// The round of the promised ballot. It never falls, not even after a restart.
     pub round: u64,
@@ -55,8 +55,7 @@ pub struct Observed<'a> {
 impl<'a> Observed<'a> {
     pub(super) fn of(replica: &'a Replica<Store>, cluster_id: Option<ClusterId>) -> Observed<'a> {
         let status = replica.status();
-        let is_known = status.connected && status.leader.is_raised();
-        let leader = is_known.then_some(status.leader.node);
+        let leader = replica.heard_leader().map(|ballot| ballot.node);
         Observed {
             replica,
             applied: status.applied,

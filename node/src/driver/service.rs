@@ -6,7 +6,7 @@ use crate::config::{Cluster, ID_MAX};
 use crate::kv::Store;
 use crate::kv::mvcc::{self, Entry, PART_BYTES_MAX, Receipt, TimerQuery};
 use crate::placement::Table;
-use crate::protocol::{DiskId, GroupId, Malformed, Member, NodeId, Replica, Roster};
+use crate::protocol::{DiskId, GroupId, Malformed, Member, Replica, Roster};
 use crate::wire::{Command, Operation, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
 
 /// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
@@ -36,12 +36,6 @@ pub fn response(reply: Reply) -> ResponseBody {
 pub fn barrier(leader: &Replica<Store>) -> ResponseBody {
     let revision = leader.machine().view().map_or(0, |view| view.revision());
     ResponseBody::Reply(Receipt::of_barrier(leader.status().applied, revision).encode())
-}
-
-/// Returns the leader, while `replica` is connected to a quorum and knows one.
-pub fn known_leader(replica: &Replica<Store>) -> Option<NodeId> {
-    let status = replica.status();
-    (status.connected && status.leader.is_raised()).then_some(status.leader.node)
 }
 
 /// Returns the response to a query of a timer.
@@ -125,7 +119,8 @@ impl Service {
     /// Returns the group of a key, and a redirect to its leader as far as this node knows it.
     pub fn route(&self, key: &[u8], groups: &Groups) -> (GroupId, ResponseBody) {
         let group = self.table.group_of(key);
-        let leader = groups.replica(group).and_then(known_leader);
+        let leader =
+            groups.replica(group).and_then(Replica::heard_leader).map(|ballot| ballot.node);
         let leader = leader.unwrap_or(self.table.preferred_leader(group));
         (group, ResponseBody::Redirect(Some(leader)))
     }

@@ -5,14 +5,18 @@
 use crate::protocol::ImageBytes;
 use crate::storage::Storage;
 use fastrand::Rng;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::io;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The unit that is written or lost completely. Small, so that a batch has many.
 const SECTOR_BYTES: usize = 64;
+
+/// The path of a file.
+type Name = Arc<OsStr>;
 
 /// The disk. Clones share its state.
 #[derive(Clone, Default)]
@@ -20,17 +24,20 @@ pub struct TestDisk(Arc<Mutex<State>>);
 
 #[derive(Clone, Default)]
 struct State {
-    files: Vec<Content>,
-    names: BTreeMap<PathBuf, usize>,
-    durable_names: BTreeMap<PathBuf, usize>,
+    files: BTreeMap<usize, Content>,
+    created_count: usize,
+    names: BTreeMap<Name, usize>,
+    durable_names: BTreeMap<Name, usize>,
     /// The directory after each change that is not synced.
-    unsynced_names: Vec<BTreeMap<PathBuf, usize>>,
+    unsynced_names: Vec<BTreeMap<Name, usize>>,
     operations: u64,
     largest_write_bytes: usize,
     /// The disk is full until a file is removed.
     full: bool,
     fault: Option<(u64, Fault)>,
     struck: bool,
+    /// The number of the first operation that finds the machine stopped.
+    stopped_from: Option<u64>,
 }
 
 /// A file, in the cache of the operating system and on the disk.
@@ -39,7 +46,7 @@ struct Content {
     now: Vec<u8>,
     durable: Vec<u8>,
     /// Sectors of `now` that the next sync writes.
-    dirty: BTreeSet<usize>,
+    dirty: Vec<Range<usize>>,
 }
 
 /// The effect of a failed operation.
@@ -74,6 +81,12 @@ impl TestDisk {
         self.state().fault = Some((operation, fault));
     }
 
+    /// Lets only this number of further operations happen, as if the machine then stopped. The others fail.
+    pub fn stop_after(&self, count: u64) {
+        let mut state = self.state();
+        state.stopped_from = Some(state.operations + count);
+    }
+
     /// Returns the number of operations so far that change the disk.
     pub fn operations(&self) -> u64 {
         self.state().operations
@@ -98,6 +111,7 @@ impl TestDisk {
     pub fn after(&self, crash: Crash) -> TestDisk {
         let mut state = self.state().clone();
         (state.fault, state.struck, state.operations) = (None, false, 0);
+        state.stopped_from = None;
         let all = state.unsynced_names.len();
         let (mut random, kept) = match crash {
             // The machine keeps running, so unsynced changes can still be lost later.
@@ -112,7 +126,7 @@ impl TestDisk {
         if let Some(last) = kept.checked_sub(1) {
             state.durable_names = state.unsynced_names.swap_remove(last);
         }
-        for file in &mut state.files {
+        for file in state.files.values_mut() {
             file.now = match crash {
                 Crash::Some(_) => file.mixed(&mut random),
                 Crash::All | Crash::Nothing => file.durable.clone(),
@@ -128,15 +142,14 @@ impl TestDisk {
     /// Returns the content of a file, if it exists.
     pub fn bytes(&self, path: &Path) -> Option<Vec<u8>> {
         let state = self.state();
-        state.names.get(path).map(|file| state.files[*file].now.clone())
+        state.names.get(path.as_os_str()).map(|file| state.files[file].now.clone())
     }
 
     /// Creates or replaces a file durably.
     pub fn set(&self, path: &Path, bytes: Vec<u8>) {
         let mut state = self.state();
-        let file = state.files.len();
-        state.files.push(Content { now: bytes.clone(), durable: bytes, dirty: BTreeSet::new() });
-        state.names.insert(path.to_owned(), file);
+        let file = state.add(Content { now: bytes.clone(), durable: bytes, dirty: Vec::new() });
+        state.names.insert(path.as_os_str().into(), file);
         state.durable_names = state.names.clone();
     }
 
@@ -158,6 +171,9 @@ impl TestDisk {
     ) -> io::Result<T> {
         let mut state = self.state();
         let operation = state.operations;
+        if state.is_stopped() {
+            return Err(io::Error::other("test: the machine has stopped"));
+        }
         state.operations += 1;
         let Some((_, fault)) = state.fault.filter(|(at, _)| *at == operation) else {
             return whole(&mut state);
@@ -173,7 +189,21 @@ impl TestDisk {
 }
 
 impl State {
-    fn rename(&mut self, change: impl FnOnce(&mut BTreeMap<PathBuf, usize>)) {
+    fn is_stopped(&self) -> bool {
+        self.stopped_from.is_some_and(|first| first <= self.operations)
+    }
+
+    fn add(&mut self, content: Content) -> usize {
+        self.created_count += 1;
+        self.files.insert(self.created_count, content);
+        self.created_count
+    }
+
+    fn content(&mut self, file: &Handle) -> &mut Content {
+        self.files.entry(file.0).or_default()
+    }
+
+    fn rename(&mut self, change: impl FnOnce(&mut BTreeMap<Name, usize>)) {
         change(&mut self.names);
         self.unsynced_names.push(self.names.clone());
     }
@@ -196,16 +226,25 @@ impl Content {
     }
 
     fn touch(&mut self, start: usize, end: usize) {
-        self.dirty.extend(start / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES));
+        self.dirty.push(start / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES));
     }
 
     /// Writes the dirty sectors, or the second half of them.
     fn sync(&mut self, half: bool) {
-        let skipped = if half { self.dirty.len() / 2 } else { 0 };
+        let dirty = self.dirty_sectors();
+        let skipped = if half { dirty.len() / 2 } else { 0 };
         self.durable.resize(self.now.len(), 0);
-        for sector in self.dirty.iter().skip(skipped) {
+        for sector in &dirty[skipped..] {
             copy(*sector, &self.now, &mut self.durable);
         }
+    }
+
+    /// Ascending.
+    fn dirty_sectors(&self) -> Vec<usize> {
+        let mut sectors = Vec::from_iter(self.dirty.iter().cloned().flatten());
+        sectors.sort();
+        sectors.dedup();
+        sectors
     }
 
     /// Returns the file with some dirty sectors from memory, and the rest as on the disk.
@@ -214,8 +253,8 @@ impl Content {
         if random.bool() {
             mixed.resize(self.now.len(), 0);
         }
-        let kept = self.dirty.iter().filter(|_| random.bool());
-        kept.for_each(|sector| copy(*sector, &self.now, &mut mixed));
+        let kept = self.dirty_sectors().into_iter().filter(|_| random.bool());
+        kept.for_each(|sector| copy(sector, &self.now, &mut mixed));
         mixed
     }
 }
@@ -234,8 +273,8 @@ impl Storage for TestDisk {
 
     fn list(&self, dir: &Path) -> io::Result<Vec<String>> {
         let state = self.state();
-        let inside = state.names.keys().filter(|path| path.parent() == Some(dir));
-        let name = |path: &PathBuf| path.file_name().expect("a name").to_string_lossy().into();
+        let inside = state.names.keys().map(Path::new).filter(|path| path.parent() == Some(dir));
+        let name = |path: &Path| path.file_name().expect("a name").to_string_lossy().into();
         Ok(inside.map(name).collect())
     }
 
@@ -244,8 +283,10 @@ impl Storage for TestDisk {
     }
 
     fn drop_cache(&self, file: &mut Handle) -> io::Result<()> {
-        let Content { now, durable, dirty } = &mut self.state().files[file.0];
-        let clean = (0..now.len().div_ceil(SECTOR_BYTES)).filter(|sector| !dirty.contains(sector));
+        let mut state = self.state();
+        let Content { now, durable, dirty } = state.content(file);
+        let clean = (0..now.len().div_ceil(SECTOR_BYTES))
+            .filter(|sector| !dirty.iter().any(|range| range.contains(sector)));
         clean.for_each(|sector| copy(sector, durable, now));
         Ok(())
     }
@@ -261,9 +302,8 @@ impl Storage for TestDisk {
 
     fn create(&self, path: &Path) -> io::Result<Handle> {
         let create = |state: &mut State| {
-            let file = state.files.len();
-            state.files.push(Content::default());
-            state.rename(|names| _ = names.insert(path.to_owned(), file));
+            let file = state.add(Content::default());
+            state.rename(|names| _ = names.insert(path.as_os_str().into(), file));
             Ok(Handle(file))
         };
         self.operate(|_| {}, create)
@@ -271,26 +311,26 @@ impl Storage for TestDisk {
 
     fn open(&self, path: &Path) -> io::Result<Handle> {
         let state = self.state();
-        let file = state.names.get(path).copied();
+        let file = state.names.get(path.as_os_str()).copied();
         file.map(Handle).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
     fn write_at(&self, file: &mut Handle, bytes: &[u8], offset: u64) -> io::Result<()> {
         let half = &bytes[..bytes.len() / 2];
-        let half = |state: &mut State| state.files[file.0].write(half, offset);
+        let half = |state: &mut State| state.content(file).write(half, offset);
         self.operate(half, |state| {
             if state.full {
                 return Err(io::ErrorKind::StorageFull.into());
             }
             state.largest_write_bytes = state.largest_write_bytes.max(bytes.len());
-            state.files[file.0].write(bytes, offset);
+            state.content(file).write(bytes, offset);
             Ok(())
         })
     }
 
     fn set_len(&self, file: &mut Handle, size_bytes: u64) -> io::Result<()> {
         let resize = |state: &mut State| {
-            state.files[file.0].resize(size_bytes as usize);
+            state.content(file).resize(size_bytes as usize);
             Ok(())
         };
         self.operate(|_| {}, resize)
@@ -298,20 +338,23 @@ impl Storage for TestDisk {
 
     fn sync(&self, file: &mut Handle) -> io::Result<()> {
         let sync = |state: &mut State| {
-            state.files[file.0].sync(false);
+            state.content(file).sync(false);
             Ok(())
         };
-        let synced = self.operate(|state| state.files[file.0].sync(true), sync);
-        self.state().files[file.0].dirty.clear();
+        let is_stopped = self.state().is_stopped();
+        let synced = self.operate(|state| state.content(file).sync(true), sync);
+        if !is_stopped {
+            self.state().content(file).dirty.clear();
+        }
         synced
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let rename = |state: &mut State| {
-            let file = *state.names.get(from).ok_or(io::ErrorKind::NotFound)?;
+            let file = *state.names.get(from.as_os_str()).ok_or(io::ErrorKind::NotFound)?;
             state.rename(|names| {
-                names.remove(from);
-                names.insert(to.to_owned(), file);
+                names.remove(from.as_os_str());
+                names.insert(to.as_os_str().into(), file);
             });
             Ok(())
         };
@@ -320,18 +363,24 @@ impl Storage for TestDisk {
 
     fn remove(&self, path: &Path) -> io::Result<()> {
         let remove = |state: &mut State| {
-            assert!(state.names.contains_key(path), "{} is not there", path.display());
-            state.rename(|names| _ = names.remove(path));
+            assert!(state.names.contains_key(path.as_os_str()), "{} is not there", path.display());
+            state.rename(|names| _ = names.remove(path.as_os_str()));
             state.full = false;
             Ok(())
         };
         self.operate(|_| {}, remove)
     }
 
+    /// Which torn sectors differ depends on it, so it must repeat with the seed.
+    fn salt(&self) -> u64 {
+        Rng::with_seed(self.state().created_count as u64).u64(..)
+    }
+
     fn sync_dir(&self, _dir: &Path) -> io::Result<()> {
         let sync = |state: &mut State| {
             state.durable_names = state.names.clone();
             state.unsynced_names.clear();
+            state.files.retain(|file, _| state.names.values().any(|named| named == file));
             Ok(())
         };
         self.operate(|_| {}, sync)

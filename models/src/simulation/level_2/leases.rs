@@ -19,6 +19,8 @@ pub struct Clock {
     counted_us: Option<u64>,
     /// The time of leases that was too short for the timers.
     rest_us: u64,
+    /// The expiries whose first proposal was lost.
+    lost: Vec<Operation<'static>>,
 }
 
 impl World {
@@ -28,23 +30,29 @@ impl World {
         let Some(driver) = &node.driver else { return Ok(()) };
         let replica = driver.groups.at(0).replica();
         let Some(view) = replica.machine().view() else { return Ok(()) };
-        let (status, clock) = (replica.status(), &mut node.front.clock);
+        let clock = &mut node.front.clock;
         let percent = node.clock.percent();
         self.callers.clock_percent_max = self.callers.clock_percent_max.max(percent);
         let elapsed_us = now_us - clock.counted_us.replace(now_us).unwrap_or(now_us);
         let elapsed_us = clock.rest_us + elapsed_us * SPEED * percent / 100;
         clock.rest_us = elapsed_us % 1_000;
-        let has_leader = status.connected && status.leader.is_raised();
+        let leader = replica.heard_leader().map(|ballot| ballot.node);
+        let has_leader = leader.is_some();
         if has_leader {
             clock.timers.advance(elapsed_us / 1_000);
         }
         clock.timers.observe(&view);
-        let leads = status.leader.node == replica.config().node;
+        let leads = leader == Some(replica.config().node);
         let room = if has_leader { EXPIRIES_MAX } else { 0 };
         for expiry in clock.timers.expiries(&view, leads, room) {
             self.check_expiry(&expiry).map_err(|early| format!("n{} {early}", at + 1))?;
             self.tally.cases.count(Case::ExpiryProposed);
             self.tally.cases.add(Case::ExpiryOfFollower, !leads);
+            let lost = &mut self.nodes[at].front.clock.lost;
+            if self.callers.loses_expiries && !lost.contains(&expiry) {
+                lost.push(expiry);
+                continue;
+            }
             let expiries = &mut self.callers.expiries;
             if expiries.len() < EXPIRIES_MAX && !expiries.contains(&expiry) {
                 expiries.push_back(expiry);

@@ -57,6 +57,8 @@ pub struct Callers {
     pub unchecked: Option<Result<Receipt, Unfinished>>,
     /// Expiries that nodes have proposed, and that no client has sent yet.
     expiries: VecDeque<Operation<'static>>,
+    /// Whether the first proposal of each expiry by each node fails.
+    loses_expiries: bool,
     watchers: Vec<watches::Watcher>,
     /// The highest rate at which a node has counted the time of leases, in percent.
     clock_percent_max: u64,
@@ -78,6 +80,7 @@ impl World {
         if self.plan.level_2.is_some() {
             self.reference = Some(Reference::new(self.plan.sessions));
             self.callers.calls = vec![None; self.plan.clients];
+            self.callers.loses_expiries = self.random.bool();
             self.start_watchers();
         }
     }

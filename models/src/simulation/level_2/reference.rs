@@ -174,6 +174,16 @@ impl Reference {
         Ok(())
     }
 
+    /// The first key in which a store differs from the state after `applied` entries.
+    pub fn differing_key(&self, store: &Store, applied: Index) -> Option<String> {
+        let part =
+            |pair: &Pair| (format!("key {}", pair.key().escape_ascii()), format!("{pair:?}"));
+        let revision = self.states[applied.0 as usize].revision as usize;
+        let expected = self.model.revisions.get(revision.checked_sub(1)?)?.0.values().map(part);
+        let found = store.view()?.pairs(ALL).map(|pair| part(&pair));
+        quorate_core::oracle::first_difference(&found.collect(), &expected.collect())
+    }
+
     fn latest(&self) -> &State {
         self.states.last().expect("the first state is never removed")
     }

@@ -64,7 +64,7 @@ pub fn tag_of(entry: &[u8]) -> Option<u64> {
 
 impl World {
     /// Starts a client on the host of the node at the position `host`.
-    pub(super) fn add_load(&mut self, host: usize, demand: Demand) {
+    pub fn add_load(&mut self, host: usize, demand: Demand) {
         let file = self.file_of(0..self.plan.nodes);
         let nodes = Vec::from_iter(file.keys().copied());
         let number = self.ids.next();

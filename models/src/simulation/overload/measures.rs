@@ -93,7 +93,7 @@ impl World {
     }
 
     /// Fails if a put has run, although its client has concluded that it never does. The oracle checks the other replies.
-    pub(super) fn check_outcomes(&mut self) -> Result<(), Violation> {
+    pub fn check_outcomes(&mut self) -> Result<(), Violation> {
         let decided = BTreeSet::from_iter(
             self.oracle.decided().iter().filter_map(|decided| tag_of(&decided.entry)),
         );

@@ -6,20 +6,19 @@
 mod load;
 mod measures;
 
-pub use load::Load;
+pub use load::{Demand, Load};
 
 use super::checks::Violation;
 use super::lasting::Ailment;
 use super::plan::{Bottleneck, Fault};
 use super::world::World;
-use load::Demand;
 use measures::{Measured, at_least, at_most};
 
-const SECOND_US: u64 = 1_000_000;
+pub const SECOND_US: u64 = 1_000_000;
 /// The longest acceptable put of the first client beside a flood, and of any client after it.
 const PUT_US_MAX: u64 = 2 * SECOND_US;
 const SHORT_DELAY_US: u64 = 200;
-const ONE_AT_A_TIME: Demand = Demand {
+pub const ONE_AT_A_TIME: Demand = Demand {
     per_second: 1,
     in_flight_max: 1,
     value_bytes: 100,
@@ -222,7 +221,7 @@ impl World {
         }
     }
 
-    fn run_for(&mut self, duration_us: u64) -> Result<(), Violation> {
+    pub(super) fn run_for(&mut self, duration_us: u64) -> Result<(), Violation> {
         self.run_until(self.now_us() + duration_us)
     }
 }

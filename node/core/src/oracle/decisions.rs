@@ -10,7 +10,7 @@ use super::logs::{AcceptedLog, disk_of};
 use super::text::quoted_entry;
 use super::{
     DECIDED_IS_PROMISED, DECIDED_LASTS, EntryText, Host, MEMBERS_ARE_DECIDED, Oracle,
-    QUORUM_ACCEPTED, STATE_IS_DECIDED, Violation,
+    QUORUM_ACCEPTED, Quorum, STATE_IS_DECIDED, Violation,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Index, Member, NodeId, Replica, Roster};
@@ -20,7 +20,8 @@ pub(super) struct Decisions<M: EntryText> {
     pub entries: Vec<Decided<M>>,
     /// The members of each roster, by its number.
     pub rosters: Vec<Vec<Member>>,
-    /// The state after all entries.
+    /// The states before and after all entries.
+    initial: M,
     machine: M,
     /// The digest of the state, by the number of applied entries.
     digests: Vec<u64>,
@@ -34,7 +35,7 @@ pub struct Decided<M: EntryText> {
     /// The lowest ballot under which it was decided. All logs of higher ballots must contain it.
     pub under: Ballot,
     /// None for a stop-sign.
-    pub(super) reply: Option<M::Reply>,
+    pub reply: Option<M::Reply>,
 }
 
 impl<M: EntryText> Decisions<M> {
@@ -43,8 +44,19 @@ impl<M: EntryText> Decisions<M> {
             entries: Vec::new(),
             rosters: vec![founders.to_vec()],
             digests: vec![initial.digest()],
-            machine: initial,
+            machine: initial.clone(),
+            initial,
         }
+    }
+
+    fn state_after(&self, count: Index) -> M {
+        let mut machine = self.initial.clone();
+        for (index, decided) in (0..count.0).zip(&self.entries) {
+            if decided.reply.is_some() {
+                machine.apply(Index(index), &decided.entry);
+            }
+        }
+        machine
     }
 
     fn push(&mut self, entry: Arc<[u8]>, under: Ballot) {
@@ -137,7 +149,12 @@ impl<M: EntryText> Oracle<M> {
                 .with_ballot(promised));
         }
         if self.decisions.digests.get(applied.0 as usize) != Some(&replica.machine().digest()) {
-            let detail = format!("{id} has another state after the entries ..{applied}");
+            let mut detail = format!("{id} has another state after the entries ..{applied}");
+            if let Some(difference) =
+                replica.machine().difference(&self.decisions.state_after(applied))
+            {
+                detail += &format!(": {difference}");
+            }
             let last = Index(applied.0.saturating_sub(1));
             return Err(Violation::new(STATE_IS_DECIDED, detail).with_entry(last));
         }
@@ -179,7 +196,7 @@ impl<M: EntryText> Oracle<M> {
                     && (index < log.first() || log.get(index) == entry)
             })
         };
-        self.require_quorum(ballot, has_accepted).map_err(|voters| {
+        self.require_quorum(Quorum::Accept, ballot, has_accepted).map_err(|voters| {
             let entry = quoted_entry::<M>(entry);
             let detail = format!(
                 "{id} decides entry {index} as {entry}, but it is on disk under {ballot} at {voters}"

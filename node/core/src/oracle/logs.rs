@@ -9,7 +9,7 @@ use core::fmt;
 use super::text::quoted_entry;
 use super::{
     CHOOSABLE_IS_ADOPTED, DECIDED_IS_ADOPTED, EntryText, Host, LEADER_IS_FIRST, ONE_LOG, Oracle,
-    QUORUM_PROMISED, Violation,
+    QUORUM_PROMISED, Quorum, Violation,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Durable, Index, Log, Member, NodeId, Replica};
@@ -132,7 +132,7 @@ impl<M: EntryText> Oracle<M> {
         }
         let has_promised =
             |voter: &Member| disk_of(voter, hosts).is_none_or(|disk| disk.promise() >= ballot);
-        self.require_quorum(ballot, has_promised).map_err(|voters| {
+        self.require_quorum(Quorum::Promise, ballot, has_promised).map_err(|voters| {
             let detail =
                 format!("{id} accepts under {ballot}, but that promise is on disk at {voters}");
             Violation::new(QUORUM_PROMISED, detail).with_ballot(ballot)
@@ -174,7 +174,7 @@ impl<M: EntryText> Oracle<M> {
         let mut limits: Vec<Index> =
             self.voters(ballot).map(|voter| acceptable(voter, ballot, hosts)).collect();
         limits.sort_unstable_by(|one, other| other.cmp(one));
-        limits.get(limits.len() / 2).copied().unwrap_or_default()
+        limits.get(Quorum::Accept.size(limits.len()) - 1).copied().unwrap_or_default()
     }
 
     fn check_one_log(

@@ -30,6 +30,7 @@ mod decisions;
 mod events;
 mod logs;
 mod messages;
+mod quorums;
 mod requests;
 mod text;
 
@@ -47,9 +48,11 @@ use decisions::Decisions;
 use events::Event;
 use requests::Requests;
 
+use quorums::Quorum;
+
 pub use decisions::Decided;
 pub use events::Events;
-pub use text::{EntryText, MESSAGE_WORDS, entry_text, replica_text};
+pub use text::{EntryText, MESSAGE_WORDS, entry_text, first_difference, replica_text};
 
 const DISK_MATCHES: &str = "a synced disk has the promise and the log of its replica";
 const MESSAGE_IS_TRUE: &str = "a message states the log and the promise of its sender";
@@ -137,6 +140,22 @@ pub fn names<M: EntryText>(has_reads: bool) -> Vec<&'static str> {
     names.extend(invariants::OF_A_STEP.map(|(name, _)| name));
     names.extend(invariants::of_a_replica::<M>().map(|(name, _)| name));
     names
+}
+
+/// What the violation of an invariant means for the reader; none if `property` is not one of the oracle's.
+pub fn meaning(property: &str) -> Option<&'static str> {
+    Some(match property {
+        DECIDED_LASTS | STATE_IS_DECIDED | WRITE_IS_DECIDED | READ_IS_CURRENT => {
+            "This is a wrong result, whatever the proof."
+        }
+        QUORUM_PROMISED | QUORUM_ACCEPTED | READ_IS_CONFIRMED => {
+            "A step of the proof is broken; no result is wrong yet. For other sizes of quorums, change node/core/src/oracle/quorums.rs."
+        }
+        _ if names::<crate::kv::Store>(true).contains(&property) => {
+            "A step of the proof is broken; no result is wrong yet. If your protocol has another proof, change node/core/src/oracle/mod.rs."
+        }
+        _ => return None,
+    })
 }
 
 /// Checks the invariants of one node. Its disk must have received all writes of its replica.
@@ -281,17 +300,18 @@ impl<M: EntryText> Oracle<M> {
         members.into_iter().flatten().filter(|member| member.votes)
     }
 
-    /// Fails unless a majority of the voters of `ballot` has voted. The error names those that have, as in
-    /// `n1 only (1 of 3 voters)`. The count does not use the code under test.
+    /// Fails unless a quorum of the voters of `ballot` has voted. The error names those that have, as in
+    /// `n1 only (1 of 3 voters)`.
     fn require_quorum(
         &self,
+        quorum: Quorum,
         ballot: Ballot,
         has_voted: impl Fn(&Member) -> bool,
     ) -> Result<(), String> {
         let voted = || self.voters(ballot).filter(|voter| has_voted(voter));
         let voters = self.voters(ballot).count();
         match voted().count() {
-            count if 2 * count > voters => Ok(()),
+            count if count >= quorum.size(voters) => Ok(()),
             0 => Err(format!("none of {voters} voters")),
             count => {
                 let nodes = NodeId::list(voted().map(|voter| &voter.node));

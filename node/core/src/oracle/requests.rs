@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 use super::events::{Answer, Request};
 use super::text::quoted_entry;
 use super::{
-    Decided, EntryText, Oracle, READ_IS_CONFIRMED, READ_IS_CURRENT, Violation, WRITE_IS_DECIDED,
+    Decided, EntryText, Oracle, Quorum, READ_IS_CONFIRMED, READ_IS_CURRENT, Violation,
+    WRITE_IS_DECIDED,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Index, NodeId, Outcome, Replica, Roster};
@@ -152,7 +153,7 @@ impl<M: EntryText> Oracle<M> {
             );
             return Err(Violation::new(READ_IS_CONFIRMED, detail).with_ballot(ballot));
         }
-        self.require_quorum(ballot, |voter| {
+        self.require_quorum(Quorum::Accept, ballot, |voter| {
             voter.node == id || read.confirmed_by.contains(&voter.node)
         })
         .map_err(|voters| {

@@ -1,5 +1,6 @@
 //! Entries and replicas as text, for violations and traces.
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 
@@ -27,6 +28,11 @@ pub const MESSAGE_WORDS: [(&str, &str); 8] = [
 pub trait EntryText: StateMachine {
     /// Formats a command of this machine; none for other bytes.
     fn command_text(entry: &[u8]) -> Option<String>;
+
+    /// Names the first part of this state that differs from the expected one.
+    fn difference(&self, _expected: &Self) -> Option<String> {
+        None
+    }
 }
 
 /// Formats any entry of a log.
@@ -54,6 +60,10 @@ pub fn replica_text<M: StateMachine>(replica: &Replica<M>) -> String {
 }
 
 impl EntryText for Store {
+    fn difference(&self, expected: &Store) -> Option<String> {
+        first_difference(&self.parts(), &expected.parts())
+    }
+
     fn command_text(entry: &[u8]) -> Option<String> {
         if let Ok(command) = Command::decode(entry) {
             return Some(if command == Command::OPEN {
@@ -70,6 +80,21 @@ impl EntryText for Store {
     }
 }
 
+/// Compares two states, each given as the texts of its named parts.
+pub fn first_difference(
+    found: &BTreeMap<String, String>,
+    expected: &BTreeMap<String, String>,
+) -> Option<String> {
+    let name = found
+        .keys()
+        .chain(expected.keys())
+        .filter(|name| found.get(*name) != expected.get(*name))
+        .min()?;
+    let [found, expected] =
+        [found, expected].map(|parts| parts.get(name).map_or("missing", String::as_str));
+    Some(format!("{name} is {found}, and should be {expected}"))
+}
+
 fn operation_name(operation: &Operation<'_>) -> &'static str {
     match operation {
         Operation::Txn(_) => "transaction",
@@ -84,5 +109,32 @@ fn operation_name(operation: &Operation<'_>) -> &'static str {
         Operation::Load(_) => "load",
         Operation::Register { .. } => "register",
         Operation::Checked(_, operation) => operation_name(operation),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::Index;
+
+    #[test]
+    fn difference_names_a_key_before_the_session_that_wrote_it() {
+        let run = |store: &Store, index, command: Command<'_>| {
+            let mut entry = Vec::new();
+            command.encode(&mut entry);
+            let mut store = store.clone();
+            store.apply(Index(index), &entry);
+            store
+        };
+        let opened = run(&Store::default(), 0, Command::OPEN);
+        let operation = crate::kv::Operation::Put { key: b"k", value: b"v" };
+        let written = run(
+            &opened,
+            1,
+            Command { session: crate::kv::SessionId(1), number: 1, acknowledged: 0, operation },
+        );
+        assert_eq!(opened.difference(&written).unwrap(), "key k is missing, and should be v");
+        assert!(opened.difference(&Store::default()).unwrap().starts_with("session "));
+        assert_eq!(written.difference(&written), None);
     }
 }
