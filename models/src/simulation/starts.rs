@@ -17,6 +17,9 @@ use quorate_core::oracle::replica_text;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+/// Much shorter than in a real node, so that the preferred replica takes the lead back between faults.
+const FAIL_BACK_TICKS: u32 = 40;
+
 impl World {
     /// Creates the node at a position, with a newly formatted disk.
     pub(super) fn new_node(&mut self, at: usize, address: SocketAddr, file: &File) -> Node {
@@ -57,8 +60,11 @@ impl World {
         }
     }
 
-    fn start_driver(&mut self, at: usize, recovered: Recovered) -> Result<(), Violation> {
-        let (replica, ..) = &recovered.replicas[0];
+    fn start_driver(&mut self, at: usize, mut recovered: Recovered) -> Result<(), Violation> {
+        let (replica, ..) = &mut recovered.replicas[0];
+        if self.plan.overload.is_none() {
+            replica.set_fail_back_ticks(FAIL_BACK_TICKS);
+        }
         self.note(|| format!("starts: {}", replica_text(replica)));
         self.check_start(at, replica)?;
 

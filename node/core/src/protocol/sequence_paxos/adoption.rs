@@ -16,6 +16,7 @@ use super::super::compaction::PIECES_PER_PULL;
 use super::super::entries::Entries;
 use super::super::interface::{Config, Content, Image, Output, Save, State, StateMachine};
 use super::super::message::Message;
+use crate::protocol::failure_detector::Detector;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 
@@ -41,6 +42,8 @@ pub(in super::super) struct Adoption<M> {
     out_of_order: OutOfOrder<Entries>,
     /// Retransmission ticks since a piece arrived.
     silent_ticks: u32,
+    /// The ticks since the last one that has counted. The ticks for a distant source count less.
+    skipped_ticks: u64,
 }
 
 /// How to close the gap before the first entry in the source's log.
@@ -192,6 +195,7 @@ impl<M: StateMachine> Adoption<M> {
             is_later: false,
             out_of_order: OutOfOrder::default(),
             silent_ticks: 0,
+            skipped_ticks: 0,
         }
     }
 
@@ -419,13 +423,23 @@ impl<M: StateMachine> Adoption<M> {
     }
 
     /// Counts a retransmission tick, and pulls again if the source is silent. False if the adoption
-    /// should end. `others`: holders from which to pull the snapshot if its source is silent.
-    pub fn retry(&mut self, config: &Config, others: &[NodeId], out: &mut Output<M>) -> bool {
+    /// should end. A snapshot is then pulled from the other peers that are not suspected.
+    pub fn retry(&mut self, config: &Config, detectors: &[Detector], out: &mut Output<M>) -> bool {
+        // A heartbeat round takes about three of these ticks, so a source gets several of its round trips.
+        let source = config.members.position(self.source);
+        if self.skipped_ticks < source.map_or(0, |source| detectors[source].round_trip_ticks()) {
+            self.skipped_ticks += 1;
+            return true;
+        }
+        self.skipped_ticks = 0;
+
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         if self.silent_ticks.is_multiple_of(ROTATE_TICKS)
             && let Bridge::Fetching(fetch) = &mut self.bridge
             && fetch.image.is_some()
         {
+            let trusted = config.peers().filter(|(peer, _)| !detectors[*peer].is_suspected());
+            let others = Vec::from_iter(trusted.map(|(_, node)| node));
             let next = others.iter().find(|node| **node > fetch.holder).or(others.first());
             // The last attempt is at the source. If no replica holds this snapshot any more, the
             // source sends its own one, which is then taken even if it is older.
