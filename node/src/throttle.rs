@@ -1,12 +1,10 @@
 //! Keeps more writes than a cluster can decide out of its log, where they could no longer be refused. A leader has a
 //! throttle for its clients, and `quorate-etcd` one for its connections. The caller passes the time in.
 //!
-//! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A burst only
-//! waits. If the queue stands for seconds, it is kept short: a write is refused at once if it would wait for long
-//! behind others of its client, and otherwise when it is overdue.
+//! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A write is
+//! refused only if too little of its time is left, or if the memory of the queue is full.
 //!
-//! Sources: Golestani, A self-clocked fair queueing scheme for broadband applications (1994); Nichols and Jacobson,
-//! Controlling queue delay (2012).
+//! Source: Golestani, A self-clocked fair queueing scheme for broadband applications (1994).
 
 mod window;
 
@@ -21,8 +19,10 @@ const OVERHEAD_BYTES: u64 = 100;
 /// The size of a write beyond this delays only the next write of its client. Otherwise a large one would always be
 /// overdue before its turn.
 const RANKED_BYTES_MAX: u64 = 1 << 10;
-/// A queue that has not been empty for this long means overload. So does a refusal, for this long.
+/// A queue that has not been empty for this long is reported as overload. So is a refusal, for this long.
 const BURST_MAX: Duration = Duration::from_secs(2);
+/// A write needs this share of its time, besides what recent writes suggest. That lets a refusal arrive in time.
+const MARGIN_FRACTION: u32 = 16;
 const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A window, and the writes of type `T` that wait for it.
@@ -44,10 +44,23 @@ pub struct Throttle<T> {
     last_refusal: Option<Instant>,
 }
 
+/// What a write needs.
+#[derive(Clone, Copy)]
+pub struct Demand {
+    /// The number of its client.
+    pub client: u64,
+    /// Its size in the log.
+    pub size_bytes: usize,
+    /// The memory that it holds while it waits.
+    pub memory_bytes: u64,
+    /// The time at which its caller gives up.
+    pub deadline: Instant,
+}
+
 #[derive(Clone)]
 struct Queued<T> {
     write: T,
-    size_bytes: u64,
+    demand: Demand,
     arrived: Instant,
 }
 
@@ -94,21 +107,14 @@ impl<T> Throttle<T> {
     }
 
     /// Queues a write. Returns it if it is refused.
-    pub fn enqueue(
-        &mut self,
-        client: u64,
-        size_bytes: usize,
-        write: T,
-        now: Instant,
-    ) -> Result<(), T> {
+    pub fn enqueue(&mut self, demand: Demand, write: T, now: Instant) -> Result<(), T> {
         if self.queue.is_empty() {
             self.emptied = now;
         }
+        let Demand { client, size_bytes, memory_bytes, .. } = demand;
+        // A client leaves some room for the next one.
         let own_bytes = self.shares.get(&client).map_or(0, |share| share.queued_bytes);
-        let ahead_bytes = self.queued_bytes.min(own_bytes * self.shares.len() as u64);
-        // No client takes more than is free, so some room is left for the next one.
-        let is_full = self.queued_bytes + own_bytes > self.queued_bytes_max;
-        if is_full || self.is_overloaded(now) && ahead_bytes > self.window.limit_bytes / 2 {
+        if self.queued_bytes + own_bytes / 4 > self.queued_bytes_max {
             self.count_refusal(now);
             return Err(write);
         }
@@ -118,10 +124,15 @@ impl<T> Throttle<T> {
             self.shares.entry(client).or_insert(Share { last_rank: self.rank, queued_bytes: 0 });
         let rank = share.last_rank + size_bytes.min(RANKED_BYTES_MAX);
         share.last_rank += size_bytes;
-        share.queued_bytes += size_bytes;
-        self.queued_bytes += size_bytes;
-        self.queue.insert((rank, client), Queued { write, size_bytes, arrived: now });
+        share.queued_bytes += memory_bytes;
+        self.queued_bytes += memory_bytes;
+        self.queue.insert((rank, client), Queued { write, demand, arrived: now });
         Ok(())
+    }
+
+    /// The deadline for a write whose client knows the true one, and sends the write again if it has time left.
+    pub fn deadline_of_attempt(&self, now: Instant) -> Instant {
+        now + self.window.wait_max() + self.window.needed_time()
     }
 
     /// Whether no write waits.
@@ -140,26 +151,26 @@ impl<T> Throttle<T> {
         if !self.window.has_room() {
             return None;
         }
-        let ((rank, client), Queued { write, size_bytes, .. }) = self.queue.pop_first()?;
+        let ((rank, _), Queued { write, demand, .. }) = self.queue.pop_first()?;
         self.rank = rank;
-        self.release(client, size_bytes);
-        Some((write, self.window.start(size_bytes, now)))
+        self.release(demand);
+        Some((write, self.window.start(demand.size_bytes as u64 + OVERHEAD_BYTES, now)))
     }
 
-    /// Removes the writes that have waited for too long. The caller must refuse them.
+    /// Removes the writes that could no longer finish in time. The caller must refuse them.
     pub fn take_overdue(&mut self, now: Instant) -> Vec<T> {
         if now < self.next_sweep {
             return Vec::new();
         }
         self.next_sweep = now + SWEEP_INTERVAL;
-        if !self.is_overloaded(now) {
-            return Vec::new();
-        }
-        let wait_max = self.window.wait_max();
-        let overdue =
-            Vec::from_iter(self.queue.extract_if(.., |_, queued| now - queued.arrived > wait_max));
-        for ((_, client), queued) in &overdue {
-            self.release(*client, queued.size_bytes);
+        let needed = self.window.needed_time();
+        let overdue = Vec::from_iter(self.queue.extract_if(.., |_, queued| {
+            let whole = queued.demand.deadline - queued.arrived;
+            // Each write gets a chance, because only new writes can correct the estimate.
+            queued.demand.deadline - now <= (needed + whole / MARGIN_FRACTION).min(whole * 3 / 4)
+        }));
+        for (_, queued) in &overdue {
+            self.release(queued.demand);
             self.count_refusal(now);
         }
         overdue.into_iter().map(|(_, queued)| queued.write).collect()
@@ -194,10 +205,10 @@ impl<T> Throttle<T> {
         self.last_refusal = Some(now);
     }
 
-    fn release(&mut self, client: u64, size_bytes: u64) {
-        self.queued_bytes -= size_bytes;
+    fn release(&mut self, Demand { client, memory_bytes, .. }: Demand) {
+        self.queued_bytes -= memory_bytes;
         let share = self.shares.get_mut(&client).expect("it has a queued write");
-        share.queued_bytes -= size_bytes;
+        share.queued_bytes -= memory_bytes;
         if share.queued_bytes == 0 {
             self.shares.remove(&client);
         }
@@ -222,6 +233,27 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
 
+    fn demand(client: u64, size_bytes: usize, now: Instant) -> Demand {
+        Demand {
+            client,
+            size_bytes,
+            memory_bytes: size_bytes as u64 + 100,
+            deadline: now + 5_000 * MS,
+        }
+    }
+
+    #[test]
+    fn write_waits_through_a_pause_until_little_of_its_time_is_left() {
+        let now = Instant::now();
+        let mut throttle = Throttle::new(16 << 20, 1, now);
+        throttle.enqueue(demand(1, 900, now), "short", now).unwrap();
+        throttle
+            .enqueue(Demand { deadline: now + 30_000 * MS, ..demand(1, 900, now) }, "long", now)
+            .unwrap();
+        assert!(throttle.take_overdue(now + 4_500 * MS).is_empty());
+        assert_eq!(throttle.take_overdue(now + 4_800 * MS), ["short"]);
+    }
+
     /// Offers writes of 1 kB for 30 s: `per_ms` of one client, and ten a second of another. The cluster decides up to
     /// `batch` in each `period_ms`, of those that are at least that old. Returns the latencies of each client in the last
     /// 10 s.
@@ -235,7 +267,7 @@ mod tests {
             for client in std::iter::repeat_n(0, per_ms).chain((ms % 100 == 0).then_some(1)) {
                 match throttle.start(1_000, now) {
                     Some(permit) => log.push_back(((client, now), permit, ms)),
-                    None => _ = throttle.enqueue(client, 1_000, (client, now), now),
+                    None => _ = throttle.enqueue(demand(client, 1_000, now), (client, now), now),
                 }
             }
             for _ in (0..batch).take_while(|_| ms % period_ms == 0) {
@@ -263,8 +295,9 @@ mod tests {
             let ([flood, other], pressure) = offer(5, batch, period_ms);
             assert_eq!(flood.len() + other.len(), 5_000);
             assert!(other.len() >= 99, "{}", other.len());
-            assert!(flood.iter().chain(&other).all(|latency| *latency < 1_500 * MS));
-            assert!(pressure.is_overloaded && pressure.queued < 500, "{pressure:?}");
+            assert!(other.iter().all(|latency| *latency < 1_500 * MS));
+            assert!(flood.iter().all(|latency| *latency < 5_000 * MS));
+            assert!(pressure.is_overloaded && pressure.queued < 16 << 10, "{pressure:?}");
         }
     }
 
@@ -282,9 +315,9 @@ mod tests {
         let now = Instant::now();
         let mut throttle = Throttle::new(16 << 20, 1, now);
         for client in (0..20).cycle().take(2_000) {
-            throttle.enqueue(client, 800, false, now).unwrap();
+            throttle.enqueue(demand(client, 800, now), false, now).unwrap();
         }
-        throttle.enqueue(20, 64_000, true, now).unwrap();
+        throttle.enqueue(demand(20, 64_000, now), true, now).unwrap();
         assert_eq!(
             std::iter::from_fn(|| throttle.start_next(now)).position(|(is_large, _)| is_large),
             Some(20)
@@ -292,10 +325,13 @@ mod tests {
     }
 
     #[test]
-    fn one_client_fills_only_half_of_the_queue() {
+    fn one_client_leaves_a_fifth_of_the_queue() {
         let now = Instant::now();
         let mut throttle = Throttle::new(100_000, 1, now);
-        assert_eq!((0..100).filter(|_| throttle.enqueue(1, 900, (), now).is_ok()).count(), 51);
-        assert!(throttle.enqueue(2, 900, (), now).is_ok());
+        assert_eq!(
+            (0..100).filter(|_| throttle.enqueue(demand(1, 900, now), (), now).is_ok()).count(),
+            81
+        );
+        assert!(throttle.enqueue(demand(2, 900, now), (), now).is_ok());
     }
 }

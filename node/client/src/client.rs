@@ -30,6 +30,7 @@ mod request;
 mod requests;
 mod search;
 mod secrets;
+pub(crate) mod service_time;
 mod sessions;
 pub(crate) mod transport;
 

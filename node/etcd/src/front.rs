@@ -46,6 +46,7 @@ use expiry::Expiry;
 use leases::Leases;
 pub use mailbox::Mailbox;
 pub use members::{Members, Names};
+pub use pump::Sender;
 use pump::{Order, Request};
 pub use state::{ALARMS, State};
 pub use watchers::{Subscription, Watchers};
@@ -59,6 +60,8 @@ use crate::users::tokens::Tokens;
 pub const TIMEOUT: Duration = Duration::from_secs(7);
 /// The shortest wait for the reply of a member.
 const REPLY_TIMEOUT_MIN: Duration = Duration::from_millis(300);
+/// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
+pub const CALL_BYTES: usize = 4 << 10;
 /// What a request counts in the budget while it waits for the leader, besides its bytes.
 const WAITING_BYTES: usize = 512;
 /// The pause of a call that waits for what no event reports.
@@ -260,16 +263,16 @@ impl Front {
     /// Runs an operation exactly once. Returns its receipt, and a state that may lack its effect: see
     /// [`Front::reach`].
     pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
-        self.propose_checked(operation, None, 0).await
+        self.propose_checked(operation, None, Sender::Client { connection: 0, deadline: None })
+            .await
     }
 
-    /// As [`Front::propose`], with the state on which its rights were checked. Under overload, each `connection` gets
-    /// an equal share.
+    /// As [`Front::propose`], with the state on which its rights were checked.
     pub async fn propose_checked(
         &self,
         operation: &Operation<'_>,
         check: Option<Check>,
-        connection: u64,
+        sender: Sender,
     ) -> Result<(Receipt, Arc<State>)> {
         let encoded = encoded(operation, check);
         if encoded.len() > JOINED_BYTES_MAX {
@@ -291,14 +294,15 @@ impl Front {
         let size_bytes = encoded.len();
         let (request, share) = match operation {
             Operation::Renew(_) => (Request::Renewal(encoded), Share::Renewal),
-            Operation::Grant { .. } => (Request::Prompt(encoded, connection), Share::Small),
-            _ => (Request::Operation(encoded, connection), Share::of(size_bytes)),
+            Operation::Grant { .. } => (Request::Prompt(encoded, sender), Share::Small),
+            _ => (Request::Operation(encoded, sender), Share::of(size_bytes)),
         };
         let count = |error: &Error| {
             if matches!(error, Error::NoLeader | Error::TimedOut) {
                 self.failed_proposals.fetch_add(1, Ordering::Relaxed);
             }
         };
+        let share = if matches!(sender, Sender::Cleanup) { Share::Renewal } else { share };
         let (receipt, state) = self.request(request, size_bytes, share).await.inspect_err(count)?;
         self.acknowledged.fetch_max(receipt.applied.0, Ordering::AcqRel);
         Ok((receipt, state))

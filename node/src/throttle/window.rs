@@ -2,6 +2,7 @@
 //! then takes about that long at most, whether links, disks or processors are the limit. While writes take less, the
 //! window grows with each success.
 
+use quorate_client::internal::ServiceTime;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,7 @@ pub struct Window {
     /// The number of windows among which the constant parts of the limit are divided.
     sharers: u64,
     in_flight_bytes: u64,
-    pub limit_bytes: u64,
+    limit_bytes: u64,
     horizon: Duration,
     longest_pause: Duration,
     /// The successes of recent intervals, oldest first.
@@ -33,6 +34,7 @@ pub struct Window {
     progressed: Instant,
     /// The least latency since the last write that was alone.
     latency: Duration,
+    service_time: ServiceTime,
 }
 
 #[derive(Clone)]
@@ -63,12 +65,18 @@ impl Window {
             slot_end: now,
             progressed: now,
             latency: Duration::ZERO,
+            service_time: ServiceTime::default(),
         }
     }
 
     /// Returns for how long a write may reasonably wait for room.
     pub fn wait_max(&self) -> Duration {
         (2 * self.horizon + self.longest_pause).min(HORIZON_MAX)
+    }
+
+    /// The time within which a write that starts now will very likely finish.
+    pub fn needed_time(&self) -> Duration {
+        self.service_time.expected() * 3 / 2
     }
 
     pub fn has_room(&self) -> bool {
@@ -90,6 +98,7 @@ impl Window {
         if !has_succeeded {
             return;
         }
+        self.service_time.add(permit.started, now);
         self.limit_bytes += permit.size_bytes;
         let slot = self.slots.back_mut().expect("one has just started");
         slot.size_bytes += permit.size_bytes;

@@ -13,6 +13,7 @@ use super::latency::Latency;
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Meaning, Request, set_ticket};
 use super::search::{Search, Step, extended};
+use super::service_time::ServiceTime;
 use super::sessions::{Sessions, Ticket, WINDOW};
 use super::transport::{Event, Transport};
 use crate::config::{Cluster, Limits};
@@ -99,6 +100,7 @@ struct Group {
     read_retries: Retries,
     write_retries: Retries,
     latency: Latency,
+    service_time: ServiceTime,
     sessions: Sessions,
     /// The number of sessions that are being opened.
     opening: usize,
@@ -158,6 +160,7 @@ impl Requests {
             read_retries: Retries::default(),
             write_retries: Retries::default(),
             latency: Latency::default(),
+            service_time: ServiceTime::default(),
             sessions: Sessions::new(WINDOW),
             opening: 0,
             waiting: VecDeque::new(),
@@ -464,13 +467,14 @@ impl Requests {
         let Pending { kind, group, sent, sent_count, ticket, .. } = self.pending[place];
         let timeout = self.pending[place].search.as_ref().and_then(Search::first_timeout);
         if let ResponseBody::Reply(_) = response.body {
-            let Group { leader, replied, latency, read_window, .. } =
+            let Group { leader, replied, latency, service_time, read_window, .. } =
                 &mut self.groups[group.0 as usize];
             if kind == Kind::Get {
                 read_window.note_reply(now.saturating_duration_since(sent), self.timeout);
             }
             *leader = Some(from);
             *replied = Some(now);
+            service_time.add(sent, now);
             match timeout {
                 Some(timeout) => latency.back_off(timeout),
                 None => latency.add(now.saturating_duration_since(sent)),

@@ -6,15 +6,14 @@ use std::time::Instant;
 use node::kv::mvcc::{Check, Operation, Receipt, Refusal, Revision};
 
 use crate::error::{Error, Result};
-use crate::front::{Front, State, TIMEOUT};
+use crate::front::{Front, Sender, State, TIMEOUT};
 use crate::users::Rights;
 use crate::users::tokens::Token;
 
 #[derive(Clone)]
 pub struct Client {
     pub front: Arc<Front>,
-    /// The number of its connection.
-    pub connection: u64,
+    pub sender: Sender,
     proof: Proof,
 }
 
@@ -31,7 +30,7 @@ enum Proof {
 impl Client {
     pub fn new(
         front: Arc<Front>,
-        connection: u64,
+        sender: Sender,
         token: Option<&[u8]>,
         name: Option<&Arc<str>>,
     ) -> Client {
@@ -39,7 +38,7 @@ impl Client {
             Some(text) => Proof::Token(front.tokens.read(text).map(Arc::new)),
             None => name.cloned().map_or(Proof::Nothing, Proof::Name),
         };
-        Client { front, connection, proof }
+        Client { front, sender, proof }
     }
 
     /// Returns what the client may do with the keys of a state. Check each state that a call reads.
@@ -127,7 +126,7 @@ impl Client {
         loop {
             if let Ok(check) = result {
                 let (receipt, state) =
-                    self.front.propose_checked(operation, check, self.connection).await?;
+                    self.front.propose_checked(operation, check, self.sender).await?;
                 if receipt.result != Err(Refusal::Outdated) {
                     return Ok((receipt, state));
                 }

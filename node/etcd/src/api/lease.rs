@@ -44,7 +44,7 @@ pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseRe
             .propose_checked(
                 &Operation::Grant { lease: LeaseId(id), ttl_s: ttl as u64 },
                 None,
-                client.connection,
+                client.sender,
             )
             .await?;
         if receipt.result != Err(Refusal::LeaseExists) || id == request.id {

@@ -7,9 +7,11 @@
 //! the first one may be handled later than the second. So a call that ends early never deletes the oldest key,
 //! which another call may have got as its lock. That key then ends with its lease, or with an Unlock.
 
+use crate::front::Sender;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use node::kv::mvcc::{Refusal, Revision, Span};
+use std::time::Duration;
 use tokio::runtime::Handle;
 use tonic::Code;
 
@@ -265,13 +267,26 @@ async fn enter(
 impl Drop for Contender {
     fn drop(&mut self) {
         if let Some((own, runtime)) = self.key.take().zip(Handle::try_current().ok()) {
-            // If this fails, the key ends with its lease.
-            if self.has_own_lease {
-                runtime.spawn(leave(self.client.clone(), own));
-            } else {
-                runtime.spawn(leave_queue(self.client.clone(), own));
-            }
+            runtime.spawn(clean_up(self.client.clone(), own, self.has_own_lease));
         }
+    }
+}
+
+/// Removes the key of a contender that has left, however long the cluster is unavailable. Otherwise the key would take
+/// the lock, and keep it for as long as its lease is renewed.
+async fn clean_up(mut client: Client, own: LeaderKey, has_own_lease: bool) {
+    const PAUSE: Duration = Duration::from_millis(100);
+    client.sender = Sender::Cleanup;
+    loop {
+        let left = if has_own_lease {
+            leave(client.clone(), own.clone()).await
+        } else {
+            leave_queue(client.clone(), own.clone()).await
+        };
+        if !matches!(left, Err(Error::Busy | Error::NoLeader | Error::TimedOut)) {
+            return;
+        }
+        tokio::time::sleep(PAUSE).await;
     }
 }
 

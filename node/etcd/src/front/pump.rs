@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use node::client::{Cause, Done, Outcome};
-use node::internal::{Permit, Proposer, Question, Throttle, Unfinished};
+use node::internal::{Demand, Permit, Proposer, Question, Throttle, Unfinished};
 use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::{Index, NodeId};
 use tokio::io::Interest;
@@ -18,7 +18,7 @@ use tokio::time::sleep_until;
 use tracing::warn;
 
 use super::mailbox::Need;
-use super::{Condition, Front, Reserved, State, locked};
+use super::{CALL_BYTES, Condition, Front, Reserved, State, TIMEOUT, WAITING_BYTES, locked};
 use crate::error::{Error, Result};
 
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
@@ -26,9 +26,10 @@ use crate::error::{Error, Result};
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The most barriers in flight. Further reads wait, and share the next one.
 const BARRIERS_MAX: usize = 2;
-/// Queued operations take at most this fraction of the budget. Their calls take further memory.
-const QUEUE_FRACTION: u64 = 2;
-
+/// Queued operations take at most these eighths of the budget. The rest is for the calls of other clients.
+const QUEUE_EIGHTHS: u64 = 5;
+/// The longest wait in the queue, whatever the deadline.
+const WAIT_MAX: Duration = Duration::from_secs(60);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 pub enum Order {
@@ -42,16 +43,25 @@ pub enum Order {
 }
 
 pub enum Request {
-    /// An encoded operation, and the connection of its client.
-    Operation(Vec<u8>, u64),
+    /// An encoded operation.
+    Operation(Vec<u8>, Sender),
     /// An encoded operation on a lease. Its client counts from the reply, so that does not wait for this node.
-    Prompt(Vec<u8>, u64),
+    Prompt(Vec<u8>, Sender),
     /// As [`Request::Prompt`], but it bypasses the throttle.
     Renewal(Vec<u8>),
     Upgrade(Upgrade),
     Barrier,
     /// Only wait for a state with this many entries.
     Applied(Index),
+}
+
+/// For whom a write runs.
+#[derive(Clone, Copy)]
+pub enum Sender {
+    /// Under overload, each connection gets an equal share. `deadline`: when the client gives up, if it has said so.
+    Client { connection: u64, deadline: Option<Instant> },
+    /// The node itself, after a client has left. Such a write bypasses the queue.
+    Cleanup,
 }
 
 pub struct Caller {
@@ -98,7 +108,7 @@ pub fn start(
     let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
     let pump = Pump {
         throttle: Throttle::new(
-            front.budget.limit_bytes() as u64 / QUEUE_FRACTION,
+            front.budget.limit_bytes() as u64 / 8 * QUEUE_EIGHTHS,
             1,
             Instant::now(),
         ),
@@ -181,9 +191,9 @@ impl Pump {
     }
 
     fn request(&mut self, request: Request, caller: Caller) {
-        let (operation, need, connection) = match request {
-            Request::Operation(operation, connection) => (operation, Need::Applied, connection),
-            Request::Prompt(operation, connection) => (operation, Need::Nothing, connection),
+        let (operation, need, sender) = match request {
+            Request::Operation(operation, sender) => (operation, Need::Applied, sender),
+            Request::Prompt(operation, sender) => (operation, Need::Nothing, sender),
             Request::Renewal(operation) => {
                 return self.propose((operation, caller, Need::Nothing), None);
             }
@@ -199,11 +209,19 @@ impl Pump {
         };
         let size_bytes = operation.len();
         let write = (operation, caller, need);
+        let Sender::Client { connection, deadline } = sender else {
+            return self.propose(write, None);
+        };
+        let demand = Demand {
+            client: connection,
+            size_bytes,
+            // Its call holds the request, too.
+            memory_bytes: (2 * size_bytes + CALL_BYTES + WAITING_BYTES) as u64,
+            deadline: deadline.unwrap_or(self.now + TIMEOUT).min(self.now + WAIT_MAX),
+        };
         if let Some(permit) = self.throttle.start(size_bytes, self.now) {
             self.propose(write, Some(permit));
-        } else if let Err((_, caller, _)) =
-            self.throttle.enqueue(connection, size_bytes, write, self.now)
-        {
+        } else if let Err((_, caller, _)) = self.throttle.enqueue(demand, write, self.now) {
             self.refuse(caller);
         }
     }

@@ -19,10 +19,7 @@ use super::upload::Upload;
 use super::{Request, Response, grpc, json};
 use crate::api::{Client, Messages};
 use crate::error::{Error, Result};
-use crate::front::{Condition, Front, Share};
-
-/// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
-const CALL_BYTES: usize = 4 << 10;
+use crate::front::{CALL_BYTES, Condition, Front, Sender, Share};
 
 /// A request of `etcd.proto`.
 pub trait Incoming: prost::Message + Default + DeserializeOwned + 'static {}
@@ -164,9 +161,11 @@ impl Call {
     fn client(&self) -> Client {
         let names = ["token", "grpc-metadata-token", "authorization"];
         let token = names.into_iter().find_map(|name| self.request.headers().get(name));
+        let timeout = grpc::timeout(&self.request).ok().flatten();
+        let deadline = timeout.and_then(|timeout| std::time::Instant::now().checked_add(timeout));
         Client::new(
             self.front.clone(),
-            self.connection.number,
+            Sender::Client { connection: self.connection.number, deadline },
             token.map(|it| it.as_bytes()),
             self.connection.name.get(),
         )

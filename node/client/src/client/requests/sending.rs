@@ -49,7 +49,7 @@ impl Requests {
         if !has_no_effect || !self.has_many() || now - started < self.timeout / 8 {
             return false;
         }
-        let latency = self.groups[group.0 as usize].latency.expected();
+        let latency = self.groups[group.0 as usize].service_time.expected();
         let has_newer = self.last_submission - started > self.timeout / 8;
         deadline - now
             < if has_newer { 2 * latency + self.timeout / 8 } else { latency.min(self.timeout / 2) }
