@@ -13,6 +13,7 @@ use crate::protocol::{
     Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Outcome,
     Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
+use crate::server::memory::spare_log_bytes;
 use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
 use std::collections::VecDeque;
@@ -43,6 +44,8 @@ pub struct Groups {
     recovering: Vec<usize>,
     /// The size of the history, unless it is that of the cluster.
     pub history_bytes: Option<u64>,
+    /// The memory that the process may use.
+    pub memory_bytes: u64,
 }
 
 /// A replica and its output.
@@ -150,6 +153,7 @@ impl Groups {
             unsynced: VecDeque::new(),
             now,
             history_bytes: None,
+            memory_bytes: 0,
         }
     }
 
@@ -379,8 +383,18 @@ impl Groups {
         Ok(())
     }
 
+    /// Gives each log its share of the spare memory.
+    pub fn extend_logs(&mut self) {
+        let stores_bytes =
+            self.groups.iter().map(|group| group.replica.machine().memory_bytes()).sum();
+        let spare_bytes =
+            spare_log_bytes(self.memory_bytes, stores_bytes) / self.groups.len() as u64;
+        self.groups.iter_mut().for_each(|group| group.replica.extend_log(spare_bytes));
+    }
+
     /// Takes the next steps that free the space of old values: see [`Space`].
     fn free_space(&mut self, host: &mut dyn Host) {
+        self.extend_logs();
         let will_shrink = self.free_history(host);
         let usage = |Group { replica, cost, .. }: &Group| Usage {
             stored: replica.footprint(),
@@ -428,11 +442,12 @@ impl Groups {
         replica.machine().view().is_some_and(|view| view.image_will_shrink())
     }
 
-    /// Whether the average group has filled half of its log, which only a snapshot can trim. A full log
-    /// would reject writes until then.
+    /// Whether the average group has filled half of the room that its log had when a snapshot became due. A full
+    /// log would reject writes until that is saved.
     pub fn is_crowded(&self) -> bool {
         let config = self.groups[0].replica.config();
-        self.log.size().size_bytes / self.groups.len() as u64 > config.log_bytes_max / 2
+        self.log.size().size_bytes / self.groups.len() as u64
+            > config.snapshot_bytes.midpoint(config.log_bytes_max)
     }
 
     /// Passes the messages and replies of this turn to `send` and `reply`, and carries out the

@@ -107,7 +107,9 @@ impl Space {
     /// Returns the positions of the groups that should take a snapshot.
     pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
         let gaining = worthwhile(groups, |Usage { stored, live_bytes, .. }| {
-            let entries_bytes = if self.is_quiet() { stored.uncovered_bytes } else { 0 };
+            // Otherwise a client that writes with pauses would cause twice the regular snapshots.
+            let counts_entries = self.is_quiet() && stored.uncovered_bytes > *live_bytes;
+            let entries_bytes = if counts_entries { stored.uncovered_bytes } else { 0 };
             (stored.image_bytes + entries_bytes).saturating_sub(*live_bytes)
         });
         let is_costly = |it: &Usage| it.cost > COST_MAX.max(it.live_bytes / BYTES_PER_COST);
