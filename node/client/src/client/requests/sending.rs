@@ -52,7 +52,11 @@ impl Requests {
         let latency = self.groups[group.0 as usize].service_time.expected();
         let has_newer = self.last_submission - started > self.timeout / 8;
         deadline - now
-            < if has_newer { 2 * latency + self.timeout / 8 } else { latency.min(self.timeout / 2) }
+            < if has_newer {
+                (latency * 3 / 2 + self.timeout / 8).min(self.timeout * 7 / 8)
+            } else {
+                latency.min(self.timeout / 2)
+            }
     }
 
     /// Lets the blocked requests follow the redirect of another request. Each would otherwise cross a slow link only
