@@ -9,8 +9,6 @@ use std::time::{Duration, Instant};
 const LIMIT_BYTES_MIN: u64 = 128 << 10;
 /// What may be in flight in addition, so that the window also grows if writes take the whole horizon.
 const GROWTH_BYTES: u64 = 32 << 10;
-/// To return a write to its client costs a second upload, which a burst should not need.
-const WAIT_MIN: Duration = Duration::from_millis(1_800);
 const HORIZON_MIN: Duration = Duration::from_millis(400);
 const HORIZON_MAX: Duration = Duration::from_secs(3);
 /// A slow disk decides writes in batches, however few they are. The horizon covers this many pauses between them.
@@ -73,7 +71,7 @@ impl Window {
 
     /// Returns for how long a write may reasonably wait for room.
     pub fn wait_max(&self) -> Duration {
-        (2 * self.horizon + self.longest_pause).clamp(WAIT_MIN, HORIZON_MAX)
+        (2 * self.horizon + self.longest_pause).min(HORIZON_MAX)
     }
 
     /// The time within which a write that starts now will very likely finish.

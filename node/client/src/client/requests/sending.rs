@@ -53,7 +53,7 @@ impl Requests {
         let has_newer = self.last_submission - started > self.timeout / 8;
         deadline - now
             < if has_newer {
-                (latency * 3 / 2 + self.timeout / 8).min(self.timeout * 7 / 8)
+                (latency * 5 / 4 + self.timeout / 8).min(self.timeout * 7 / 8)
             } else {
                 latency.min(self.timeout / 2)
             }
