@@ -87,6 +87,12 @@ impl Output<'_> {
                 self.start_of_outage(*since_ns)
             ),
             Fact::ProgressStalled { gap, error } => self.of_stalled_progress(gap, error),
+            Fact::WatchStale { node, since_ns, count } => format!(
+                "the watches at {} stopped {}: it accepted {count} that require a leader, and sent no new event for {}, although writes succeeded",
+                self.name_of(*node),
+                self.start_of_outage(*since_ns),
+                seconds(finding.time_ns - since_ns)
+            ),
             Fact::ElementLate { node, key, element, since_ns } => format!(
                 "{element} was added to {key} {}, and {} did not show it within {} s without a fault. It is lost, or a node is stuck; if the system may lag for longer, raise `start_timeout`",
                 self.time_and_fault(*since_ns, *since_ns),

@@ -8,6 +8,7 @@ use super::cuts;
 use super::damage::Damage;
 use super::narrator::Narrator;
 use super::write_gaps::WriteGaps;
+use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
     Blocked, Effect, Event, EventKind, FaultyState, Idle, Phase, Step, Struck, node_names,
 };
@@ -197,6 +198,21 @@ impl<'a> FaultLog<'a> {
         let resumed_ns = latest.map_or(0, |gap| gap.time_ns.end);
         first_ns.is_none_or(|first_ns| now_ns < first_ns.max(resumed_ns) + PROGRESS_NS_MIN)
             || self.gaps.open(self.recorder).is_some()
+    }
+
+    /// Until when some fault may have kept a node with a leader from applying its decisions.
+    pub fn may_lag_until_ns(&self) -> u64 {
+        let slowing = self
+            .started
+            .values()
+            .filter(|injected| !injected.fault.is_mild() && injected.fault.kind() != PARTITION);
+        let end_ns = |injected: &InjectedFault| {
+            injected
+                .record
+                .healed
+                .map_or(u64::MAX, |healed| healed + injected.fault.latency_ms() * 1_000_000)
+        };
+        slowing.map(end_ns).max().unwrap_or(0)
     }
 
     /// From now on, no write shows that the system survives the fault of a step.

@@ -13,7 +13,7 @@ use super::context::RunContext;
 use super::faults::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
 use super::settling;
-use crate::load::{self, Outage};
+use crate::load::{self, Outage, StaleWatches};
 use crate::nodes::{self, Health};
 use crate::verdict::coverage::absent_function;
 use crate::verdict::record::Fact;
@@ -319,6 +319,30 @@ impl<'a> Recovery<'a> {
         false
     }
 
+    /// Only the built-in client requires a leader for its watches. Any other stream may lag for any time.
+    fn check_watches(&self) {
+        const WATCHES_MIN: u64 = 10;
+        let RunContext { plan, policy, recorder, .. } = self.context;
+        for StaleWatches { node, count, first_ns, last_ns } in recorder.stale_watches() {
+            // A node first waits for a new leader, and then for a few more election timeouts.
+            let has_lasted =
+                |since_ns| last_ns.saturating_sub(since_ns) > 2 * policy.write_gap_max_ns();
+            if count >= WATCHES_MIN
+                && has_lasted(first_ns)
+                && has_lasted(self.faults.borrow().may_lag_until_ns())
+                && plan.system.as_ref().is_some_and(|system| !system.has_client_program())
+                && !self.has_lasting_damage()
+                && !self.is_over()
+            {
+                self.context.add_failure(Fact::WatchStale {
+                    node: node.0,
+                    since_ns: first_ns,
+                    count,
+                });
+            }
+        }
+    }
+
     fn supervise(&self) {
         let RunContext { plan, policy, nodes, proxy, recorder, .. } = self.context;
         // In a deterministic run, healthy links bypass the switch, and take no time.
@@ -334,6 +358,7 @@ impl<'a> Recovery<'a> {
         if policy.has_outside_faults {
             return;
         }
+        self.check_watches();
         if let Some(gap) = self.faults.borrow().gaps.open(recorder)
             && Duration::from_nanos(gap.proven_ns) >= policy.recovery_timeout
             && self.is_overdue(gap.time_ns.start)

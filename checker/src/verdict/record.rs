@@ -175,6 +175,12 @@ pub(crate) enum Fact {
         moved_bytes: u64,
         error: String,
     },
+    /// A node has accepted this number of watches that require a leader, and none got the acknowledged changes.
+    WatchStale {
+        node: u16,
+        since_ns: u64,
+        count: u64,
+    },
     /// A node did not become ready after the load.
     NodeNotReady {
         node: u16,

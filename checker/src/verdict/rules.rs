@@ -57,6 +57,8 @@ rules! {
     CONGESTION_COLLAPSE, "congestion-collapse", Crashed,
         "no write succeeded for the recovery time during `bandwidth`, although its links had time for \
          all data of the run";
+    WATCH_STALE, "watch-stale", Crashed,
+        "a node accepted watches that require a leader, but sent no new event for twice the allowed gap between writes";
     FINAL_READ_FAILED, "final-read-failed", Crashed,
         "a final read kept failing";
     FINAL_WRITE_FAILED, "final-write-failed", Crashed,
@@ -171,6 +173,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::WritesStalled { .. } | Fact::ProgressStalled { .. } | Fact::ElementLate { .. } => {
             WRITES_STALLED
         }
+        Fact::WatchStale { .. } => WATCH_STALE,
         Fact::LinksCongested { .. } => CONGESTION_COLLAPSE,
         Fact::FinalReadFailed { .. } => FINAL_READ_FAILED,
         Fact::FinalWriteFailed { .. } => FINAL_WRITE_FAILED,

@@ -26,7 +26,7 @@ fn each_expectation_holds_fails_or_stays_untested() {
         ("pause n1 n2 for 2s/expect no writes for 2s", 0, "held: 0 of "),
         ("pause n1 n2 for 1s/expect no writes for 2s", 1, "succeeded, the first after 1."),
         ("kill all/wait 2s/expect no writes for 1ms", 3, "no write was tried"),
-        ("wait 1s/pause n3/expect same leader for 1s", 0, "kept the lead"),
+        ("pause n3/expect same leader for 1s", 0, "kept the lead"),
         ("partition leader/expect same leader for 1s", 1, " replaced n"),
         ("kill all/expect same leader for 1s", 1, "no node led"),
         ("kill n1 n2/wait 5 writes", 3, "line 2 untested: wait 5 writes; 0 writes succeeded in 3"),
@@ -130,6 +130,8 @@ fn each_shipped_schedule_fails_on_a_fitting_broken_system() {
     let Some(shell) = Shell::in_virtual_time() else { return };
     let broken = [
         ("demo", "keeps-leader"),
+        ("flapping-node", "none"),
+        ("slow-links", "needs-fast-links"),
         ("leader-crashes", "keeps-leader"),
         ("one-against-two", "needs-refusal"),
         ("one-broken-link", "impatient"),

@@ -87,7 +87,7 @@ fn examples_are_valid_in_real_time() {
     Shell::new().expect(
         "$SCRIPTS/chaos.sh $(grep -L 'same leader' $SCRIPTS/schedules/* | grep -v disk) --store store",
         0,
-        &["schedule=two-against-two.txt", "5 runs"],
+        &["schedule=two-against-two.txt", "6 runs"],
     );
 }
 
@@ -96,7 +96,7 @@ fn examples_are_valid_in_real_time() {
 fn examples_are_valid_in_virtual_time() {
     let Some(shell) = Shell::in_virtual_time() else { return };
     let line = "$SCRIPTS/chaos.sh $SCRIPTS/schedules/* --store store --deterministic --rate 50";
-    shell.expect(line, 0, &["8 runs"]);
+    shell.expect(line, 0, &["10 runs"]);
 }
 
 #[test]

@@ -13,10 +13,12 @@ use serde_json::{Value as Json, json};
 
 use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
+use super::stale_watches::{StaleWatches, WatchProgress};
 use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals, WriteCount};
 use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
+use crate::workloads::watch::WATCH;
 use crate::workloads::{Completion, Operation, WRITE_ONCE_KEYS};
 
 /// Writes `history.jsonl` and counts events. An event is recorded under a lock, so the order in the
@@ -76,6 +78,7 @@ struct Records {
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
+    watches: WatchProgress,
     write_count: WriteCount,
     /// The first error of writing the file. It makes the history unusable.
     failed: Option<io::Error>,
@@ -102,6 +105,7 @@ impl Recorder {
             written_keys: BTreeSet::new(),
             last_error: None,
             tracker: Tracker::default(),
+            watches: WatchProgress::default(),
             write_count: WriteCount { from_ns: u64::MAX, ..WriteCount::default() },
             failed: None,
         };
@@ -256,6 +260,11 @@ impl Recorder {
         records.awaited_from_ns.take().is_none()
     }
 
+    /// The nodes whose watches miss changes at present.
+    pub fn stale_watches(&self) -> Vec<StaleWatches> {
+        self.records().watches.stale.values().copied().collect()
+    }
+
     /// Starts a new count of writes.
     pub fn count_writes(&self, deadline_ns: u64) {
         let mut records = self.records();
@@ -351,6 +360,11 @@ impl Recorder {
         records.tracker.complete(process, time, &reply);
         if is_write {
             records.write_count.complete(invoked_ns, time, completion);
+        }
+        if let Some(node) = node
+            && operation.workload.name == WATCH.name
+        {
+            records.watches.add(operation, completion, node, time);
         }
         if is_write && operation.key >= WRITE_ONCE_KEYS {
             records.write_once_keys.push(operation.key);

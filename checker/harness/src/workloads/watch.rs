@@ -163,7 +163,7 @@ impl From<Message> for Json {
 
 impl Message {
     /// The revision at which a watcher continues after this message.
-    fn next(&self) -> Revision {
+    pub(crate) fn next(&self) -> Revision {
         match self {
             Message::Events(events) => events.last().map_or(0, |(revision, _)| revision + 1),
             Message::Progress(revision) => revision + 1,
@@ -189,7 +189,7 @@ impl Message {
 }
 
 /// Parses the result of a watch. `None` if it is malformed, or goes on after its end.
-fn messages(result: &Json) -> Option<Vec<Message>> {
+pub(crate) fn messages(result: &Json) -> Option<Vec<Message>> {
     let messages = result.as_array()?.iter().map(Message::parse).collect::<Option<Vec<_>>>()?;
     let goes_on = messages.iter().rev().skip(1).any(|one| matches!(one, Message::Compacted(_)));
     (!goes_on).then_some(messages)

@@ -31,7 +31,7 @@ pub(crate) fn request(
 ) -> Result<Reply, Error> {
     let deadline = Instant::now() + timeout;
     let stream = TcpStream::connect_timeout(&to, timeout).map_err(Error::NotSent)?;
-    let request = head(to, method, path, body.len()) + body;
+    let request = head(to, method, path, "", body.len()) + body;
     exchange(stream, &request, deadline).map_err(Error::NoReply)
 }
 
@@ -48,6 +48,7 @@ impl Stream {
     pub fn post(
         to: SocketAddr,
         path: &str,
+        headers: &str,
         first: &str,
         rest_bytes: usize,
         timeout: Duration,
@@ -56,7 +57,7 @@ impl Stream {
         let connection = TcpStream::connect_timeout(&to, timeout)?;
         connection.set_nodelay(true)?;
         let mut stream = Stream { reader: BufReader::new(connection), partial: Vec::new() };
-        stream.send(&(head(to, "POST", path, first.len() + rest_bytes) + first))?;
+        stream.send(&(head(to, "POST", path, headers, first.len() + rest_bytes) + first))?;
         let mut reply = Vec::new();
         while !reply.ends_with(b"\r\n\r\n") {
             reply.extend(stream.line(deadline)?.ok_or(io::ErrorKind::TimedOut)?);
@@ -94,10 +95,10 @@ impl Stream {
 }
 
 /// With version 1.0, servers send the body without chunks and close the connection after it.
-fn head(to: SocketAddr, method: &str, path: &str, body_bytes: usize) -> String {
+fn head(to: SocketAddr, method: &str, path: &str, headers: &str, body_bytes: usize) -> String {
     format!(
         "{method} {path} HTTP/1.0\r\nHost: {to}\r\nContent-Type: application/json\r\n\
-         Content-Length: {body_bytes}\r\n\r\n"
+         {headers}Content-Length: {body_bytes}\r\n\r\n"
     )
 }
 

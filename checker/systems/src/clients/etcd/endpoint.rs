@@ -17,7 +17,8 @@ const IMPATIENT_CALLS: u32 = 4;
 /// The longest wait of such a call: about the time of a write.
 const IMPATIENCE_US_MAX: u64 = 3_000;
 
-const WATCH: &str = "/v3/watch";
+/// Watches require a leader, as those of etcdctl and Kubernetes do.
+pub(super) const WATCH: &str = "/v3/watch";
 
 #[derive(Clone)]
 pub(super) struct Endpoint {
@@ -120,7 +121,9 @@ impl Endpoint {
         let Some(call) = self.start(WATCH, timeout, None) else {
             let body: String = first.iter().map(line).collect();
             let later_bytes = later.map_or(0, |later| line(later).len());
-            let stream = http::Stream::post(self.address, WATCH, &body, later_bytes, timeout);
+            let header = "Grpc-Metadata-Hasleader: true\r\n";
+            let stream =
+                http::Stream::post(self.address, WATCH, header, &body, later_bytes, timeout);
             return stream.map(Watch::Gateway).map_err(|error| error.to_string());
         };
         let mut watch = Watch::Grpc(call.map_err(Error::text)?);

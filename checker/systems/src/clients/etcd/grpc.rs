@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 
 use super::endpoint::Error;
+use super::endpoint::WATCH;
 use super::protobuf::{Method, decode, encode};
 use crate::clients::http2::{Connection, Part, Stream};
 
@@ -35,6 +36,9 @@ impl Call {
             ("content-type", "application/grpc"),
             ("te", "trailers"),
         ];
+        if path == WATCH {
+            headers.push(("hasleader", "true"));
+        }
         let timeout = timeout.map(|timeout| format!("{}m", timeout.as_millis().max(1)));
         headers.extend(timeout.as_deref().map(|timeout| ("grpc-timeout", timeout)));
         Ok(Call { method, stream: connection.request(&headers)?, received: Vec::new() })
