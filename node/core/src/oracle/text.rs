@@ -131,7 +131,12 @@ mod tests {
         let written = run(
             &opened,
             1,
-            Command { session: crate::kv::SessionId(1), number: 1, acknowledged: 0, operation },
+            Command {
+                session: crate::session::SessionId(1),
+                number: 1,
+                acknowledged: 0,
+                operation,
+            },
         );
         assert_eq!(opened.difference(&written).unwrap(), "key k is missing, and should be v");
         assert!(opened.difference(&Store::default()).unwrap().starts_with("session "));

@@ -114,6 +114,10 @@ impl Cluster {
         let status = |memory: &memory::Node<Store>| memory.replica.as_ref().map(Replica::status);
         let Some(before) = status(memory) else { return Ok(()) };
         let mut out = Output::default();
+        // A short wait keeps the scenarios readable. The simulator tests the real one.
+        if let Some(replica) = &mut memory.replica {
+            replica.set_fail_back_ticks(40);
+        }
         self.events.step(memory, input, &mut out).map_err(|broken| format!("{id}: {broken}"))?;
         let after = status(memory).expect("a step does not stop a node");
         self.trace.changes(*id, &before, &after);
