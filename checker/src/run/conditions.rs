@@ -54,7 +54,7 @@ impl<'a> PendingLine<'a> {
     pub fn poll(&mut self) -> bool {
         let recorder = self.context.recorder;
         if self.result.is_none() {
-            self.result = self.decide();
+            self.result = self.measure();
             if let Some(observation) = &self.result {
                 self.record(observation);
             }
@@ -64,7 +64,7 @@ impl<'a> PendingLine<'a> {
         self.result.is_some() && !has_time_left
     }
 
-    fn decide(&mut self) -> Option<Observation> {
+    fn measure(&mut self) -> Option<Observation> {
         let RunContext { policy, recorder, .. } = self.context;
         // In this order, the count has every write until `now_ns`.
         let now_ns = recorder.now_ns();
@@ -95,7 +95,7 @@ impl<'a> PendingLine<'a> {
             Condition::NoWrites { .. } if count.ok > 0 => LineResult::Failed,
             Condition::NoWrites { .. } => held_if_tried(&count),
             Condition::SameLeader { ms } => {
-                let outcome = self.decide_leader(ms, &count, now_ns)?;
+                let outcome = self.measure_leader(ms, &count, now_ns)?;
                 leader = self.context.leaders.current(0).map(|(node, _)| node.0);
                 outcome
             }
@@ -113,7 +113,7 @@ impl<'a> PendingLine<'a> {
         })
     }
 
-    fn decide_leader(
+    fn measure_leader(
         &mut self,
         duration_ms: u64,
         count: &WriteCount,

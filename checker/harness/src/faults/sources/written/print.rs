@@ -130,12 +130,13 @@ pub fn text_of_written(
                 }
                 DirectiveKind::Heal { lines } => healed = schedule.steps_of(lines),
                 DirectiveKind::Free { lines, nodes } => {
+                    // The printed duration already ends a fault that is healed at the same time.
+                    let mut lasting = schedule.steps_of(lines);
+                    lasting.retain(|&number| {
+                        steps[number].heal_ms > time_ms || !has_duration(&steps[number])
+                    });
                     for node in nodes {
-                        printer.free(
-                            NodeName::Id(NodeId(*node)),
-                            &schedule.steps_of(lines),
-                            &mut active,
-                        );
+                        printer.free(NodeName::Id(NodeId(*node)), &lasting, &mut active);
                     }
                 }
             },
@@ -235,6 +236,10 @@ fn on_links(kind: Kind, links: &[(u16, u16)], first: &[u16]) -> Vec<FaultRequest
     Sides::of(links, first).iter().map(|sides| aimed(kind, &sides.join("|", "to"))).collect()
 }
 
+fn has_duration(step: &Step) -> bool {
+    step.line.is_some_and(|line| line.has_duration)
+}
+
 fn aimed(kind: Kind, nodes: &str) -> FaultRequest {
     FaultRequest { kind, aim: nodes.parse().ok().map(Aim::Named) }
 }
@@ -284,7 +289,7 @@ impl Printer {
 
     fn add_step(&mut self, step: &Step, request: FaultRequest, struck: Option<&Struck>) {
         // Without a duration, `restart-all` could end before the line that heals it.
-        let has_duration = step.line.is_some_and(|line| line.has_duration);
+        let has_duration = has_duration(step);
         let is_extended = !has_duration && request.aim.is_none();
         let duration_ms = (has_duration || is_extended)
             .then_some(step.heal_ms - step.at_ms + u64::from(is_extended));
