@@ -102,8 +102,11 @@ impl Server {
         let mut machine = Machine::new(files, run.sync, refresher, socket.kernel_drops(), &waker)
             .map_err(machine("cannot start a thread"))?;
         let history_bytes = history.and_then(|history| history.size_bytes);
-        let settings =
-            Settings { history_bytes, memory_bytes: memory::limit_bytes(), ..Settings::default() };
+        let settings = Settings {
+            history_bytes,
+            data_bytes_max: memory::data_bytes_max(memory::limit_bytes()),
+            ..Settings::default()
+        };
         let driver =
             Driver::new(&mut machine, &cluster, secret, recovered, settings, Instant::now());
         let boot = DiskId::starts(driver.process.boot);

@@ -13,7 +13,6 @@ use crate::protocol::{
     Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Outcome,
     Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
-use crate::server::memory::spare_log_bytes;
 use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
 use std::collections::VecDeque;
@@ -44,8 +43,8 @@ pub struct Groups {
     recovering: Vec<usize>,
     /// The size of the history, unless it is that of the cluster.
     pub history_bytes: Option<u64>,
-    /// The memory that the process may use.
-    pub memory_bytes: u64,
+    /// The memory for the stores, and for the parts of their logs beyond the configured limits.
+    pub data_bytes_max: u64,
 }
 
 /// A replica and its output.
@@ -153,7 +152,7 @@ impl Groups {
             unsynced: VecDeque::new(),
             now,
             history_bytes: None,
-            memory_bytes: 0,
+            data_bytes_max: 0,
         }
     }
 
@@ -388,7 +387,7 @@ impl Groups {
         let stores_bytes =
             self.groups.iter().map(|group| group.replica.machine().memory_bytes()).sum();
         let spare_bytes =
-            spare_log_bytes(self.memory_bytes, stores_bytes) / self.groups.len() as u64;
+            self.data_bytes_max.saturating_sub(stores_bytes) / self.groups.len() as u64;
         self.groups.iter_mut().for_each(|group| group.replica.extend_log(spare_bytes));
     }
 

@@ -41,12 +41,12 @@ pub fn log_bytes_max(memory_bytes: u64) -> u64 {
     (memory_bytes / LOG_FRACTION).clamp(LOG_BYTES_MIN, 512 << 20)
 }
 
-/// Returns by how much the logs of stores with this size may exceed their limits. They use only memory that no
-/// data needs: a node that catches up holds the stores three times, and likewise the entries after their snapshots.
-pub fn spare_log_bytes(memory_bytes: u64, stores_bytes: u64) -> u64 {
+/// Returns the memory for the stores. What they leave of it may hold longer logs. A node that catches up holds the
+/// stores three times, and likewise the entries after their snapshots.
+pub(super) fn data_bytes_max(memory_bytes: u64) -> u64 {
     // The logs within their limits, and the buffers for clients.
     let reserved_bytes = 4 * log_bytes_max(memory_bytes);
-    (memory_bytes.saturating_sub(reserved_bytes) / 3).saturating_sub(stores_bytes)
+    memory_bytes.saturating_sub(reserved_bytes) / 3
 }
 
 /// Lowers the limits of a log to its share of the memory. Replicas need not agree on them.
