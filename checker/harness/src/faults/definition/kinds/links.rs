@@ -109,7 +109,7 @@ impl Injection for FaultyLinks {
 
     fn strength(&self) -> Option<String> {
         let delay_ms = self.link_faults.delay_ms;
-        if self.link_faults == (LinkFaults { delay_ms, ..LinkFaults::NONE }) {
+        if delay_ms > 0 && self.link_faults == (LinkFaults { delay_ms, ..LinkFaults::NONE }) {
             return Some(format!("late by {delay_ms} ms"));
         }
         Some(self.link_faults.to_string())
