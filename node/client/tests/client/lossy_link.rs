@@ -109,7 +109,8 @@ impl Cluster {
         let mut outs = Vec::new();
         let nodes = ids().map(|id| {
             let mut config = Config::new(GroupId(0), id, Members::new(ids()));
-            config.priority = u8::from(id == NodeId(1));
+            // As in a node, only a drained replica has the priority 0.
+            config.priority = 1 + u8::from(id == NodeId(1));
             config.election_ticks = path.election_ticks;
             let mut out = Output::default();
             let replica = Replica::create(config, Store::default(), &mut out);
@@ -337,7 +338,11 @@ fn lagging_follower_catches_up_over_a_lossy_link() {
     for (lost_percent, most_ms) in [(1, 3_000), (10, 8_000)] {
         let mut cluster = Cluster::new(3, Path { lost_percent, ..LOCAL }, 60_000);
         cluster.nodes[2].reachable = false;
-        cluster.run(300_000);
+        // A new cluster first waits for the missing node, which may be the preferred one.
+        while cluster.written == 0 && cluster.now_us < 3_000_000 {
+            cluster.run(cluster.now_us + 10_000);
+        }
+        cluster.run(cluster.now_us + 300_000);
         let lag = cluster.written;
         assert!(lag > 1_000, "only {lag} entries are missing");
         (cluster.nodes[1].reachable, cluster.nodes[2].reachable) = (false, true);
