@@ -456,7 +456,7 @@ impl Requests {
                 continue;
             };
             // The search may have gone on before the token arrived. By its next probe, that would be outdated again.
-            search.note_alive(node);
+            search.note_challenge(node);
             if search.target() == node && !*is_parked {
                 self.queue(place);
             }

@@ -11,6 +11,8 @@ use crate::wire::{NodeId, Reply, ResponseBody};
 const WAIT: Duration = Duration::from_millis(100);
 /// Timeouts grow up to this one, because more retries would make a slow cluster slower.
 const WAIT_MAX: Duration = Duration::from_millis(800);
+/// The same if round trips are longer than that.
+const DISTANT_WAIT_MAX: Duration = Duration::from_secs(3);
 /// The pause before a node that is busy or knows no leader is tried again; grows by half each time.
 const PAUSE: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(100);
@@ -159,6 +161,16 @@ impl Search {
     /// Notes that a node runs, so the next redirect to it is followed at once.
     pub fn note_alive(&mut self, node: NodeId) {
         self.unresponsive.take_if(|(unresponsive, _)| *unresponsive == node);
+    }
+
+    /// Notes that a node has sent a new token. If that took longer than the longest timeout, the timeout grows further.
+    /// Otherwise each token would arrive after the search has gone on, and be outdated when it returns.
+    pub fn note_challenge(&mut self, node: NodeId) {
+        let is_late = node != self.target && self.unresponsive.is_some();
+        if is_late && (WAIT_MAX..DISTANT_WAIT_MAX).contains(&self.wait) {
+            self.wait = (self.wait * 2).min(DISTANT_WAIT_MAX);
+        }
+        self.note_alive(node);
     }
 
     /// Waits for a whole timeout for a node that has just acted as the leader.
