@@ -82,6 +82,8 @@ pub(super) struct Requests {
     /// Places and numbers of the requests that wait for room in the stream to a node, oldest first.
     blocked: BTreeMap<NodeId, VecDeque<(usize, u64)>>,
     last_submission: Instant,
+    /// When a request was last given up.
+    given_up: Option<Instant>,
     /// Whether a large reply was arriving at the last check of the timeouts.
     is_downloading: bool,
     /// The node whose response has ended a request last, since the latest submission.
@@ -184,6 +186,7 @@ impl Requests {
             repeated: None,
             blocked: BTreeMap::new(),
             last_submission: now,
+            given_up: None,
             is_downloading: false,
             served_by: None,
             pinned: None,
@@ -440,6 +443,7 @@ impl Requests {
     /// Completes a request that got no reply. A write that no node can have accepted has failed:
     /// usually, it was still waiting for a session.
     fn give_up(&mut self, place: usize, why: Cause, now: Instant) {
+        self.given_up = Some(now);
         let Pending { kind, sent_count, .. } = self.pending[place];
         let outcome = match kind.is_command() && sent_count == 0 {
             true => Outcome::Fail(Failure::NotSent(why)),

@@ -41,7 +41,7 @@ impl Requests {
         }
     }
 
-    /// Whether a request that has waited behind many others would get its reply too late. If much newer ones wait, the
+    /// Whether a request that has waited behind many others would get its reply too late. In a flood, the
     /// risk of that is enough.
     pub(super) fn is_too_late(&self, place: usize, now: Instant) -> bool {
         let Pending { kind, group, started, deadline, sent_count, .. } = self.pending[place];
@@ -51,12 +51,16 @@ impl Requests {
         }
         let latency = self.groups[group.0 as usize].service_time.expected();
         let has_newer = self.last_submission - started > self.timeout / 8;
-        deadline - now
-            < if has_newer {
-                (latency * 5 / 4 + self.timeout / 8).min(self.timeout * 7 / 8)
-            } else {
-                latency.min(self.timeout / 2)
-            }
+        // The leader also returns some writes of a burst that it can serve. Unlike a flood, that loses no request.
+        let was_returned = self.pending[place].has_met_overload || self.pending[place].is_refused;
+        let has_lost_one = self.given_up.is_some_and(|time| now - time < self.timeout);
+        let is_flood = has_newer && (!was_returned || has_lost_one);
+        let needed = if is_flood {
+            (latency * 5 / 4 + self.timeout / 8).min(self.timeout * 7 / 8)
+        } else {
+            latency.min(self.timeout / 2)
+        };
+        deadline - now < needed
     }
 
     /// Lets the blocked requests follow the redirect of another request. Each would otherwise cross a slow link only
