@@ -1,6 +1,7 @@
 """Sends numbered datagrams to all peers, and prints the sender, the number and the delay in ms of each arrival."""
 
 import itertools
+import os
 import socket
 import sys
 import threading
@@ -14,7 +15,8 @@ udp.bind((hosts.pop(own - 1), 9000))
 def receive():
     while True:
         sender, number, sent_ns = map(int, udp.recv(99).split())
-        print("probe", sender, number, (time.monotonic_ns() - sent_ns) // 1_000_000, flush=True)
+        # One write, because the store prints to the same pipe.
+        os.write(1, f"probe {sender} {number} {(time.monotonic_ns() - sent_ns) // 1_000_000}\n".encode())
 
 
 threading.Thread(target=receive, daemon=True).start()
