@@ -5,7 +5,7 @@ linearizable whichever node leads. The leader only decides progress: the first m
 The leader is the first node that replies to pings. Clients use TCP, and peers use UDP at the same port.
   keeps-leader      n1 is never replaced
   needs-refusal     n1 is replaced only if it refuses connections: after a kill, but not during a pause
-  stalls-later      while n1 is replaced, each node accepts only one write
+  stalls-later      while n1 is replaced, each node accepts only one write, soon after the failover
   needs-fast-links  a node refuses writes while the round trips to a peer are slow
   forgets           a node ignores its log at a restart
   half-suffices     half of the nodes count as a majority
@@ -27,6 +27,8 @@ SILENCE_MAX_S = 0.6
 QUORUM_TIMEOUT_S = 0.5
 # The fault `delay` adds at least 2 ms in each direction.
 SLOW_ROUND_TRIP_S = 0.004
+# A later write could split a short fault into gaps that are all allowed.
+STALLS_AFTER_S = 1.5
 DATAGRAM_BYTES = 1 << 16
 
 Address = tuple[str, int]
@@ -89,7 +91,8 @@ class Leadership:
             return False
         if "stalls-later" in self.switches and self.leader != self.nodes[0]:
             self.writes_since_failover += 1
-            return self.writes_since_failover == 1
+            silence_s = time.monotonic() - self.replied_at[self.nodes[0]]
+            return self.writes_since_failover == 1 and silence_s < STALLS_AFTER_S
         return self.is_alive(self.leader)
 
 
