@@ -62,7 +62,7 @@ impl World {
 
     fn start_driver(&mut self, at: usize, mut recovered: Recovered) -> Result<(), Violation> {
         let (replica, ..) = &mut recovered.replicas[0];
-        if self.plan.overload.is_none() {
+        if self.plan.only_fault.is_none() {
             replica.set_fail_back_ticks(FAIL_BACK_TICKS);
         }
         self.note(|| format!("starts: {}", replica_text(replica)));

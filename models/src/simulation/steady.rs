@@ -39,7 +39,7 @@ impl Plan {
         let nodes = if fault == Fault::SlowPeer || random.u8(0..4) == 0 { 5 } else { 3 };
         let timing = Timing::default();
         Plan {
-            overload: Some(fault),
+            only_fault: Some(fault),
             clients: 0,
             tick_us: timing.heartbeat_ms * 1_000,
             retransmit_ms: timing.retransmit_ms,

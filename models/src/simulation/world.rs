@@ -118,7 +118,7 @@ impl World {
     /// Runs the fault phase, in which no invariant may break, then the convergence phase, in which
     /// clients must make progress.
     pub fn run(&mut self) -> Result<Tally, Violation> {
-        if let Some(fault) = self.plan.overload {
+        if let Some(fault) = self.plan.only_fault {
             if TROUBLES.contains(&fault) {
                 self.serve_steadily(fault)?;
             } else {
@@ -242,7 +242,7 @@ impl World {
         if self.tally.events > EVENTS_MAX {
             return Err(format!("message storm: more than {EVENTS_MAX} events in one run"));
         }
-        if self.tally.events.is_multiple_of(SWEEP_EVENTS) && self.plan.overload.is_none() {
+        if self.tally.events.is_multiple_of(SWEEP_EVENTS) && self.plan.only_fault.is_none() {
             self.sweep()?;
         }
         if let Some(event) = self.wait_while_paused(event) {

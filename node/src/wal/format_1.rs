@@ -58,7 +58,8 @@ pub fn write_replacement<S: Storage>(
     groups: &BTreeMap<GroupId, Durable>,
     end: Position,
 ) -> io::Result<(String, Position)> {
-    let (number, salt) = (end.segment + 1, storage.salt());
+    let number = end.segment + 1;
+    let salt = storage.salt();
     let header = Header { node, number, oldest: number, previous_bytes: end.offset, salt };
     let name = segments::name(number);
     let (mut file, mut offset) = (NewFile::create(storage, dir, &name)?, 0);

@@ -27,7 +27,7 @@ pub const ONE_AT_A_TIME: Demand = Demand {
 };
 
 impl World {
-    /// Runs a plan with an [overload](super::plan::Plan::overload).
+    /// Runs a plan with an [overload](super::plan::Plan::only_fault).
     pub(super) fn survive_overload(&mut self, fault: Fault) -> Result<(), Violation> {
         self.converging = true;
         self.tally.injected(fault);

@@ -89,7 +89,8 @@ pub struct Config {
     /// the log names.
     pub members: Members,
     /// Preference to lead: among ballots of one round the highest priority wins, and a preferred
-    /// replica takes the lead back from a replica with a lower priority.
+    /// replica takes the lead back from a replica with a lower priority. In a new group, a replica
+    /// first waits for a preferred one, unless it has 0, which stands for no preferences.
     pub priority: u8,
     /// The election timeout in ticks: a peer that has not replied for this long is not connected.
     pub election_ticks: u32,
