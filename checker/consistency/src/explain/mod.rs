@@ -175,7 +175,10 @@ impl<'a> Explainer<'a> {
     /// The newer value that a stale read lacks, unless it may be merely late.
     #[doc(hidden)]
     pub fn lost_value(&self, violation: &Violation) -> Option<Value> {
-        if !matches!(violation.cause, Cause::WentBack | Cause::Stale | Cause::Interleaved) {
+        if !matches!(
+            violation.cause,
+            Cause::WentBack | Cause::Stale | Cause::Interleaved | Cause::LostWrite
+        ) {
             return None;
         }
         let offending = &violation.evidence[violation.offending].operation;

@@ -12,6 +12,7 @@ use hashbrown::{HashMap, HashSet};
 use super::counterexample::Shrinker;
 use super::spec::{observed, written};
 use super::verdict::{Bounds, Cause, Evidence, Violation};
+use crate::explain::Explainer;
 use crate::history::{Action, History, KeyHistory, Operation, Rank, Value};
 
 /// Replaces those `violations` of `key` in which a read lacks an acknowledged write. Verifies each new
@@ -34,6 +35,12 @@ pub fn narrow_to_missed_writes(
             && let Ok(Ok(verified)) = shrinker.finish(narrowed, None)
         {
             *violation = verified;
+        }
+        // The check of a key knows neither nodes nor faults.
+        if violation.cause == Cause::LostWrite
+            && (Explainer { history, key }).lost_value(violation).is_none()
+        {
+            violation.cause = Cause::Stale;
         }
     }
 

@@ -1,7 +1,7 @@
 //! Finds writes to registers that a database lost.
 //!
-//! A register does not show its past, so a loss looks like a stale read. It counts as a loss if a fault
-//! lies between the write and the read, and no later read finds the write or anything as new.
+//! A register does not show its past, so a loss looks like a stale read. It counts as a loss only if no later
+//! read finds the write or anything as new, and the lag of a replica does not explain that.
 
 use std::collections::BinaryHeap;
 
@@ -13,10 +13,55 @@ use crate::history::{Action, History, KeyHistory, Operation, Rank, Seen, Value};
 use crate::linearizability::spec::{observed, written};
 
 /// Returns the value of `newer` if it was lost. `offending`: an operation that found an older value.
-///
+pub fn lost_value(
+    history: &History,
+    key: &KeyHistory,
+    offending: &Operation,
+    newer: &Operation,
+) -> Option<Value> {
+    discarded_value(history, key, offending, newer)
+        .or_else(|| value_lost_by_fault(history, key, offending, newer))
+}
+
+/// A write that had no effect. A replica may lag for any number of reads, so a compare-and-set must have replaced
+/// the older value, or that must remain to the end, also at the node of the write.
+fn discarded_value(
+    history: &History,
+    key: &KeyHistory,
+    offending: &Operation,
+    newer: &Operation,
+) -> Option<Value> {
+    let value = written(&newer.action)?;
+    let older = observed(&offending.action)?;
+    let position = key.operations.partition_point(|other| other.invoke < offending.invoke);
+    let is_read =
+        |other: &&Operation| !other.is_indeterminate() && observed(&other.action).is_some();
+    let mut reads = key.operations[position..].iter().filter(is_read);
+    let outdated =
+        Vec::from_iter(reads.clone().take_while(|read| observed(&read.action) == Some(older)));
+
+    let remains = outdated.len() > 1
+        && reads.nth(outdated.len()).is_none()
+        && outdated.iter().any(|read| have_same_node(history, read, newer));
+    if !remains && !outdated.into_iter().any(is_successful_cas) {
+        return None;
+    }
+    let mut reads = key.operations.iter().filter(is_read);
+    reads.all(|read| observed(&read.action) != Some(value)).then_some(value)
+}
+
+fn have_same_node(history: &History, one: &Operation, other: &Operation) -> bool {
+    history.events.node(one.invoke, one.complete)
+        == history.events.node(other.invoke, other.complete)
+}
+
+fn is_successful_cas(operation: &Operation) -> bool {
+    matches!(operation.action, Action::Cas { seen: Seen::Matched, .. })
+}
+
 /// Another node may merely lag. So an operation that found the older value must have used the same node or
 /// replaced that value, or no write may follow that could hide a return of the newer value.
-pub fn lost_value(
+fn value_lost_by_fault(
     history: &History,
     key: &KeyHistory,
     offending: &Operation,
@@ -49,10 +94,8 @@ pub fn lost_value(
         return None;
     }
 
-    let node = |operation: &Operation| history.events.node(operation.invoke, operation.complete);
-    let is_final = |read: &Operation| {
-        node(read) == node(newer) || matches!(read.action, Action::Cas { seen: Seen::Matched, .. })
-    };
+    let is_final =
+        |read: &Operation| have_same_node(history, read, newer) || is_successful_cas(read);
     let mut outdated = found.filter(|other| observed(&other.action) == Some(older));
     let is_last_write = later.iter().all(|other| written(&other.action).is_none());
     (is_last_write || outdated.any(is_final)).then_some(value)
