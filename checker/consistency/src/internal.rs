@@ -15,6 +15,7 @@ pub use crate::history::read::{Syntax, read_any};
 pub use crate::history::spelled::{Workload, total};
 pub use crate::history::time::Skew;
 pub use crate::linearizability::check::check_all_until;
+pub use crate::linearizability::eventual::check_eventual;
 pub use crate::linearizability::missed_write::narrow_to_missed_writes;
 pub use crate::linearizability::verdict::observed;
 pub use crate::objects::causes::{Cause, Causes};

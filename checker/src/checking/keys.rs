@@ -107,12 +107,15 @@ impl<K: KeyType> Verdicts for Keys<K> {
     }
 
     fn terms(&self) -> Terms {
-        let is_named = matches!(self.model, Model::Object(_));
+        let is_named = matches!(self.model, Model::Object(_) | Model::EventualRegister);
         Terms {
             model: is_named.then(|| self.model_name().replace('-', " ")),
             operation: "op",
             guarantee: match self.remarks.weak {
                 Some((model, _)) => format!("are possible in the model {}", model.name()),
+                None if self.model == Model::EventualRegister => {
+                    String::from("return only values that were written")
+                }
                 None => String::from("have a legal order that respects real time"),
             },
         }

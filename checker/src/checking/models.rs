@@ -18,6 +18,7 @@ use quorate_consistency::internal::Workload;
 pub enum Model {
     CasRegister,
     KvAppend,
+    EventualRegister,
     Object(Kind),
     Weak(Weak),
     ListAppend,
@@ -32,6 +33,7 @@ pub enum Model {
 const ALL: &[(Model, &str, &[&str])] = &[
     (Model::CasRegister, "Read, write, cas and delete whole values", &["knossos-cas-register", "knossos-register", "register", "lin-kv"]),
     (Model::KvAppend, "The same, and append to them", &[]),
+    (Model::EventualRegister, "Registers whose reads may be stale, but return no invented value", &[]),
     (Model::Object(Kind::Set), "Add elements, and read all of them at once", &[]),
     (Model::Object(Kind::SetByElement), "The same, but a read may collect them one after the other", &[]),
     (Model::Object(Kind::Queue), "Enqueue, dequeue and drain: first in, first out", &[]),
@@ -62,6 +64,7 @@ impl Model {
         match self {
             Model::CasRegister => "cas-register",
             Model::KvAppend => "kv-append",
+            Model::EventualRegister => "eventual-register",
             Model::Object(kind) => kind.name(),
             Model::Weak(model) => model.name(),
             Model::ListAppend => "list-append",
@@ -135,7 +138,9 @@ pub(super) fn check_fit(model: Model, history: &History) -> Result<(), ReadError
         (_, Some(Weak::UniqueIds)) => ("unique ids", model == Model::Weak(Weak::UniqueIds)),
         (_, Some(Weak::Watch)) => ("watches", model == Model::Weak(Weak::Watch)),
         (_, Some(own @ (Weak::Echo | Weak::Kafka))) => (own.name(), model == Model::Weak(own)),
-        _ if history.objects.is_empty() => ("single operations on registers", is_linearizable),
+        _ if history.objects.is_empty() => {
+            ("single operations on registers", is_linearizable || model == Model::EventualRegister)
+        }
         _ => {
             let counts = matches!(model, Model::Weak(it) if !matches!(it, Weak::UniqueIds | Weak::Watch | Weak::Echo | Weak::Kafka));
             ("single operations on other objects", is_linearizable || counts)

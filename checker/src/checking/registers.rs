@@ -11,7 +11,7 @@ use super::{Model, Settings};
 use crate::explain::Explainer;
 use crate::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
 use crate::linearizability::{self, Cause, Evidence, Verdict, Violation};
-use quorate_consistency::internal::{narrow_to_missed_writes, observed};
+use quorate_consistency::internal::{check_eventual, narrow_to_missed_writes, observed};
 
 /// The keys in [`History::keys`].
 pub(super) struct Register;
@@ -29,8 +29,8 @@ pub(super) fn check(
         return Err(ReadError::malformed(line.into(), why));
     }
     let model = match (settings.model, history.counts.first_append) {
-        (Some(Model::CasRegister), Some(line)) => {
-            let why = "f is append, but --model cas-register has no appends";
+        (Some(model @ (Model::CasRegister | Model::EventualRegister)), Some(line)) => {
+            let why = format!("f is append, but --model {} has no appends", model.name());
             return Err(ReadError::malformed(line, why));
         }
         (Some(Model::Object(kind)), _) if history.counts.operations > 0 => {
@@ -38,6 +38,7 @@ pub(super) fn check(
             return Err(ReadError::malformed(1, why));
         }
         (Some(Model::KvAppend), _) | (None, Some(_)) => Model::KvAppend,
+        (Some(Model::EventualRegister), _) => Model::EventualRegister,
         _ => Model::CasRegister,
     };
     let initial = match (&settings.initial, model) {
@@ -47,6 +48,9 @@ pub(super) fn check(
     };
     let initial = initial.map_or(Value::MISSING, |bytes| history.values.intern(bytes));
     let mut verdicts = match settings.deadline {
+        _ if model == Model::EventualRegister => {
+            history.keys.iter().map(|key| Ok(check_eventual(key, initial))).collect()
+        }
         Some(deadline) => quorate_consistency::internal::check_all_until(
             history,
             initial,

@@ -69,6 +69,9 @@ fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
 fn lagging_model(dir: &Path) -> Option<Model> {
     let plan = Plan::read(dir).ok()?;
     plan.system.as_ref()?.check().ok()?;
+    if plan.has_eventual_registers() {
+        return Some(Model::EventualRegister);
+    }
     plan.promised_model().filter(|model| model.allows_lag()).map(Model::Weak)
 }
 

@@ -32,6 +32,7 @@ pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> String {
         Fact::NodeNotReady { fatal_message, .. } | Fact::StartFailed { fatal_message, .. } => {
             words(fatal_message.as_deref().unwrap_or_default())
         }
+        Fact::WriteLost(_) => LOST_DATA.to_string(),
         Fact::Alarm { line, .. } => words(line),
         Fact::AssertionFailed { assertion, .. } => assertion.id.clone(),
         Fact::TestCommandFailed { name, .. } => name.clone(),

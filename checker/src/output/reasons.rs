@@ -2,6 +2,8 @@
 
 use std::net::SocketAddrV4;
 
+use quorate_consistency::linearizability::Cause;
+use quorate_systems::described::LOCAL_READS_ADVICE;
 use quorate_terminal::counted;
 
 use super::causes::cause_of_fact;
@@ -11,6 +13,7 @@ use crate::sandbox;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding, Verdict, rules};
+use crate::workloads::register::REGISTER;
 
 impl Output<'_> {
     /// The most important reason why the run is not valid.
@@ -67,11 +70,31 @@ impl Output<'_> {
                 ));
             }
             reasons.extend(self.half_open_connections());
+            reasons.extend(self.advice_on_local_reads().map(String::from));
             let node = self.outcome.causes().first().and_then(|finding| finding.node());
             reasons.extend(disks::likely_causes(&self.record.disks, self.plan, node));
         }
         reasons.extend(self.known_causes());
         reasons
+    }
+
+    /// A store that reads locally fails each seed, which hides its other bugs.
+    fn advice_on_local_reads(&self) -> Option<&'static str> {
+        let is_described = self.policy.has_foreign_client && self.plan.nodes > 1;
+        if !is_described || *self.plan.workload != REGISTER || !self.known_causes().is_empty() {
+            return None;
+        }
+        let checked = self.checked?;
+        let first_fault_ns = self.record.load.faults.first().map(|fault| fault.record.started);
+        let calm_until_ns = first_fault_ns.or(self.record.time_of(&Fact::LoadEnded))?;
+        let stale_kinds = [Cause::Stale, Cause::WentBack, Cause::Interleaved].map(Cause::name);
+        let has_early_stale_read = checked.violations().listed.any(|violation| {
+            let time_ns = checked.history.events.time(violation.shows_at);
+            stale_kinds.contains(&violation.kind.as_str())
+                && !violation.is_permanent
+                && time_ns.is_some_and(|time_ns| (time_ns as u64) < calm_until_ns)
+        });
+        has_early_stale_read.then_some(LOCAL_READS_ADVICE)
     }
 
     /// A sentence if a node may hang on a dead peer.

@@ -5,7 +5,7 @@ use super::{Output, seconds};
 use crate::described::COMMANDS_LOG;
 use crate::nodes::{Exit, error_in_tail};
 use crate::verdict::coverage::{Gap, Remedy};
-use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault};
+use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault, MissingWrite};
 use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
 use crate::verdict::{Evidence, Finding};
 
@@ -99,6 +99,17 @@ impl Output<'_> {
                 self.name_of(*node),
                 self.policy.lag_max.unwrap_or_default().as_secs()
             ),
+            Fact::ReplicaStale(write) if write.needs_further_write => format!(
+                "{}. It caught up only after a write to another key",
+                self.of_missing_write(write)
+            ),
+            Fact::ReplicaStale(write) => format!(
+                "{}. That replica is stuck; if it may lag for longer, raise `start_timeout`",
+                self.of_missing_write(write)
+            ),
+            Fact::WriteLost(write) => {
+                format!("{}. The write is lost: no node shows it", self.of_missing_write(write))
+            }
             Fact::LinksCongested { since_ns, waited_ns, bottleneck, moved_bytes, error } => {
                 format!(
                     "writes stopped {}, and none succeeded for over {} s on links of {bottleneck}: {error}. \
@@ -198,6 +209,16 @@ impl Output<'_> {
             | Fact::ReplicasLag { detail: text } => text.clone(),
             _ => finding.rule.condition.to_string(),
         }
+    }
+
+    fn of_missing_write(&self, write: &MissingWrite) -> String {
+        let MissingWrite { node, key, value, shown, since_ns, .. } = write;
+        format!(
+            "{key} was set to {value} {}, but {} still showed the older {shown} after {} s without a fault",
+            self.time_and_fault(*since_ns, *since_ns),
+            self.name_of(*node),
+            self.policy.recovery_timeout.as_secs()
+        )
     }
 
     fn of_final_failure(&self, operation: &str, failure: &FinalFailure) -> String {

@@ -15,6 +15,7 @@ use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
 use crate::plan::{Claim, Plan};
 use crate::verdict::rules::VIOLATION;
+use crate::workloads::register::REGISTER;
 
 /// All that a run and its verdict need to know about the test.
 #[derive(Clone, Debug, Serialize)]
@@ -33,6 +34,9 @@ pub(crate) struct Policy {
     /// If writes may show late: how long they may take while no fault is active.
     #[serde(skip)]
     pub lag_max: Option<Duration>,
+    /// Whether stale reads of registers fail no run, so that the replicas must converge instead.
+    #[serde(skip)]
+    pub awaits_convergence: bool,
     /// The least share of operations that must succeed.
     pub availability_min: Option<f64>,
     /// Whether the load ends at its time limit, whatever it has covered.
@@ -129,6 +133,7 @@ impl Policy {
 
         let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
         let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
+        let accepts_violations = accepted.iter().any(|cause| cause.starts_with(VIOLATION.name));
         let recovery_timeout = profile.recovery_timeout();
         Policy {
             client_nodes: plan.client_nodes(),
@@ -149,7 +154,11 @@ impl Policy {
             pins_all_clients: has_maelstrom_nodes,
             reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
             accepts_causes: !accepted.is_empty(),
-            accepts_violations: accepted.iter().any(|cause| cause.starts_with(VIOLATION.name)),
+            accepts_violations,
+            awaits_convergence: *workload == REGISTER
+                && (plan.consistency.is_some()
+                    || plan.has_eventual_registers()
+                    || accepts_violations),
             observes_leaders: !has_maelstrom_nodes,
             restarts_exited_nodes: !has_maelstrom_nodes,
             must_start: is_maelstrom_test,

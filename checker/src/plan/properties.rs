@@ -19,6 +19,7 @@ use crate::nodes::subject::{Profile, Subject};
 use crate::plan::Plan;
 use crate::storage::RunDir;
 use crate::transactions::Level;
+use crate::workloads::register::REGISTER;
 use crate::workloads::{Generator, RateLimit, SeenValues, Workload};
 
 /// The default directory for results.
@@ -71,6 +72,13 @@ impl Plan {
     /// The model that the system promises in this workload, if that is weaker than linearizability.
     pub(crate) fn promised_model(&self) -> Option<Weak> {
         self.system.as_ref()?.promised_model(self.workload)
+    }
+
+    /// Whether its registers need only converge.
+    pub(crate) fn has_eventual_registers(&self) -> bool {
+        *self.workload == REGISTER
+            && self.consistency.is_none()
+            && self.system.as_ref().is_some_and(Source::has_eventual_registers)
     }
 
     /// Whether the only node could run directly on this machine.
@@ -242,6 +250,9 @@ impl Plan {
         let model = self.promised_model().map(checking::Model::Weak);
         let mut settings =
             checking::Settings { model, ..checking::Settings::of_own(self.consistency) };
+        if self.has_eventual_registers() {
+            settings.model = Some(checking::Model::EventualRegister);
+        }
         if self.promised_model().is_some_and(Weak::allows_lag) {
             settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
         }

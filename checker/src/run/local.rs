@@ -77,6 +77,9 @@ pub(super) fn perform(
     if policy.lag_max.is_some() {
         recorder.allow_lag();
     }
+    if policy.awaits_convergence {
+        recorder.keep_last_writes();
+    }
     let facts = Facts::new(recorder.clone());
     if policy.has_outside_faults {
         facts.add_at(0, Fact::ClusterOfUser);

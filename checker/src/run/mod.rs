@@ -19,6 +19,7 @@ mod audit;
 mod budgets;
 mod conditions;
 mod context;
+mod convergence;
 mod copies;
 mod cuts;
 mod damage;

@@ -10,6 +10,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::Bottleneck;
 
 use super::context::RunContext;
+use super::convergence;
 use super::faults::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
 use super::settling;
@@ -53,6 +54,8 @@ pub(super) struct Recovery<'a> {
     /// The failure of a restart. It ends the load.
     error: OnceCell<String>,
     floods: RefCell<Floods>,
+    /// All nodes have shown the writes until this time.
+    converged_ns: Cell<u64>,
     pub faults: RefCell<FaultLog<'a>>,
 }
 
@@ -74,6 +77,7 @@ impl<'a> Recovery<'a> {
             is_over,
             trusts_readiness: Cell::new(true),
             error: OnceCell::new(),
+            converged_ns: Cell::new(0),
             floods: RefCell::new(Floods::new(context.policy.recovery_timeout)),
         }
     }
@@ -189,6 +193,10 @@ impl<'a> Recovery<'a> {
         self.await_service();
         self.faults.borrow_mut().gaps.recovering_until_ns = 0;
         settling::await_late_elements(self.context, &pause);
+        if self.context.policy.awaits_convergence && !self.context.policy.has_outside_faults {
+            let since_ns = self.converged_ns.replace(self.context.recorder.now_ns());
+            convergence::await_last_writes(self.context, since_ns, &pause);
+        }
     }
 
     fn await_service(&self) {

@@ -40,6 +40,7 @@ pub(super) fn record_if_starved(context: &RunContext<'_>, failure: &Fact) {
         | Fact::ProgressStalled { .. }
         | Fact::LinksCongested { .. }
         | Fact::MemberChangeUnfinished { .. }
+        | Fact::ReplicaStale(_)
         | Fact::ReplicasLag { .. } => None,
         _ => return,
     };

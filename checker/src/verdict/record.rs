@@ -166,6 +166,10 @@ pub(crate) enum Fact {
         element: String,
         since_ns: u64,
     },
+    /// A node did not show the last write to a register for the recovery timeout, while no fault was active.
+    ReplicaStale(MissingWrite),
+    /// The same at all nodes.
+    WriteLost(MissingWrite),
     /// No write succeeded in `waited_ns`, while links were limited. `moved_bytes`: the size of all values that
     /// clients have tried to write or read in the run.
     LinksCongested {
@@ -340,6 +344,18 @@ impl Fact {
     pub fn is_of_unfinished_command(&self) -> bool {
         matches!(self, Fact::TestCommandNotStarted { .. } | Fact::TestCommandTimedOut { .. })
     }
+}
+
+/// An acknowledged write, and a node that shows an older value. Values are JSON.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct MissingWrite {
+    pub node: u16,
+    pub key: String,
+    pub value: String,
+    pub shown: String,
+    pub since_ns: u64,
+    /// Whether it has shown after a write to another key.
+    pub needs_further_write: bool,
 }
 
 /// A restart before the final reads.

@@ -64,7 +64,7 @@ rules! {
     FINAL_WRITE_FAILED, "final-write-failed", Crashed,
         "a final write kept failing";
     REPLICA_BEHIND, "replica-behind", Crashed,
-        "after the load, a replica did not catch up, vote or finish its change of membership";
+        "after the healing, a replica did not catch up, vote or finish its change of membership";
     PROTOCOL_ERROR, "protocol-error", Crashed,
         "a node broke Maelstrom's protocol, or did not start in `maelstrom test`";
     UNDECIDED, "undecided", Unknown,
@@ -177,7 +177,9 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::LinksCongested { .. } => CONGESTION_COLLAPSE,
         Fact::FinalReadFailed { .. } => FINAL_READ_FAILED,
         Fact::FinalWriteFailed { .. } => FINAL_WRITE_FAILED,
+        Fact::WriteLost(_) => VIOLATION,
         Fact::ReplicasLag { .. }
+        | Fact::ReplicaStale(_)
         | Fact::ReplicaDoesNotVote { .. }
         | Fact::MemberChangeUnfinished { .. } => REPLICA_BEHIND,
         Fact::ProtocolError { .. } => PROTOCOL_ERROR,

@@ -51,9 +51,13 @@ pub(super) static ALL: [Waiver; 9] = [
     },
     Waiver {
         name: "unreliable-client",
-        rules: Some(&[VIOLATION]),
+        rules: Some(&[VIOLATION, REPLICA_BEHIND]),
         verdict: Some(Verdict::Vacuous),
-        starts: |fact, _| matches!(fact, Fact::ClientUnreliable),
+        starts: |fact, finding| {
+            let rests_on_client =
+                finding.rule == VIOLATION || matches!(finding.fact(), Some(Fact::ReplicaStale(_)));
+            rests_on_client && *fact == Fact::ClientUnreliable
+        },
         ends: never,
     },
     Waiver {
@@ -110,7 +114,13 @@ pub(super) static ALL: [Waiver; 9] = [
     },
     Waiver {
         name: "outside-fault",
-        rules: Some(&[NODE_SILENT, WRITES_STALLED, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
+        rules: Some(&[
+            NODE_SILENT,
+            WRITES_STALLED,
+            FINAL_READ_FAILED,
+            FINAL_WRITE_FAILED,
+            REPLICA_BEHIND,
+        ]),
         verdict: Some(Verdict::Vacuous),
         starts: |fact, _| matches!(fact, Fact::ClusterOfUser),
         ends: never,

@@ -31,6 +31,7 @@
 mod appended;
 pub(crate) mod check;
 mod counterexample;
+pub(crate) mod eventual;
 pub(crate) mod missed_write;
 pub(crate) mod proof;
 mod repeated;

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use quorate_client::wire::NodeId;
 use serde_json::{Value as Json, json};
 
+use super::LastWrites;
 use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
 use super::stale_watches::{StaleWatches, WatchProgress};
@@ -18,6 +19,7 @@ use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals, WriteCou
 use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
+use crate::workloads::register::REGISTER;
 use crate::workloads::watch::WATCH;
 use crate::workloads::{Completion, Operation, WRITE_ONCE_KEYS};
 
@@ -74,6 +76,8 @@ struct Records {
     may_lag: bool,
     /// Empty unless they may.
     additions: Additions,
+    /// Present if reads of registers may be stale.
+    last_writes: Option<LastWrites>,
     is_load_paused: bool,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
@@ -93,6 +97,7 @@ impl Recorder {
             may_lag: false,
             is_load_paused: false,
             additions: Additions::default(),
+            last_writes: None,
             nodes: BTreeMap::new(),
             totals: Totals::default(),
             faults: Vec::new(),
@@ -283,6 +288,16 @@ impl Recorder {
         self.records().may_lag = true;
     }
 
+    /// Keeps the last write to each register from now on.
+    pub fn keep_last_writes(&self) {
+        self.records().last_writes = Some(LastWrites::default());
+    }
+
+    /// Lets `read` see the last writes. `None` unless they are kept.
+    pub fn with_last_writes<T>(&self, read: impl FnOnce(&LastWrites) -> T) -> Option<T> {
+        self.records().last_writes.as_ref().map(read)
+    }
+
     /// The number of events, for a thread that must not wait for a lock.
     pub fn event_count(&self) -> Arc<AtomicU64> {
         self.records().index.clone()
@@ -316,6 +331,11 @@ impl Recorder {
         let is_final = process >= FINAL_READERS && may_lag;
         let mark = is_final.then_some(("final?", &Json::Bool(true)));
         let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
+        if let Some(writes) = &mut records.last_writes
+            && operation.workload.name == REGISTER.name
+        {
+            writes.invoke(process, operation, time);
+        }
         if process < BACKGROUND_PROCESSES {
             records.tracker.invoke(process, time);
             let is_write = !operation.written_keys().is_empty();
@@ -358,6 +378,9 @@ impl Recorder {
         let reply =
             Reply { function: operation.function, is_write, is_lock, node, completion, refusal };
         records.tracker.complete(process, time, &reply);
+        if let Some(writes) = &mut records.last_writes {
+            writes.complete(process, operation, completion, time);
+        }
         if is_write {
             records.write_count.complete(invoked_ns, time, completion);
         }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::context::RunContext;
+use super::convergence;
 use super::settling;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
@@ -53,7 +54,8 @@ struct FinalChecks<'a> {
 pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> u64 {
     // A user who has interrupted a run does not want to sit through a wait before its final reads.
     let has_wait = matches!(context.policy.final_operations, FinalOperations::ReadsAfter(_))
-        || context.policy.lag_max.is_some();
+        || context.policy.lag_max.is_some()
+        || context.policy.awaits_convergence;
     let checks = FinalChecks {
         context,
         interrupts,
@@ -148,6 +150,7 @@ impl FinalChecks<'_> {
         };
         if !self.ignores_interrupt && !self.context.has_failure() {
             settling::await_stable_nodes(self.context, &pause);
+            convergence::await_last_writes(self.context, 0, &pause);
         }
         if policy.lag_max.is_none() {
             return true;

@@ -78,6 +78,8 @@ pub use test_commands::COMMANDS_LOG;
 pub use trial::try_system;
 #[doc(hidden)]
 pub use trial::{TrialError, try_description};
+#[doc(hidden)]
+pub use workloads::LOCAL_READS_ADVICE;
 
 /// How long a node may take to report whether it leads.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(200);

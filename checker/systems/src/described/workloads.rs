@@ -23,12 +23,18 @@ pub(super) struct Promises {
 }
 
 /// The promises for registers. An operation is a transaction on one key, so each is one of their
-/// levels; `None` is the strictest.
-const OF_REGISTERS: [(&str, Option<Level>); 3] = [
+/// levels, except the first and the last.
+const OF_REGISTERS: [(&str, Option<Level>); 4] = [
     ("linearizable", None),
     ("sequential", Some(Level::StrongSessionSerializable)),
     ("causal", Some(Level::Causal)),
+    (EVENTUAL, None),
 ];
+const EVENTUAL: &str = "eventual";
+
+/// The advice after a stale read without a fault.
+pub const LOCAL_READS_ADVICE: &str = "if nodes may serve reads from their own copies, add `promises.register = \"eventual\"`; \
+    runs then allow all stale reads, and demand that the replicas converge";
 
 impl Promises {
     pub fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
@@ -101,6 +107,15 @@ impl Source {
     #[doc(hidden)]
     pub fn promised_model(&self, workload: &Workload) -> Option<Weak> {
         self.checked().promised_model(workload.name).expect("it was checked when it was read")
+    }
+
+    /// Whether its registers need only converge.
+    #[doc(hidden)]
+    pub fn has_eventual_registers(&self) -> bool {
+        let description = self.checked();
+        let Some(promise) = &description.promises.register else { return false };
+        template::fill_settings(promise.get_ref(), &description.set)
+            .is_ok_and(|name| name == EVENTUAL)
     }
 
     /// The promised levels, by the name of the workload.
