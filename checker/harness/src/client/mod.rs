@@ -9,10 +9,12 @@ use crate::workloads::{Completion, Operation};
 
 mod mistake;
 mod prefixed;
+mod retries;
 mod roaming;
 
 pub use mistake::Mistake;
 pub use prefixed::Prefixed;
+pub use retries::{Retried, Retries};
 pub use roaming::{Connect, Connection, Roaming};
 
 /// The connection of one process to a system.

@@ -1,21 +1,16 @@
 //! The client of the final operations, which repeats those that fail.
 
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
 use super::{FinalChecks, TIMEOUT};
+use crate::client::{Retried, Retries};
 use crate::error::Error;
 use crate::load::{FINAL_READERS, Process};
-use crate::run::context::RunContext;
 use crate::verdict::record::FinalFailure;
 use crate::workloads::{Completion, Operation};
-
-/// The most tries of a final operation whose outcome is unknown, for each node of the system.
-const UNKNOWN_TRIES: u64 = 10;
-
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) struct FinalClient<'a> {
     checks: &'a FinalChecks<'a>,
@@ -39,47 +34,15 @@ impl<'a> FinalClient<'a> {
     /// Performs an operation, and repeats it for a while if a healthy system may fail it.
     /// `request`: creates the operation for each try.
     pub fn perform(&mut self, request: impl Fn() -> Operation) -> Result<Completion, Error> {
-        let RunContext { policy, nodes, .. } = self.checks.context;
-        let node_count = policy.client_nodes.len() as u64;
+        let policy = self.checks.context.policy;
+        let nodes = Vec::from_iter(policy.client_nodes.iter().copied().map(NodeId));
         // A replica that is ready may still have to catch up.
-        let may_lag = self.is_pinned && node_count > 1;
+        let may_lag = self.is_pinned && nodes.len() > 1;
         let may_fail = policy.has_foreign_client || policy.has_outside_faults;
         let timeout =
             if may_lag || policy.has_outside_faults { policy.recovery_timeout } else { TIMEOUT };
-        let deadline = Instant::now() + timeout;
-
-        let mut tries = 0;
-        let mut unknown_tries = 0;
-        loop {
-            let operation = request();
-            let lost_before = nodes.system().operations_lost_by_clients();
-            let completion = self.process.run(&operation);
-            self.is_client_mistake = nodes.system().operations_lost_by_clients() > lost_before;
-            tries += 1;
-
-            // The only node that serves may be the last one, behind others that stay silent.
-            let has_untried_node = !self.is_pinned && tries < node_count;
-            let has_time = has_untried_node || Instant::now() < deadline;
-            let is_repeated = match completion {
-                // A lock stays taken until the lease of its last holder has expired.
-                Completion::NotExecuted(_) => may_fail || operation.function.may_be_refused,
-                Completion::Indeterminate(_) => {
-                    self.retire()?;
-                    unknown_tries += 1;
-                    may_fail && unknown_tries < UNKNOWN_TRIES * node_count
-                }
-                _ => false,
-            };
-            if !is_repeated || !has_time || self.checks.is_cancelled() {
-                return Ok(completion);
-            }
-
-            // A node may find the damage of its disk only now.
-            nodes.supervise(None)?;
-            self.checks.context.restart_after_accepted_exits()?;
-            // Growing pauses spread the tries with an unknown outcome over the whole timeout.
-            thread::sleep(RETRY_PAUSE * unknown_tries.max(1) as u32);
-        }
+        Retries { nodes, node: self.node, is_pinned: self.is_pinned, may_fail, timeout }
+            .perform(self, request)
     }
 
     /// Describes the failure of the latest operation.
@@ -91,16 +54,35 @@ impl<'a> FinalClient<'a> {
             is_client_mistake: self.is_client_mistake,
         }
     }
+}
 
-    fn retire(&mut self) -> Result<(), Error> {
-        if !self.is_pinned {
-            let nodes = &self.checks.context.policy.client_nodes;
-            let next = nodes.iter().find(|node| **node > self.node.0).unwrap_or(&nodes[0]);
-            self.node = NodeId(*next);
-        }
-        self.process = new_process(self.checks, self.node, self.is_pinned)?;
+impl Retried for FinalClient<'_> {
+    type Error = Error;
+
+    fn try_once(&mut self, operation: &Operation) -> Completion {
+        let system = self.checks.context.nodes.system();
+        let lost_before = system.operations_lost_by_clients();
+        let completion = self.process.run(operation);
+        self.is_client_mistake = system.operations_lost_by_clients() > lost_before;
+        completion
+    }
+
+    fn restart_at(&mut self, node: NodeId) -> Result<(), Error> {
+        self.node = node;
+        self.process = new_process(self.checks, node, self.is_pinned)?;
         self.retired += 1;
         Ok(())
+    }
+
+    fn pause(&mut self, time: Duration) -> Result<bool, Error> {
+        if self.checks.is_cancelled() {
+            return Ok(false);
+        }
+        // A node may find the damage of its disk only now.
+        self.checks.context.nodes.supervise(None)?;
+        self.checks.context.restart_after_accepted_exits()?;
+        thread::sleep(time);
+        Ok(true)
     }
 }
 

@@ -22,9 +22,12 @@ use crate::text::printable;
 use crate::workloads::register::{self, REGISTER};
 use crate::workloads::{Completion, Operation, Workload};
 
+mod client;
+
+use client::TrialClient;
+
 /// How long an operation may take.
 const TIMEOUT: Duration = Duration::from_secs(2);
-const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The keys of a workload differ by this from try to try. A write that has timed out may still change its key.
 const KEY_STEP: usize = 100;
 
@@ -171,12 +174,12 @@ impl Trial {
             if *workload == REGISTER {
                 self.find_separate(key)?;
                 if source.functions().contains(&"cas") {
-                    perform(&mut *client, &register::cas(key, Some("1"), "2"), None)?;
-                    perform(&mut *client, &register::read(key), Some("2".into()))?;
+                    client.check(&register::cas(key, Some("1"), "2"), None)?;
+                    client.check(&register::read(key), Some("2".into()))?;
                 }
                 if source.functions().contains(&"delete") {
-                    perform(&mut *client, &register::delete(key), None)?;
-                    perform(&mut *client, &register::read(key), Some(Json::Null))?;
+                    client.check(&register::delete(key), None)?;
+                    client.check(&register::read(key), Some(Json::Null))?;
                 }
             }
         }
@@ -202,50 +205,20 @@ impl Trial {
         self.check_running()
     }
 
-    /// Performs the operations of a workload. As a run does, it waits for a system that is slow to accept its first write,
-    /// or that may show it late. Returns the client and the key with which they have succeeded.
-    fn try_workload(
-        &self,
+    /// Performs the operations of a workload. Returns the client and the key with which they have succeeded.
+    fn try_workload<'a>(
+        &'a self,
         source: &Source,
-        workload: &Workload,
+        workload: &'a Workload,
         mut key: usize,
-    ) -> Result<(Box<dyn Client>, usize), String> {
-        let deadline = Instant::now() + source.profile().recovery_timeout();
-        let may_lag = source.promised_model(workload).is_some_and(|model| model.allows_lag());
-        let mut client = self.client(NodeId(1), workload);
-        let mut position = 0;
-        let mut has_waited = false;
-        while let Some((operation, expected)) = (workload.trial)(key).into_iter().nth(position) {
-            let completion = client.perform(0, &operation);
-            let has_failed =
-                matches!(completion, Completion::NotExecuted(_) | Completion::Indeterminate(_));
-            let Err(why) = judge(&operation, completion, expected) else {
-                position += 1;
-                continue;
-            };
-            let is_client_wrong = self.mistakes.all().iter().any(|mistake| mistake.spoils_history);
-            if !(has_failed || may_lag) || is_client_wrong || Instant::now() >= deadline {
-                return Err(why);
-            }
-            if !std::mem::replace(&mut has_waited, true) {
-                report(&printable(format!("{why}; trying again")))?;
-            }
-            if has_failed {
-                client.reconnect().map_err(|error| error.to_string())?;
-                if !operation.written_keys().is_empty() {
-                    key += KEY_STEP;
-                    position = 0;
-                }
-            }
-            self.pause()?;
+    ) -> Result<(TrialClient<'a>, usize), String> {
+        let mut client = TrialClient::new(self, source, workload, NodeId(1));
+        client.check_all((workload.trial)(key))?;
+        if std::mem::take(&mut client.has_indeterminate_write) {
+            key += KEY_STEP;
+            client.check_all((workload.trial)(key))?;
         }
         Ok((client, key))
-    }
-
-    fn pause(&self) -> Result<(), String> {
-        thread::sleep(RETRY_PAUSE);
-        self.nodes.supervise(None).map_err(|error| error.to_string())?;
-        self.check_running()
     }
 
     /// Reports the field `digest` at each node. A failure does not end the trial.
@@ -296,21 +269,14 @@ impl Trial {
         let killed = Instant::now();
         self.nodes.kill(node);
         if has_spare && source.survives_minority() && workload.has_clients() {
-            let timeout = source.profile().recovery_timeout();
-            let mut client = self.client(node, workload);
             let write = (workload.final_write)(0, "3".to_string());
-            while let completion = client.perform(0, &write)
-                && !completion.is_ok()
-            {
-                if killed.elapsed() > timeout {
-                    return Err(printable(format!(
-                        "killed {name}: no write succeeded within {} s: {completion}; if the system needs this node, say so in `survives`. \
- If it was not able to fail over yet, let `ready` wait for that",
-                        timeout.as_secs()
-                    )));
-                }
-                client.reconnect().map_err(|error| error.to_string())?;
-                self.pause()?;
+            let completion = TrialClient::new(self, source, workload, node).perform(&write)?;
+            if !completion.is_ok() {
+                return Err(printable(format!(
+                    "killed {name}: no write succeeded within {} s: {completion}. If it was not able to fail over yet, let `ready` wait for that; \
+                     if the system needs this node, say so in `survives`, and no run will test its failover",
+                    killed.elapsed().min(source.profile().recovery_timeout()).as_secs()
+                )));
             }
             report(&format!("killed {name}: a write succeeded after {}", seconds(killed)))?;
         }
@@ -334,45 +300,6 @@ fn check_assertions(assertions: &Assertions) -> Result<(), String> {
     let mistake = assertions.finish().mistake;
     let failure = assertions.failed().map(|assertion| format!("assertion failed: {assertion}"));
     failure.or(mistake).map_or(Ok(()), |why| Err(printable(why)))
-}
-
-/// Performs an operation and prints the result. Fails if the result is not `expected`; `None` stands
-/// for any success.
-fn perform(
-    client: &mut dyn Client,
-    operation: &Operation,
-    expected: Option<Json>,
-) -> Result<(), String> {
-    judge(operation, client.perform(0, operation), expected)
-}
-
-fn judge(
-    operation: &Operation,
-    completion: Completion,
-    expected: Option<Json>,
-) -> Result<(), String> {
-    let key = operation.key_name();
-    let what = match operation.names() {
-        ("register", name @ ("read" | "delete")) => format!("{name} {key}"),
-        ("register", "write") => format!("write {key} {}", operation.argument),
-        ("register", _) => format!("cas {key} to {}", operation.argument[1]),
-        (_, function) => format!("{function} {}", operation.invoked()),
-    };
-    let completion = match completion {
-        Completion::Ok(result) => {
-            Completion::Ok((operation.workload.hooks.foreseeable)(operation, result))
-        }
-        failed => failed,
-    };
-    match (completion, expected.map(Completion::Ok)) {
-        (completion, None) if !completion.is_ok() => {
-            Err(format!("{what}: {completion}; expected: ok"))
-        }
-        (completion, Some(expected)) if completion != expected => {
-            Err(format!("{what}: {completion}; expected: {expected}"))
-        }
-        _ => report(&format!("{what}: ok")),
-    }
 }
 
 fn report(step: &str) -> Result<(), String> {
