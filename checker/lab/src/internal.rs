@@ -10,6 +10,7 @@ pub use crate::proxy::packet::Packet;
 pub use crate::proxy::power::PowerSwitch;
 pub use crate::proxy::traffic::MessageEvent;
 pub use crate::proxy::transport::Transport;
+pub use crate::sandbox::buffering::LINE_BUFFERED;
 pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::init::{ENDED_PROCESS, SDK_FILE_VARIABLE, is_crash};
 pub use crate::sandbox::jobs::Job;

@@ -22,6 +22,7 @@ use rustix::process::{
 use rustix::system::sethostname;
 use rustix::thread::UnshareFlags;
 
+use super::buffering::{LINE_BUFFERED, flush_each_line};
 use super::error::MaskedProc;
 use super::{enter_user_namespace, root, unshare};
 use crate::processes::{descendants, kill_descendants};
@@ -138,6 +139,10 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let mut shell = root::shell(&pair[1])?;
         shell.stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
+        if std::env::var_os(LINE_BUFFERED).is_some() {
+            let preload = std::env::var_os(PRELOAD).or(std::env::var_os("LD_PRELOAD"));
+            flush_each_line(&mut shell, preload, std::env::var_os(WITHOUT_NAMESPACES).is_none());
+        }
         shell.env_remove(OUTPUT_BYTES).env_remove(WITHOUT_NAMESPACES).env_remove(IS_JOB);
         if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
             // If the checker ends while a process is paused, Linux sends SIGHUP to its whole group.

@@ -37,6 +37,7 @@ use crate::budget::{Excess, Meter};
 use crate::disk::Disk;
 use crate::processes::{is_stopped, kill_descendants, processes_of};
 
+pub(crate) mod buffering;
 pub(crate) mod clock;
 mod deadlines;
 mod error;

@@ -287,7 +287,7 @@ impl System for Described {
         }
         let commands = commands.iter().map(|(name, run)| (*name, run.as_str()));
         let mut command = self.config.host(id).command(commands)?;
-        command.current_dir(self.config.data(id));
+        command.current_dir(self.config.data(id)).env(quorate_lab::internal::LINE_BUFFERED, "1");
         Ok(command)
     }
 
