@@ -9,6 +9,7 @@ use quorate_terminal::counted;
 use super::causes::cause_of_fact;
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
+use crate::nodes::most_frequent_trace;
 use crate::sandbox;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
@@ -76,6 +77,16 @@ impl Output<'_> {
         }
         reasons.extend(self.known_causes());
         reasons
+    }
+
+    /// The most frequent one, unless the run has passed, or its reasons already quote it as the end of a node.
+    pub fn stack_trace(&self) -> Option<String> {
+        if self.outcome.verdict == Verdict::Valid || self.outcome.is_accepted() {
+            return None;
+        }
+        let trace = most_frequent_trace(&self.dir.nodes(), &self.plan.ids())?;
+        let exits = self.record.facts().filter(|fact| matches!(fact, Fact::NodeExited { .. }));
+        (trace.count > exits.count()).then(|| trace.to_string())
     }
 
     /// A store that reads locally fails each seed, which hides its other bugs.

@@ -97,7 +97,10 @@ impl Output<'_> {
     }
 
     fn write_reasons(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
-        for reason in self.reasons().iter().map(String::as_str).chain(self.overload()) {
+        let stack_trace = self.stack_trace();
+        for reason in
+            self.reasons().iter().chain(&stack_trace).map(String::as_str).chain(self.overload())
+        {
             let mut lines = reason.lines().map(printable);
             writeln!(out, "{}", folded(&format!("  {}", lines.next().unwrap_or_default()), 4))?;
             lines.try_for_each(|line| writeln!(out, "    {line}"))?;

@@ -142,7 +142,7 @@ fn by_words<'a>(entries: &[Entry<'a>], at: usize) -> (Sign, Vec<Line<'a>>) {
 }
 
 /// The error of the stack trace that ends with this entry, if one does.
-fn of_trace<'a>(entries: &[Entry<'a>], at: usize) -> Option<Vec<Line<'a>>> {
+pub(super) fn of_trace<'a>(entries: &[Entry<'a>], at: usize) -> Option<Vec<Line<'a>>> {
     let entry = &entries[at];
     if let Some(lines) = indented_error(entry) {
         return Some(lines);

@@ -87,7 +87,7 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-fn read_end(path: &Path, start: u64) -> io::Result<Vec<u8>> {
+pub(super) fn read_end(path: &Path, start: u64) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let size_bytes = file.metadata()?.len();
     file.seek(SeekFrom::Start(size_bytes.saturating_sub(SEARCHED_BYTES).max(start)))?;
@@ -148,7 +148,7 @@ pub fn error_in_tail(tail: &str, has_exit_code: bool) -> Option<String> {
     Some(Vec::from_iter(words).join(" "))
 }
 
-fn escape(line: &str) -> String {
+pub(super) fn escape(line: &str) -> String {
     let mut escaped = String::new();
     for character in line.chars().take(LINE_CHARS_MAX) {
         if character == '\t' {

@@ -47,6 +47,7 @@ mod hosts;
 mod lifecycle;
 mod log_entries;
 mod logs;
+mod stack_traces;
 mod starts;
 mod state;
 pub mod subject;
@@ -71,6 +72,7 @@ pub use lifecycle::RestartPolicy;
 #[doc(hidden)]
 pub use logs::{error_in_tail, tail_of_log};
 pub use quorate_lab::clocks;
+pub use stack_traces::{StackTrace, most_frequent_trace};
 use state::NodeState;
 pub use supervisor::Health;
 pub use system::{Digest, Messages, NotReady, Replica, Status, StatusReader, System, Traffic};

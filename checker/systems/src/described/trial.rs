@@ -78,7 +78,9 @@ pub fn try_description(source: &Source, without_sandbox: bool) -> Result<(), Tri
             nodes.collect_assertions(assertions.clone());
             let trial = Trial { nodes, config, mistakes, _proxy: proxy };
             let tried = trial.start(source).and_then(|()| trial.run(source));
-            check_assertions(&assertions).and(trial.explain(tried))
+            check_assertions(&assertions)
+                .and(trial.explain(tried))
+                .map_err(|why| trial.with_stack_trace(why))
         }
         Err(error @ (nodes::Error::Sandbox(_) | nodes::Error::Socket(_))) => {
             return Err(TrialError::Machine(error.to_string()));
@@ -134,6 +136,16 @@ impl Trial {
             return lines.iter().try_for_each(|line| report(line));
         }
         Err(lines.join("\n  "))
+    }
+
+    fn with_stack_trace(&self, why: String) -> String {
+        match nodes::most_frequent_trace(&self.config.dir, &self.nodes.ids()) {
+            // The error quotes the end of a node.
+            Some(trace) if trace.count > self.nodes.ended().len() => {
+                format!("{why}\n  {}", trace.to_string().replace('\n', "\n    "))
+            }
+            _ => why,
+        }
     }
 
     /// Fails if a node has ended.
