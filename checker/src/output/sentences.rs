@@ -60,7 +60,13 @@ impl Output<'_> {
                     .map(|name| format!(", probably {name}"))
                     .unwrap_or_default();
                 let role = self.policy.roles.suffix(&[*node]);
-                if self.record.has(&Fact::SupervisedExit { node: *node, exit: *exit }) {
+                if self.record.has(&Fact::ExitUnexplained { node: *node }) {
+                    return format!(
+                        "node {node}{role} ended without a fault, which `restart` does not excuse: {status}{signal}; {why}"
+                    );
+                }
+                let is_same_exit = |other: &Fact| matches!(other, Fact::SupervisedExit { node: id, exit: earlier, .. } if id == node && earlier == exit);
+                if self.record.facts().any(is_same_exit) {
                     return format!(
                         "node {node}{role} is in a crash loop: it still exits after {timeout_s} s without a fault: {status}{signal}; {why}"
                     );

@@ -19,6 +19,9 @@ use crate::verdict::record::{CommandRecord, Fact, InjectedFault};
 /// Shorter outages are not worth a line.
 const OUTAGE_NS_MIN: u64 = 1_000_000_000;
 
+/// The most quoted causes of the exits of one node.
+const EXIT_MESSAGES_MAX: usize = 3;
+
 impl Output<'_> {
     /// The lines with the verdict and the commands to repeat the run.
     pub fn headline(&self, checked: &CheckedFile<'_>) -> String {
@@ -226,6 +229,15 @@ impl Output<'_> {
                 self.name_of(node),
                 counted(count, "time")
             )?;
+            let messages = self.record.facts().filter_map(|fact| match fact {
+                Fact::SupervisedExit { node: id, fatal_message, .. } if *id == node => {
+                    fatal_message.as_ref()
+                }
+                _ => None,
+            });
+            for message in BTreeSet::from_iter(messages).into_iter().take(EXIT_MESSAGES_MAX) {
+                writeln!(out, "    its log said: {:.200}", printable(message).to_string())?;
+            }
         }
         if let Some(last) = &self.plan.final_crash
             && self.record.load.faults.len() == self.record.load.steps.len()

@@ -1,12 +1,16 @@
 //! Collects the facts of a run from all its threads.
 
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use quorate_lab::internal::lock::lock;
 
 use crate::load::Recorder;
-use crate::nodes::{Exit, NodeEvent};
+use crate::nodes::{Exit, NodeEvent, error_in_tail};
 use crate::verdict::record::{Event, Fact};
+
+/// A node without clients may still be starting for this long after the load has begun.
+const START_TIME: Duration = Duration::from_secs(5);
 
 /// The facts so far. Clones share them.
 #[derive(Clone)]
@@ -55,8 +59,28 @@ impl Facts {
         lock(&self.events).clone()
     }
 
+    /// Whether a node may give up now: it has served no client yet, or a recent fault may have taken what it needs.
+    fn explain_exit(&self, node: u16, recovery_timeout: Duration) -> bool {
+        // A node may notice a fault only after a timeout of its own.
+        let is_recent = |time: Instant| time.elapsed() < 2 * recovery_timeout;
+        let started = self.recorder.started();
+        let (_, calm_since) = self.recorder.latest();
+        let restart_ns = self.latest_ns(|fact| {
+            matches!(
+                fact,
+                Fact::FinalRestart(_) | Fact::NodeExited { .. } | Fact::NodeUnresponsive { .. }
+            )
+        });
+        let has_served =
+            self.recorder.availability().nodes.get(&node).is_some_and(|service| service.served > 0);
+
+        (!has_served && started.elapsed() < START_TIME)
+            || calm_since.is_none_or(|time| time > started && is_recent(time))
+            || restart_ns.is_some_and(|time_ns| is_recent(started + Duration::from_nanos(time_ns)))
+    }
+
     /// Records an event of the nodes: a note in the history, and any other as a fact.
-    pub fn add_node_event(&self, event: NodeEvent) {
+    pub fn add_node_event(&self, event: NodeEvent, recovery_timeout: Duration) {
         match event {
             NodeEvent::Note(sentence) => self.recorder.note(&sentence),
             NodeEvent::DiskFailed(id, cause) => self.add(Fact::DiskFailed { node: id.0, cause }),
@@ -68,10 +92,15 @@ impl Facts {
                     log_tail: String::new(),
                 });
             }
-            NodeEvent::SupervisedExit(id, status) => {
+            NodeEvent::SupervisedExit(id, status, log_tail) => {
                 self.recorder
                     .note(&format!("{id} has ended with {status}; its supervisor starts it again"));
-                self.add(Fact::SupervisedExit { node: id.0, exit: Exit(status) });
+                let fatal_message = error_in_tail(&log_tail, !status.success());
+                self.add(Fact::SupervisedExit { node: id.0, exit: Exit(status), fatal_message });
+                if !status.success() && !self.explain_exit(id.0, recovery_timeout) {
+                    self.add_once(Fact::ExitUnexplained { node: id.0 });
+                    self.add(Fact::NodeExited { node: id.0, exit: Exit(status), log_tail });
+                }
             }
             NodeEvent::Unresponsive(id) => self.add(Fact::NodeUnresponsive { node: id.0 }),
             NodeEvent::GivenUp(id, cause) => self.add(Fact::NodeGivenUp { node: id.0, cause }),

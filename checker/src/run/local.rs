@@ -85,7 +85,9 @@ pub(super) fn perform(
         facts.add_at(0, Fact::ClusterOfUser);
     }
     let listener = facts.clone();
-    nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
+    nodes.set_listener(Box::new(move |event| {
+        listener.add_node_event(event, policy.recovery_timeout)
+    }));
     let log = dir.nodes().join(COMMANDS_LOG);
     let commands = CommandRunner::new(plan, nodes, &recorder, &facts, assertions, log);
     let is_printed = options.narrates && plan.has_written_schedule;

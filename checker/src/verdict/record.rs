@@ -132,6 +132,12 @@ pub(crate) enum Fact {
         node: u16,
         #[serde(flatten)]
         exit: Exit,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        fatal_message: Option<String>,
+    },
+    /// Its supervisor has restarted a node whose exit neither its first start nor a fault explains.
+    ExitUnexplained {
+        node: u16,
     },
     /// A node did not serve after a failure of its disk, and was restarted.
     NodeUnresponsive {

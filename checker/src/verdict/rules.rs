@@ -197,6 +197,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
 
         Fact::ClusterOfUser
         | Fact::SupervisedExit { .. }
+        | Fact::ExitUnexplained { .. }
         | Fact::ElementsAwaited { .. }
         | Fact::DiskFailed { .. }
         | Fact::DiskRecovered { .. }
