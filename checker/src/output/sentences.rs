@@ -1,5 +1,7 @@
 //! The sentence for each finding.
 
+use quorate_systems::described::EARLIER_DATA_ADVICE;
+
 use super::excerpts::{QUOTED_CHARS_MAX, on_clock_of_history};
 use super::{Output, seconds};
 use crate::described::COMMANDS_LOG;
@@ -175,6 +177,10 @@ impl Output<'_> {
                 "no {function} operation succeeded within {timeout_s} s without faults, so no further \
                  fault was injected"
             ),
+            Fact::EarlierData => EARLIER_DATA_ADVICE.to_string(),
+            Fact::DataElsewhere => String::from(
+                "no power loss could reach the data: it survived a reset of the nodes' disks; let the nodes keep their files in their working directories",
+            ),
             Fact::ClientUnreliable => String::from(
                 "the client may have recorded wrong results, so the history proves nothing about the \
                  system, with or without violations: correct the client first",
@@ -211,6 +217,7 @@ impl Output<'_> {
             Fact::ProtocolError { error: text }
             | Fact::AssertionUnreadable { error: text }
             | Fact::BudgetExceeded { what: text }
+            | Fact::SeveralLeaders { what: text }
             | Fact::ReplicasDiffer { detail: text }
             | Fact::ReplicasLag { detail: text } => text.clone(),
             _ => finding.rule.condition.to_string(),

@@ -10,6 +10,7 @@ use quorate_lab::internal::budget::Meter;
 use super::alarms::{self, Alarms};
 use super::assertions::add_to_record;
 use super::context::RunContext;
+use super::data_location::FirstFiles;
 use super::facts::Facts;
 use super::narrator::Narrator;
 use super::observer::{Leaders, Observer};
@@ -71,6 +72,9 @@ pub(super) fn perform(
         return record_failed_start(error, assertions, dir).map(|record| (record, cluster));
     }
 
+    let single_leader =
+        plan.system.as_ref().map_or(Ok(()), |system| system.check_single_leader(nodes));
+
     let history = dir.history();
     let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
     quorate_scheduler::guest::mark_origin();
@@ -83,6 +87,9 @@ pub(super) fn perform(
     let facts = Facts::new(recorder.clone());
     if policy.has_outside_faults {
         facts.add_at(0, Fact::ClusterOfUser);
+    }
+    if let Err(what) = single_leader {
+        facts.add_at(0, Fact::SeveralLeaders { what });
     }
     let listener = facts.clone();
     nodes.set_listener(Box::new(move |event| {
@@ -117,6 +124,7 @@ pub(super) fn perform(
         has_failure: &AtomicBool::new(false),
     };
 
+    let first_files = FirstFiles::save(&context);
     let mut record = RunRecord::default();
     let tested =
         budgets::enforce(meter, assertions, nodes, || test(&context, dir, interrupts, &mut record));
@@ -138,6 +146,14 @@ pub(super) fn perform(
         stdio::print_error(format_args!("checker: a copy of a disk cannot be tested: {error}"));
         None
     });
+    match first_files.map(|files| files.is_data_elsewhere(&context, dir, interrupts)) {
+        Some(Ok(true)) => record.add_at_end(Fact::DataElsewhere),
+        Some(Err(error)) => record.add_at_end(Fact::CheckerFailed {
+            part: CheckerPart::FinalChecks,
+            error: error.to_string(),
+        }),
+        Some(Ok(false)) | None => {}
+    }
     drop(commands);
     Ok((record, Cluster { copies, ..cluster }))
 }
@@ -254,6 +270,9 @@ fn test(
 fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     let RunContext { nodes, recorder, facts, .. } = context;
     seccomp::record_inexact_faults(context);
+    if recorder.has_earlier_data() {
+        facts.add_at(0, Fact::EarlierData);
+    }
     if context.has_unreliable_client() {
         facts.add_at(0, Fact::ClientUnreliable);
     }

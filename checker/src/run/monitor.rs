@@ -107,7 +107,7 @@ fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Opt
         return None;
     }
     let sentence = early_check.poll(context.recorder)?;
-    (!context.has_unreliable_client()).then_some(sentence)
+    (!context.has_unreliable_client() && !context.recorder.has_earlier_data()).then_some(sentence)
 }
 
 fn must_end(context: &RunContext<'_>) -> bool {
@@ -124,6 +124,7 @@ fn must_end(context: &RunContext<'_>) -> bool {
         || context.has_final_exit()
         || !nodes.given_up().is_empty()
         || recorder.has_failed()
+        || recorder.has_earlier_data()
 }
 
 /// Some fault is active during a whole storm, so that gets only one failover time after its violation.

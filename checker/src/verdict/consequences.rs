@@ -50,7 +50,10 @@ fn is_over_budget(finding: &Finding) -> bool {
 fn has_ended_run(finding: &Finding) -> bool {
     finding.rule == UNPROVEN
         || finding.fact().is_some_and(Fact::is_of_unfinished_command)
-        || matches!(finding.fact(), Some(Fact::StartFailed { .. } | Fact::NodeGivenUp { .. }))
+        || matches!(
+            finding.fact(),
+            Some(Fact::EarlierData | Fact::StartFailed { .. } | Fact::NodeGivenUp { .. })
+        )
 }
 
 fn has_ended_final_checks(finding: &Finding) -> bool {

@@ -215,6 +215,15 @@ pub(crate) enum Fact {
         what: String,
     },
 
+    // The description.
+    SeveralLeaders {
+        what: String,
+    },
+    /// The load has read a value of an earlier run.
+    EarlierData,
+    /// The final write still showed after the disks got back their first files.
+    DataElsewhere,
+
     // The checks of the user.
     /// `reporter`: the program, as in `n2`. `details`: JSON, or empty.
     AssertionFailed {

@@ -79,6 +79,8 @@ rules! {
     CLIENT_FAILED, "client-failed", Vacuous,
         "the client recorded wrong results, lacks a final operation, or caused the failures \
          itself";
+    DESCRIPTION_WRONG, "description-wrong", Vacuous,
+        "several nodes claimed to lead before any fault, or the nodes keep their data outside their directories";
     ASSERTION_UNREADABLE, "assertion-unreadable", Vacuous,
         "a line of assertions is malformed, too long, cut off, buffered or in another file, and so \
          may hide a failure";
@@ -146,6 +148,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,
+        Fact::SeveralLeaders { .. } | Fact::EarlierData | Fact::DataElsewhere => DESCRIPTION_WRONG,
         Fact::NodeSilent { .. }
         | Fact::WritesStalled { .. }
         | Fact::LinksCongested { .. }

@@ -23,7 +23,7 @@ pub(crate) struct Waiver {
 }
 
 /// The first one that applies to a finding is used.
-pub(super) static ALL: [Waiver; 9] = [
+pub(super) static ALL: [Waiver; 10] = [
     Waiver {
         name: "disk-failure",
         rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
@@ -58,6 +58,13 @@ pub(super) static ALL: [Waiver; 9] = [
                 finding.rule == VIOLATION || matches!(finding.fact(), Some(Fact::ReplicaStale(_)));
             rests_on_client && *fact == Fact::ClientUnreliable
         },
+        ends: never,
+    },
+    Waiver {
+        name: "earlier-data",
+        rules: None,
+        verdict: Some(Verdict::Vacuous),
+        starts: |fact, _| matches!(fact, Fact::EarlierData),
         ends: never,
     },
     Waiver {

@@ -42,7 +42,8 @@ pub use write_count::WriteCount;
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{
-    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, Recorder,
+    AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FINAL_VALUE_PREFIX,
+    Recorder,
 };
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.

@@ -47,6 +47,11 @@ pub const FINAL_READERS: u64 = 1_000_000_000;
 /// others.
 pub const CONTRADICTION_READERS: u64 = 2_000_000_000;
 
+/// The start of the values of the final writes. In the load, such a value comes from an earlier run.
+pub const FINAL_VALUE_PREFIX: &str = "final.";
+/// The results of this many operations are searched for one.
+const FIRST_OPERATIONS: u64 = 500;
+
 struct Records {
     out: BufWriter<File>,
     /// The number of events.
@@ -79,6 +84,7 @@ struct Records {
     /// Present if reads of registers may be stale.
     last_writes: Option<LastWrites>,
     is_load_paused: bool,
+    has_earlier_data: bool,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
@@ -96,6 +102,7 @@ impl Recorder {
             index: Arc::default(),
             may_lag: false,
             is_load_paused: false,
+            has_earlier_data: false,
             additions: Additions::default(),
             last_writes: None,
             nodes: BTreeMap::new(),
@@ -288,6 +295,11 @@ impl Recorder {
         self.records().may_lag = true;
     }
 
+    /// Whether the load has read a value of an earlier run.
+    pub fn has_earlier_data(&self) -> bool {
+        self.records().has_earlier_data
+    }
+
     /// Keeps the last write to each register from now on.
     pub fn keep_last_writes(&self) {
         self.records().last_writes = Some(LastWrites::default());
@@ -394,6 +406,9 @@ impl Recorder {
         }
 
         let Completion::Ok(result) = completion else { return };
+        if process < BACKGROUND_PROCESSES && records.totals.invoked < FIRST_OPERATIONS {
+            records.has_earlier_data |= result.to_string().contains(FINAL_VALUE_PREFIX);
+        }
         if is_write {
             records.write_succeeded(time);
             records.written_bytes += operation.argument.to_string().len() as u64;

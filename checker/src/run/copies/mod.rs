@@ -4,7 +4,7 @@
 //! This runs in the sandbox and the virtual time of the seed, but after its record has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::time::Duration;
 
@@ -14,10 +14,11 @@ use quorate_scheduler::guest;
 use serde::{Deserialize, Serialize};
 
 use super::context::RunContext;
+use super::final_files::{DiskStates, FinalFiles};
 use crate::faults::Kind;
 use crate::faults::kinds::kill::KILL;
 use crate::interrupts::Interrupts;
-use crate::nodes::{self, Exit, LoneStart};
+use crate::nodes::{Exit, LoneStart};
 use crate::plan::FinalCrash;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;
@@ -95,7 +96,7 @@ struct Tester<'a> {
     /// Present if a node must return all acknowledged writes on its own.
     reads: Option<Reads<'a>>,
     /// The files with which the seed has ended.
-    final_states: BTreeMap<NodeId, DiskState>,
+    final_states: &'a DiskStates,
     /// The nodes that were started on those files, as a control.
     controlled_nodes: BTreeSet<NodeId>,
 }
@@ -119,24 +120,14 @@ pub(super) fn test(
         return Ok(None);
     }
 
-    nodes.set_listener(Box::new(drop));
-    let mut final_states = BTreeMap::new();
-    let mut logs = Vec::new();
-    for id in nodes.ids() {
-        nodes.discard_process(id);
-        final_states.extend(nodes.disk(id).map(|disk| (id, disk.save())));
-        let log = File::options().write(true).open(nodes::log(&dir.nodes(), id))?;
-        logs.push((log.metadata()?.len(), log));
-    }
-    let restore_logs = || logs.iter().try_for_each(|(size_bytes, log)| log.set_len(*size_bytes));
-
+    let final_files = FinalFiles::end_nodes(nodes, dir)?;
     let reads = Reads::of(context)?;
     let mut tester = Tester {
         context,
         request,
         report: CopyReport::default(),
         reads,
-        final_states,
+        final_states: &final_files.disks,
         controlled_nodes: BTreeSet::new(),
     };
     let mut candidates = Candidates::take(context);
@@ -149,13 +140,11 @@ pub(super) fn test(
             nodes.discard_process(id);
             tester.omit(id, error.to_string());
         }
-        restore_logs()?;
+        final_files.restore_logs()?;
         tester.report.time = guest::real_time() - seed_time;
     }
 
-    for (id, state) in &tester.final_states {
-        nodes.disk(*id).expect("the state is from it").restore(state)?;
-    }
+    final_files.restore(nodes)?;
     Ok(Some(tester.report))
 }
 

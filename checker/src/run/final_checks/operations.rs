@@ -7,6 +7,7 @@ use quorate_client::wire::NodeId;
 use super::FinalChecks;
 use super::client::FinalClient;
 use crate::error::Error;
+use crate::load::FINAL_VALUE_PREFIX;
 use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
 use crate::workloads::{Operation, Origin};
@@ -128,8 +129,8 @@ fn write_key(
     }
     let final_write = checks.context.plan.workload.final_write;
     let write = || match checks.next_value() {
-        0 => final_write(key, format!("final.{key}")),
-        number => final_write(key, format!("final.{key}.{number}")),
+        0 => final_write(key, format!("{FINAL_VALUE_PREFIX}{key}")),
+        number => final_write(key, format!("{FINAL_VALUE_PREFIX}{key}.{number}")),
     };
 
     let completion = client.perform(write)?;

@@ -40,6 +40,8 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::CommandFailed { error: text() }, Vacuous),
         (Fact::FunctionStalled { function: text() }, Vacuous),
         (Fact::ClientUnreliable, Vacuous),
+        (Fact::SeveralLeaders { what: text() }, Vacuous),
+        (Fact::DataElsewhere, Vacuous),
         (Fact::ReplicaStale(Default::default()), Crashed),
         (Fact::WriteLost(Default::default()), Invalid),
         (Fact::FinalChecksInterrupted, Vacuous),

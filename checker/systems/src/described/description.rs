@@ -250,6 +250,12 @@ impl Source {
         name.and_then(|name| name.to_str()).unwrap_or("system")
     }
 
+    /// Whether the description comes with the checker.
+    #[doc(hidden)]
+    pub fn is_built_in(&self) -> bool {
+        catalogue::find(&self.name).is_some()
+    }
+
     pub(super) fn here(&self) -> &str {
         self.here.to_str().unwrap_or_default()
     }

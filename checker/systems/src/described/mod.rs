@@ -36,6 +36,7 @@ mod description;
 mod digest;
 mod documented;
 mod hosts;
+mod leaders;
 mod limits;
 mod needs;
 mod new;
@@ -70,6 +71,8 @@ pub use documented::Documented;
 pub use new::write_new;
 #[doc(hidden)]
 pub use portable::{Omission, READABLE_BY_ALL, Selection};
+#[doc(hidden)]
+pub use readiness::EARLIER_DATA_ADVICE;
 use readiness::Readiness;
 pub(crate) use running::RunningDescribed;
 use template::Names;

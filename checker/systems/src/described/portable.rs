@@ -36,7 +36,7 @@ impl Source {
             let name = normalized(path.strip_prefix(&self.here).unwrap_or(path));
             requested.push(name.filter(|name| self.text_of(name).is_some()).ok_or(path)?);
         }
-        if catalogue::find(&self.name).is_some() {
+        if self.is_built_in() {
             requested.extend(self.companions.keys().cloned());
         }
 
@@ -160,7 +160,7 @@ impl Source {
 
     /// Whether the files are in `companions`, as for a built-in description and in a bundle.
     fn has_files_inside(&self) -> bool {
-        !self.companions.is_empty() || catalogue::find(&self.name).is_some()
+        !self.companions.is_empty() || self.is_built_in()
     }
 
     fn has_file(&self, name: &str) -> bool {

@@ -6,19 +6,25 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
 
 use super::commands::{Failure, Hook};
 use super::description::ClientName;
 use super::{COMMAND_PAUSE, Config, STATUS_TIMEOUT};
 use crate::clients::program::{Program, State};
 use crate::nodes::NotReady;
-use crate::workloads::Completion;
+use crate::text::printable;
+use crate::workloads::register::{self, REGISTER};
+use crate::workloads::{Completion, Operation};
 
 /// How long a new node may take for its first operation. A client program must also start.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Number of consecutive failures after which a client program counts as broken.
 const CLIENT_TRIES: u32 = 3;
+
+/// What to do about a key that has a value before its first write.
+pub const EARLIER_DATA_ADVICE: &str = "the nodes have data of an earlier run; delete it, and let them keep their files in their working directories";
 
 /// The progress of a system towards serving clients.
 #[derive(Default)]
@@ -110,7 +116,9 @@ impl Readiness {
         let read = config.probe();
         if !matches!(config.description.client, ClientName::Program(_)) {
             let connected = config.connect(timeout, Arc::default())(id);
-            let completion = connected.map_err(|error| error.to_string())?.perform(0, &read);
+            let mut connection = connected.map_err(|error| error.to_string())?;
+            let completion = connection.perform(0, &read);
+            self.check_empty(config, &completion, |read| connection.perform(0, read))?;
             let read = succeeded(completion);
             self.has_client_read |= read.is_ok();
             return read.map_err(|why| self.failed_read(&why, true));
@@ -119,7 +127,9 @@ impl Readiness {
         // A client need not cope with a node that is starting, so these mistakes are not reported.
         let program = Program::start(&launch, timeout, Arc::default());
         let mut program = program.map_err(|error| error.to_string())?;
-        let Err(why) = succeeded(program.perform(0, &read)) else {
+        let completion = program.perform(0, &read);
+        self.check_empty(config, &completion, |read| program.perform(0, read))?;
+        let Err(why) = succeeded(completion) else {
             (self.client_failures, self.has_client_read) = (0, true);
             return Ok(());
         };
@@ -152,12 +162,45 @@ impl Readiness {
         Err(self.failed_read(&why, program.state() == State::Ready))
     }
 
+    /// Fails if new nodes already have a register of the load. `probe`: the read of a key that no run writes.
+    fn check_empty(
+        &self,
+        config: &Config,
+        probe: &Completion,
+        perform: impl FnOnce(&Operation) -> Completion,
+    ) -> Result<(), NotReady> {
+        if self.has_served
+            || config.running.is_some()
+            || config.workload != REGISTER.name
+            || *probe != Completion::DONE
+        {
+            return Ok(());
+        }
+        let read = register::read(0);
+        match perform(&read) {
+            Completion::Ok(value) if value.as_str().is_some_and(is_written_by_checker) => {
+                Err(NotReady::Ever(printable(format!(
+                    "{}: {} is {:.40} before any write, so {EARLIER_DATA_ADVICE}",
+                    config.name,
+                    read.key_name(),
+                    value.to_string()
+                ))))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// `is_reply`: whether the client has worked, so that the node may have refused it.
     fn failed_read(&self, why: &str, is_reply: bool) -> NotReady {
         let advice = "; if followers refuse clients, add `only_leader_serves = true`";
         let may_follow = self.has_client_read && !self.has_served && is_reply;
         format!("a read failed: {why}{}", if may_follow { advice } else { "" }).into()
     }
+}
+
+/// Any other value is an invention of the system, which a run reports.
+fn is_written_by_checker(value: &str) -> bool {
+    value.starts_with(FINAL_VALUE_PREFIX) || value.starts_with(char::is_numeric)
 }
 
 fn succeeded(completion: Completion) -> Result<(), String> {

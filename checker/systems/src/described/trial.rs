@@ -20,7 +20,7 @@ use crate::stdio;
 use crate::subject::{Site, Subject};
 use crate::text::printable;
 use crate::workloads::register::{self, REGISTER};
-use crate::workloads::{Completion, Operation, Workload};
+use crate::workloads::{Completion, Workload};
 
 mod client;
 
@@ -196,6 +196,7 @@ impl Trial {
             }
         }
         self.read_digests()?;
+        source.check_single_leader(&self.nodes)?;
         let leader = self.nodes.leader(0);
         match leader {
             Some(leader) => report(&format!("n{} leads", leader.0))?,
