@@ -20,6 +20,7 @@ mod jobs;
 mod journal;
 mod junit;
 mod merge;
+mod moved_crashes;
 mod named_files;
 mod orders;
 mod progress;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use quorate_terminal::counted;
 
 use super::execute::{FinishedRun, execute};
+use super::moved_crashes;
 use crate::error::Error;
 use crate::plan::{Derived, Plan, Purpose};
 use crate::run::{RunOptions, deterministic};
@@ -15,6 +16,8 @@ use crate::verdict::Verdict;
 
 /// A bug that shows in a quarter of all orders escapes this many in 1 of 18 replays.
 const FURTHER_ORDERS: u64 = 10;
+
+const NEW_FINDING: &str = "a new finding, with another cause than the original run";
 
 /// The runs of one set of faults with several orders.
 #[derive(Default)]
@@ -30,6 +33,17 @@ struct Tries {
 /// orders, and returns the first one with a finding in its place.
 pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
     let mut replay = execute(plan.clone(), options)?;
+    if has_same_cause(plan, &replay) == Some(false) {
+        replay.headline += &format!("  {NEW_FINDING}\n");
+    }
+    let is_of_finding =
+        || plan.purpose == Purpose::Regression || change_since_finding(plan).is_some();
+    if replay.results.exit_code == 0
+        && is_of_finding()
+        && let Some(found) = moved_crashes::test(plan, &replay, options)?
+    {
+        return replace(plan, replay, found, "the crash is now at another call", options);
+    }
     if replay.results.exit_code != 0 || plan.campaign.is_some() {
         return Ok(replay);
     }
@@ -45,14 +59,12 @@ pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<F
         |results| results.verdict.is_accusation() && !results.is_accepted(),
         options,
     )?;
-    if let Some(mut found) = tries.found {
-        found.dir.make_latest(&options.store).map_err(Error::io("the store"))?;
-        replay.dir.remove().map_err(Error::io("the store"))?;
-        found.headline += &format!(
-            "  not repaired: {change}; the first order of threads was valid, but order {} is not\n",
+    if let Some(found) = tries.found {
+        let difference = format!(
+            "{change}; the first order of threads was valid, but order {} is not",
             tries.others + 2
         );
-        return Ok(found);
+        return replace(plan, replay, found, &difference, options);
     }
     replay.headline += &format!(
         "  no finding in {} of threads, of which {} valid; {change}. To try more, name the system, and add --seeds or --for\n",
@@ -60,6 +72,37 @@ pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<F
         tries.valid + 1
     );
     Ok(replay)
+}
+
+/// Returns `found` in place of a replay that has passed.
+fn replace(
+    plan: &Plan,
+    replay: FinishedRun,
+    mut found: FinishedRun,
+    difference: &str,
+    options: &RunOptions,
+) -> Result<FinishedRun, Error> {
+    if options.is_latest {
+        found.dir.make_latest(&options.store).map_err(Error::io("the store"))?;
+    }
+    replay.dir.remove().map_err(Error::io("the store"))?;
+    let result = match has_same_cause(plan, &found) {
+        Some(true) => "not repaired",
+        Some(false) => NEW_FINDING,
+        None => {
+            "not repaired, or a new finding (keep results.json beside test.json to compare the causes)"
+        }
+    };
+    found.headline += &format!("  {result}: {difference}\n");
+    Ok(found)
+}
+
+/// `None` unless both a run and its original are known to have findings.
+fn has_same_cause(plan: &Plan, run: &FinishedRun) -> Option<bool> {
+    let causes = run.results.causes_of_findings();
+    let original = &plan.original.causes;
+    (!causes.is_empty() && !original.is_empty())
+        .then(|| causes.iter().any(|cause| original.contains(cause)))
 }
 
 /// Of a deterministic plan that comes from a finding: its verdict, and what differs now, in words.
@@ -108,7 +151,7 @@ fn try_orders(
     is_wanted: impl Fn(&Results) -> bool,
     options: &RunOptions,
 ) -> Result<Tries, Error> {
-    let options = &RunOptions { is_latest: false, stop_at: None, trace: None, ..options.clone() };
+    let options = &options.for_further_run();
     let mut tries = Tries::default();
     for step in steps {
         let run = execute(plan.derive(Derived::Reordered { order: step }), options)?;

@@ -244,7 +244,7 @@ impl Output<'_> {
         {
             writeln!(
                 out,
-                "  no final crash: {} did not make call {} of the class {:?}; to test its other calls, search again",
+                "  no final crash: {} did not make call {} of the class {:?}",
                 last.node(),
                 last.call.number,
                 last.call.class

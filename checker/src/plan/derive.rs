@@ -27,6 +27,9 @@ pub(crate) enum Derived<'a> {
     Try {
         order: u64,
     },
+    /// The same load and faults without the calls of a finding: with copies of the disks, or with faults at the
+    /// calls that have the fewest hits in these counts.
+    OtherCalls(Option<&'a CrashPoints>),
     /// The same run until this crash.
     Confirmation(FinalCrash),
     Survey,
@@ -55,6 +58,15 @@ impl Plan {
                 plan.stop_at_first = plan.deterministic.is_none();
                 plan.original.namesake = None;
                 plan.reorder(order);
+            }
+            Derived::OtherCalls(earlier) => {
+                plan.purpose = Purpose::Regression;
+                plan.original.repeats = None;
+                plan.final_crash = None;
+                if let Some(earlier) = earlier {
+                    plan.crash_selection.repeated = None;
+                    plan.crash_selection.earlier.clone_from(earlier);
+                }
             }
             Derived::Confirmation(crash) => {
                 plan.final_crash = Some(crash);
@@ -100,7 +112,8 @@ impl Plan {
         self.stop_at_first = test.stop_at_first;
         self.system_version = None;
         self.campaign = None;
-        self.original = OriginalRun::default();
+        let OriginalRun { causes, hits, .. } = std::mem::take(&mut self.original);
+        self.original = OriginalRun { causes, hits, ..OriginalRun::default() };
     }
 
     fn reorder(&mut self, order: u64) {
@@ -108,13 +121,11 @@ impl Plan {
             mode.order = mode.order.wrapping_add(order);
             self.original.repeats = None;
         }
-        // Another order may have fewer calls of that class, and another build other calls before them.
-        if let Some(crash) = &mut self.final_crash {
-            match order % 3 {
-                0 => {}
-                1 => crash.call.number = 1,
-                _ => crash.call = crash.call.without_context(),
-            }
+        // Another order may have fewer calls of that class.
+        if let Some(crash) = &mut self.final_crash
+            && !order.is_multiple_of(2)
+        {
+            crash.call.number = 1;
         }
     }
 }

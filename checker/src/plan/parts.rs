@@ -24,6 +24,9 @@ pub struct OriginalRun {
     /// Of a finding: the file in the present checkout that the user evidently means, although the replay
     /// tests another.
     pub namesake: Option<PathBuf>,
+    /// If its results were kept: the causes of its findings, and the calls that its faults have hit.
+    pub causes: Vec<String>,
+    pub hits: Vec<crate::nodes::CrashHit>,
     /// Start times of its operations, by client, in nanoseconds since its start.
     pub starts: Arc<[Vec<u64>]>,
 }

@@ -97,6 +97,7 @@ impl Replay {
             plan.budgets = Some(budgets::of(&plan, &self.budgets, machine.memory_bytes));
             return Ok(Planned { plan, remarks });
         }
+        read_results(&mut plan, &self.dir);
         let selected = super::select_faults(plan, &machine)?;
         remarks.extend(selected.remarks);
         Ok(Planned { plan: super::complete(selected.plan, &self.budgets, &machine), remarks })
@@ -109,7 +110,15 @@ pub(crate) fn read_finding(dir: &Path) -> Result<Plan, storage::Error> {
     if plan.deterministic.is_none() {
         repeat_crash_points(&mut plan, dir);
     }
+    read_results(&mut plan, dir);
     Ok(plan)
+}
+
+fn read_results(plan: &mut Plan, dir: &Path) {
+    if let Ok(results) = storage::Results::read(dir) {
+        plan.original.causes = results.causes_of_findings();
+        plan.original.hits = Disks::read(dir).hits;
+    }
 }
 
 fn repeat_crash_points(plan: &mut Plan, dir: &Path) {

@@ -11,6 +11,7 @@ use quorate_lab::internal::disk::Watch;
 use super::context::RunContext;
 use crate::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
 use crate::plan::FinalCrash;
+use crate::plan::Purpose;
 use crate::verdict::record::InjectedFault;
 
 pub(super) struct DiskWatch<'a> {
@@ -31,7 +32,9 @@ impl<'a> DiskWatch<'a> {
                 Some(crash) if crash.node() == id => {
                     Some(Watch::StopAt(crash.call.clone(), call.clone()))
                 }
-                None if plan.is_new() => Some(Watch::Copies(events.clone())),
+                None if plan.is_new() || plan.purpose == Purpose::Regression => {
+                    Some(Watch::Copies(events.clone()))
+                }
                 _ => None,
             });
         }

@@ -41,6 +41,11 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
+    /// For a run that may take the place of the requested one.
+    pub fn for_further_run(&self) -> RunOptions {
+        RunOptions { is_latest: false, stop_at: None, trace: None, ..self.clone() }
+    }
+
     /// Also starts to watch for interrupts.
     pub fn new(store: &Path) -> Result<RunOptions, Error> {
         Ok(RunOptions {

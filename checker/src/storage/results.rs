@@ -153,6 +153,13 @@ pub struct UsedWaiver {
 }
 
 impl Results {
+    /// The names of the accusations that are not accepted.
+    pub(crate) fn causes_of_findings(&self) -> Vec<String> {
+        let causes =
+            self.causes.iter().filter(|cause| cause.verdict.is_accusation() && !cause.is_accepted);
+        causes.map(|cause| cause.name.clone()).collect()
+    }
+
     /// Reads the results of the run in `dir`.
     pub fn read(dir: &Path) -> Result<Results, Error> {
         read(&dir.join(RESULTS))

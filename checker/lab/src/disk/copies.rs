@@ -31,7 +31,7 @@ const TABLE_PARTS: u64 = 128;
 /// A call to a disk, as a run that repeats finds it again.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CallId {
-    /// Its class, perhaps [without its context](CallId::without_context).
+    /// Its class. In a run of release 0.6, it may lack the call before it.
     pub class: String,
     /// Its number among the watched calls of that class, from 1.
     pub number: u64,
@@ -83,7 +83,7 @@ pub(super) struct Watcher {
 
 impl CallId {
     /// The first call of this kind and file, whatever precedes it.
-    pub fn without_context(&self) -> CallId {
+    fn without_context(&self) -> CallId {
         let call = self.class.split_once(AFTER).map_or(&*self.class, |(call, _)| call);
         CallId { class: call.to_string(), number: 1 }
     }
