@@ -177,6 +177,12 @@ impl Output<'_> {
                 "no {function} operation succeeded within {timeout_s} s without faults, so no further \
                  fault was injected"
             ),
+            Fact::NeverWritten => format!(
+                "no write succeeded within {timeout_s} s, so no fault was injected: {}; check that the client and the system support it",
+                self.constant_failure()
+                    .or(self.record.last_error.clone())
+                    .unwrap_or(String::from("none was answered"))
+            ),
             Fact::EarlierData => EARLIER_DATA_ADVICE.to_string(),
             Fact::DataElsewhere => String::from(
                 "no power loss could reach the data: it survived a reset of the nodes' disks; let the nodes keep their files in their working directories",

@@ -1,6 +1,7 @@
 //! How this process performs a run. None of it belongs to the plan, or is stored.
 
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use crate::error::Error;
@@ -38,6 +39,8 @@ pub(crate) struct RunOptions {
     pub captures: bool,
     /// Present to test copies of the disks after the run.
     pub copies: Option<super::CopyRequest>,
+    /// Gets the first remark about a thread that spins, also from a run that is abandoned.
+    pub spin: Arc<OnceLock<String>>,
 }
 
 impl RunOptions {
@@ -64,6 +67,7 @@ impl RunOptions {
             trace: None,
             captures: false,
             copies: None,
+            spin: Arc::default(),
         })
     }
 

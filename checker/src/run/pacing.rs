@@ -80,6 +80,10 @@ impl<'a> Pacing<'a> {
         if policy.awaits_first_write {
             let has_written = || recorder.keys_without_write(plan.keys).len() < plan.keys;
             self.recovery.wait_for(FIRST_WRITE_TIMEOUT, Duration::from_millis(1), has_written);
+            if self.never_writes() {
+                self.context.facts.add(Fact::NeverWritten);
+                return self.recovery.result();
+            }
             if plan.search.as_ref().is_some_and(|search| search.awaits_writers) {
                 self.recovery.await_writers();
             }
@@ -127,6 +131,18 @@ impl<'a> Pacing<'a> {
             write_gaps: faults.gaps.long(now_ns, recorder),
             longest_gap_ns: faults.gaps.longest_ns(now_ns, recorder),
         }
+    }
+
+    /// Waits for the first write until the recovery timeout. A written schedule may expect none.
+    fn never_writes(&self) -> bool {
+        let RunContext { plan, policy, recorder, .. } = self.context;
+        let has_written = || recorder.written_bytes() > 0;
+        let timeout = policy.recovery_timeout.saturating_sub(FIRST_WRITE_TIMEOUT);
+        !has_written()
+            && plan.directives.is_empty()
+            && !policy.has_outside_faults
+            && !self.recovery.wait_for(timeout, POLL_INTERVAL, has_written)
+            && !self.recovery.is_over()
     }
 
     fn audit(&mut self) {

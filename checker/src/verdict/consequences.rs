@@ -52,7 +52,12 @@ fn has_ended_run(finding: &Finding) -> bool {
         || finding.fact().is_some_and(Fact::is_of_unfinished_command)
         || matches!(
             finding.fact(),
-            Some(Fact::EarlierData | Fact::StartFailed { .. } | Fact::NodeGivenUp { .. })
+            Some(
+                Fact::NeverWritten
+                    | Fact::EarlierData
+                    | Fact::StartFailed { .. }
+                    | Fact::NodeGivenUp { .. }
+            )
         )
 }
 

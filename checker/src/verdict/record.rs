@@ -281,6 +281,8 @@ pub(crate) enum Fact {
     /// The check of the history so far found a violation, or a check of the user has failed.
     ViolationSeen,
     NodesFrozen,
+    /// No write succeeded for the recovery timeout after the start, so the load ended without a fault.
+    NeverWritten,
     /// No operation of this function succeeded before the next fault was due, so the faults stopped.
     FunctionStalled {
         function: String,

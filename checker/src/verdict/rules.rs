@@ -79,6 +79,8 @@ rules! {
     CLIENT_FAILED, "client-failed", Vacuous,
         "the client recorded wrong results, lacks a final operation, or caused the failures \
          itself";
+    NEVER_SERVED, "never-served", Vacuous,
+        "no write succeeded for the recovery time after the start, so no fault was injected";
     DESCRIPTION_WRONG, "description-wrong", Vacuous,
         "several nodes claimed to lead before any fault, or the nodes keep their data outside their directories";
     ASSERTION_UNREADABLE, "assertion-unreadable", Vacuous,
@@ -148,6 +150,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,
+        Fact::NeverWritten => NEVER_SERVED,
         Fact::SeveralLeaders { .. } | Fact::EarlierData | Fact::DataElsewhere => DESCRIPTION_WRONG,
         Fact::NodeSilent { .. }
         | Fact::WritesStalled { .. }

@@ -66,6 +66,10 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     if jobs.campaign.shrinks {
         shrink_findings(jobs)?;
     }
+    if jobs.options.spin.get().is_some() && jobs.journal().results.findings.count() == 0 {
+        let obstacle = survey::with_spin(String::from("no seed ended in time"), &jobs.options);
+        jobs.journal().results.obstacle.get_or_insert(obstacle);
+    }
     let decision = jobs.finish()?;
 
     let store = &jobs.campaign.output.store;

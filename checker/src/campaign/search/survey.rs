@@ -21,15 +21,20 @@ use crate::campaign::jobs::Jobs;
 use crate::campaign::row::{Row, State};
 use crate::campaign::{Build, worker};
 use crate::error::Error;
+use crate::nodes::most_frequent_trace;
 use crate::plan::{Failover, Machine, Plan, SearchPlanner};
 use crate::run::RunOptions;
 use crate::stdio;
 use crate::storage::Calls;
 use crate::verdict::Verdict;
+use crate::verdict::rules::{DESCRIPTION_WRONG, NEVER_SERVED};
 
 /// The run that measures the failover is ended after this share of `--for`, but not before this time.
 const FAILOVER_SHARE_MAX: f64 = 0.2;
 const FAILOVER_TIME_MIN: Duration = Duration::from_secs(15);
+
+/// If nodes spin, real time follows virtual time, of which a seed has this many times as much as the trial.
+const TRIALS_PER_SEED: u32 = 10;
 
 pub(in crate::campaign) struct Survey {
     trial: Plan,
@@ -196,7 +201,11 @@ impl Survey {
     }
 
     fn run_trial(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
-        let options = &RunOptions { deadline: jobs.first_deadline(), ..options.clone() };
+        let options = &RunOptions {
+            deadline: jobs.first_deadline(),
+            spin: Default::default(),
+            ..options.clone()
+        };
         let (trial, _) = perform(jobs, &self.trial, options);
         let build = match trial.finished() {
             Some(run) => Build::of_survey(&run.dir, &jobs.base),
@@ -212,11 +221,21 @@ impl Survey {
                     return Err(Error::WithCode(exit_code, error));
                 }
                 State::Failed { error, .. } => format!("the system does not start: {error}"),
+                _ if options.spin.get().is_some() => {
+                    String::from("not even the first run ended in time")
+                }
                 _ => String::from("not even the first run ended in time; raise --for"),
             };
+            let obstacle = with_spin(obstacle, options);
             jobs.with_journal(|journal| journal.results.obstacle = Some(obstacle));
             return Ok(());
         };
+        if let Some(obstacle) = obstacle_in(&trial, jobs, options) {
+            jobs.close();
+            count_if_new(jobs, &self.trial, &trial)?;
+            jobs.with_journal(|journal| journal.results.obstacle = Some(obstacle));
+            return Ok(());
+        }
         if self.cache.get(&build, &jobs.base).is_none() {
             *lock(&self.calls_to_repeat) = Calls::read(run.dir.path());
         }
@@ -272,6 +291,30 @@ impl Survey {
         }
         self.failover.get_or_init(|| measurement.failover);
         Ok(())
+    }
+}
+
+/// Why no seed can give a verdict after this trial.
+fn obstacle_in(trial: &Row, jobs: &Jobs<'_>, options: &RunOptions) -> Option<String> {
+    let run = trial.finished()?;
+    if [NEVER_SERVED.name, DESCRIPTION_WRONG.name]
+        .contains(&run.cause.as_deref().unwrap_or_default())
+    {
+        let mut obstacle = with_spin(run.reason.clone()?, options) + &location(trial);
+        if let Some(trace) = most_frequent_trace(&run.dir.nodes(), &jobs.outline.ids()) {
+            obstacle += &format!("\n{trace}");
+        }
+        return Some(obstacle);
+    }
+    let needed = trial.took * TRIALS_PER_SEED;
+    (options.spin.get().is_some() && needed > jobs.campaign.budget?)
+        .then(|| with_spin(format!("a seed would need about --for {}s", needed.as_secs()), options))
+}
+
+pub(super) fn with_spin(obstacle: String, options: &RunOptions) -> String {
+    match options.spin.get() {
+        Some(remark) => format!("{obstacle}; a node spins: {remark}"),
+        None => obstacle,
     }
 }
 

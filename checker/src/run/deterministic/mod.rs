@@ -70,6 +70,9 @@ pub(super) fn perform(
                 let _ = dir.clone().remove();
             }
         })?;
+    if let Some(remark) = &summary.spin {
+        options.spin.get_or_init(|| remark.clone());
+    }
     let mut calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
     calls.same_history = plan.original.repeats.as_deref().map(|original| {
         let [then, now] = [&RunDir::at(original), dir].map(|run| inputs::hash(run.history()));
