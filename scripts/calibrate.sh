@@ -23,6 +23,7 @@
 # unknown, or is valid although its correct system should be vacuous. Also if an interrupted run accuses a correct
 # system, loses a violation that it has seen, or does not end.
 set -euo pipefail
+unset PYTHONUNBUFFERED
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 
 root=$(realpath "$(dirname "$0")/..")

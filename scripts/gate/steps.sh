@@ -9,7 +9,7 @@ git rev-parse --verify --quiet HEAD >/dev/null || {
     exit 254
 }
 # With these, tests would rewrite what they expect, or check only one page of the manual.
-unset REWRITE PAGE
+unset REWRITE PAGE PYTHONUNBUFFERED
 [[ ${SEED-1} =~ ^[0-9]{1,18}$ ]] || {
     echo "${0##*/}: SEED is '$SEED'; expected a number of up to 18 digits" >&2
     exit 254

@@ -58,6 +58,7 @@ mod servers;
 mod shared;
 mod shell;
 mod shrinking;
+mod small_stores;
 mod smoke;
 mod storage;
 mod summaries;
