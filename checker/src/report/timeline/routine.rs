@@ -64,11 +64,9 @@ fn show_recoveries(rows: &mut [Row], kills: Vec<(i64, Option<usize>)>) {
 fn show_possible_causes(rows: &mut [Row]) {
     // The receiver, the time and the row of each arrival between nodes.
     let mut arrivals = Vec::new();
-    for (at, row) in rows
-        .iter()
-        .enumerate()
-        .filter(|(_, row)| !row.has_client() && row.importance != Some(Importance::Background))
-    {
+    for (at, row) in rows.iter().enumerate().filter(|(_, row)| {
+        !row.has_client() && row.importance != Some(Importance::Background) && !is_handshake(row)
+    }) {
         let time_ns = match (row.kind, row.fate) {
             (Kind::Arrival, _) | (_, Some((Fate::Copied, _))) => row.time_ns,
             (_, Some((Fate::Delivered | Fate::Damaged, delay_us))) => {
@@ -135,6 +133,8 @@ fn mark_repetitions(rows: &mut [Row]) {
             _ if row.values != 0 => *count > VALUE_ROWS_MAX && !is_unsafe(row),
             Kind::Write => !is_unsafe(row) || *count > 1,
             _ if row.has_client() => true,
+            // The first lost one shows a cut.
+            _ if is_handshake(row) => !is_unsafe(row) || *count > 1,
             Kind::Message | Kind::Arrival if *count > RARE_ROWS_ON_LINK => true,
             _ => *count > 1 && counts[&shape] > rare_max,
         };
@@ -146,6 +146,11 @@ fn mark_repetitions(rows: &mut [Row]) {
             });
         }
     }
+}
+
+/// Whether a packet only opens or closes a connection. Many small stores do that for each message.
+fn is_handshake(row: &Row) -> bool {
+    row.connection.is_some() && row.payload.is_empty()
 }
 
 /// Whether a fault has met a write before it was durable.
