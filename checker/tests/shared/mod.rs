@@ -17,7 +17,7 @@ pub fn checker_path() -> &'static Path {
 /// The checker, without arguments. A run without `--seed` gets [`seed`].
 pub fn checker() -> Command {
     let mut command = Command::new(checker_path());
-    command.env("CHECKER_SEED", seed());
+    command.env("CHECKER_SEED", seed()).env_remove("PYTHONUNBUFFERED");
     command
 }
 
