@@ -10,6 +10,7 @@ use super::context::RunContext;
 use super::settling::Pause;
 use crate::client::Client;
 use crate::load::LastWrite;
+use crate::nodes::subject::Serving;
 use crate::verdict::record::{Fact, MissingWrite};
 use crate::workloads::{Completion, key_name, register};
 
@@ -50,12 +51,16 @@ pub(super) fn await_last_writes(context: &RunContext<'_>, since_ns: u64, pause: 
 }
 
 impl<'a> Readers<'a> {
-    /// One client for each node that must serve, or else one that finds the leader.
+    /// One client for each node that may serve, or else one that finds the leader.
     fn connect(context: &'a RunContext<'a>) -> Readers<'a> {
         let RunContext { policy, nodes, recorder, .. } = context;
         let availability = recorder.availability();
         let mut ids = nodes.ids();
-        ids.retain(|id| policy.must_serve(id.0, &availability));
+        // A node counts as a backup if the load has sent it only writes, but it may still answer reads.
+        let may_serve = |id: &NodeId| {
+            policy.serving == Serving::EveryNode && policy.client_nodes.contains(&id.0)
+        };
+        ids.retain(|id| may_serve(id) || policy.must_serve(id.0, &availability));
         let is_pinned = !ids.is_empty();
         if !is_pinned {
             ids.push(NodeId(policy.client_nodes[0]));
