@@ -315,12 +315,12 @@ impl Front {
         address: Option<SocketAddr>,
         question: Question,
     ) -> Option<Done> {
-        self.ask_within(node, address, question, self.reply_timeout()).await
+        self.ask_within(node, address, question, self.reply_timeout(node)).await
     }
 
-    /// How long to wait for the reply of a member. An election timeout covers several round trips.
-    fn reply_timeout(&self) -> Duration {
-        REPLY_TIMEOUT_MIN.max(self.election_timeout / 2)
+    /// How long to wait for the reply of a member.
+    fn reply_timeout(&self, node: NodeId) -> Duration {
+        REPLY_TIMEOUT_MIN.max(self.election_timeout / 2) + 2 * self.members.round_trip(node)
     }
 
     async fn ask_within(

@@ -21,7 +21,7 @@ const TICK: Duration = Duration::from_millis(100);
 const GAP_MS_MAX: u64 = 500;
 /// A probe that takes longer was held up.
 const PROBE_MAX: Duration = Duration::from_millis(400);
-/// The head start of renewals. A front repeats a request at least every 0.8 s.
+/// The head start of renewals. On fast links, a front repeats a request at least every 0.8 s.
 const HEAD_START: Duration = Duration::from_secs(1);
 /// The most expiries in flight.
 const PROPOSED_MAX: usize = 1_000;
@@ -98,7 +98,7 @@ impl Front {
         }
         had_outage |= self.leader_age() < started.elapsed() + HEAD_START;
         if had_outage || started.elapsed() > PROBE_MAX {
-            sleep(HEAD_START).await;
+            sleep(HEAD_START + 2 * self.members.longest_round_trip()).await;
         }
 
         // After an outage, clients have had to send their renewals again.

@@ -74,6 +74,8 @@ struct Known {
     /// The members that have not replied to their last request.
     silent: BTreeSet<NodeId>,
     probes: BTreeMap<NodeId, Probes>,
+    /// Of the members that reply, even if late.
+    round_trips: BTreeMap<NodeId, Duration>,
 }
 
 /// The requests for the status of another member.
@@ -172,13 +174,26 @@ impl Members {
         locked(&self.known).probes.clone()
     }
 
+    /// The latest round trip to a member; zero if it is down.
+    pub(super) fn round_trip(&self, node: NodeId) -> Duration {
+        locked(&self.known).round_trips.get(&node).copied().unwrap_or_default()
+    }
+
+    pub(super) fn longest_round_trip(&self) -> Duration {
+        locked(&self.known).round_trips.values().copied().max().unwrap_or_default()
+    }
+
     /// `round_trip`: none if the member has not replied.
     fn count_probe(&self, node: NodeId, round_trip: Option<Duration>) {
-        let probes = &mut locked(&self.known).probes;
+        let Known { probes, round_trips, silent, .. } = &mut *locked(&self.known);
         let of_node =
             probes.entry(node).or_insert(Probes { round_trips: Histogram::new(), failures: 0 });
         match round_trip {
-            Some(round_trip) => of_node.round_trips.record(round_trip),
+            Some(round_trip) => {
+                of_node.round_trips.record(round_trip);
+                round_trips.insert(node, round_trip.min(ROUND_TRIP_MAX));
+                silent.remove(&node);
+            }
             None => of_node.failures += 1,
         }
     }
@@ -205,7 +220,7 @@ impl Members {
 
     /// Takes the replies of a round.
     fn learn(&self, roster: &Roster, statuses: &BTreeMap<NodeId, Status>) {
-        let Known { urls, quotas, silent, probes, .. } = &mut *locked(&self.known);
+        let Known { urls, quotas, silent, probes, round_trips, .. } = &mut *locked(&self.known);
         *silent = roster.members.iter().filter(|node| !statuses.contains_key(node)).collect();
         for (node, status) in statuses.iter().filter(|(node, _)| **node != self.node) {
             for (other, theirs) in &status.front.member_urls {
@@ -221,6 +236,7 @@ impl Members {
         urls.retain(|node, _| is_member(NodeId(*node)) || !silent.is_empty());
         quotas.retain(|node, _| is_member(*node));
         probes.retain(|node, _| is_member(*node));
+        round_trips.retain(|node, _| is_member(*node));
         let lowest = quotas.values().copied().fold(self.own_quota_bytes, u64::min);
         self.quota_bytes.store(lowest, Ordering::Relaxed);
     }
@@ -298,7 +314,7 @@ pub(super) async fn run(front: Arc<Front>) {
     }
 }
 
-/// Measures the round trips to the members that do not reply in time, for etcd's alert on slow links.
+/// Measures the round trips to the members that do not reply in time, so that later requests wait long enough.
 pub(super) async fn time_slow_ones(front: Arc<Front>) {
     loop {
         sleep(INTERVALS[0]).await;
@@ -307,6 +323,8 @@ pub(super) async fn time_slow_ones(front: Arc<Front>) {
             let sent = Instant::now();
             if front.ask_within(node, None, Question::Status, ROUND_TRIP_MAX).await.is_some() {
                 front.members.count_probe(node, Some(sent.elapsed()));
+            } else {
+                locked(&front.members.known).round_trips.remove(&node);
             }
         };
         join_all(silent.into_iter().filter(|node| *node != front.node).map(time)).await;
