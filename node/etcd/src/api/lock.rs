@@ -13,6 +13,7 @@ use futures_util::TryStreamExt;
 use node::kv::mvcc::{Refusal, Revision, Span};
 use std::time::Duration;
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 use tonic::Code;
 
 use super::{Client, kv, lease, watch};
@@ -276,6 +277,9 @@ impl Drop for Contender {
 /// the lock, and keep it for as long as its lease is renewed.
 async fn clean_up(mut client: Client, own: LeaderKey, has_own_lease: bool) {
     const PAUSE: Duration = Duration::from_millis(100);
+    // Cleanups share the budget of renewals, which they must not use up.
+    static PERMITS: Semaphore = Semaphore::const_new(64);
+    let _permit = PERMITS.acquire().await;
     client.sender = Sender::Cleanup;
     loop {
         let left = if has_own_lease {
