@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | addresses, with small buffers | 5 KiB | 80 MiB | the client idle for longest proves its address again |
 //! | reads that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
-//! | writes that wait for room in a log | 8 MiB | 16 MiB | *busy*; also if they would wait for long |
+//! | writes that wait for room in a log | 12.8 MiB | 16 MiB | *busy*; also if they would wait for long |
 //! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
 //! | large replies to earlier releases, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
 //! | replies that wait for a later turn, or for their acknowledgement | 2 MiB; up to 9 MiB on a fast, long path | 32 MiB | the client gets *busy*, later nothing |

@@ -112,6 +112,7 @@ pub struct Config {
     /// Size at which a log takes no more entries until it can be trimmed: a leader rejects writes as
     /// *busy*, and a follower drops entries. Only an adopted log may be longer, see `LOGS_MAX`. At
     /// least four times `snapshot_bytes`, so that a snapshot can always trim a log at its limit.
+    /// A driver may later raise both by the same amount.
     pub log_bytes_max: u64,
     /// The number of entries that stay in the log although a snapshot covers them, for followers
     /// that lag a little.
