@@ -24,9 +24,9 @@ use crate::proto::request_op::Request;
 use crate::proto::response_op::Response;
 use crate::proto::watch_create_request::FilterType;
 use crate::proto::{
-    Compare, DeleteRangeRequest, HeaderResponse, LeaderKey, LeaseGrantRequest, LockRequest,
-    LockResponse, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
-    UnlockRequest, WatchCreateRequest,
+    Compare, DeleteRangeRequest, HeaderResponse, KeyValue, LeaderKey, LeaseGrantRequest,
+    LockRequest, LockResponse, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest,
+    TxnResponse, UnlockRequest, WatchCreateRequest,
 };
 use crate::users::Right;
 
@@ -231,6 +231,22 @@ fn key_of(name: &[u8], lease: i64) -> Bytes {
     [name, format!("/{sign}{:x}", lease.unsigned_abs()).as_bytes()].concat().into()
 }
 
+/// Runs `step` if the key of a contender is missing, and otherwise returns that key. `own.rev` must be zero.
+async fn if_missing(
+    client: Client,
+    own: &LeaderKey,
+    step: Request,
+) -> Result<(Option<ResponseHeader>, Option<KeyValue>)> {
+    let read = Request::RequestRange(RangeRequest { key: own.key.clone(), ..Default::default() });
+    let request = TxnRequest { failure: kv::of_step(read).success, ..guarded(own, step) };
+    let mut response = kv::txn(client, request).await?;
+    let found = match kv::only_step(&mut response) {
+        Response::ResponseRange(mut found) => found.kvs.pop(),
+        _ => None,
+    };
+    Ok((response.header, found))
+}
+
 /// Puts the key of a contender, unless it exists. Then it keeps its place, and a candidate changes its value.
 async fn enter(
     client: Client,
@@ -244,16 +260,13 @@ async fn enter(
         lease: own.lease,
         ..Default::default()
     });
-    let read = Request::RequestRange(RangeRequest { key: own.key.clone(), ..Default::default() });
-    let create = TxnRequest { failure: kv::of_step(read).success, ..guarded(&own, put.clone()) };
-    let mut response = kv::txn(client.clone(), create).await?;
-    let old = match kv::only_step(&mut response) {
-        Response::ResponseRange(mut found) => found.kvs.pop(),
-        _ => None,
-    };
-    own.rev = old
-        .as_ref()
-        .map_or(response.header.unwrap_or_default().revision, |old| old.create_revision);
+    let created = if_missing(client.clone(), &own, put.clone()).await;
+    if matches!(created, Err(Error::TimedOut)) {
+        // The put may still be decided.
+        tokio::spawn(clean_up(client.clone(), own.clone(), has_own_lease));
+    }
+    let (header, old) = created?;
+    own.rev = old.as_ref().map_or(header.unwrap_or_default().revision, |old| old.create_revision);
     // If its client has left by now, an adopted key is that of a call which may still wait.
     let is_adopted = old.is_some();
     let key = (!is_adopted).then(|| own.clone());
@@ -262,7 +275,7 @@ async fn enter(
         // If the key is gone by now, the wait for its turn reports that.
         if_present(client, &own, put).await?;
     }
-    Ok(Entered { header: response.header, own, is_adopted, contender })
+    Ok(Entered { header, own, is_adopted, contender })
 }
 
 impl Drop for Contender {
@@ -282,16 +295,29 @@ async fn clean_up(mut client: Client, own: LeaderKey, has_own_lease: bool) {
     let _permit = PERMITS.acquire().await;
     client.sender = Sender::Cleanup;
     loop {
-        let left = if has_own_lease {
-            leave(client.clone(), own.clone()).await
-        } else {
-            leave_queue(client.clone(), own.clone()).await
-        };
+        let left = remove_key(client.clone(), own.clone(), has_own_lease).await;
         if !matches!(left, Err(Error::Busy | Error::NoLeader | Error::TimedOut)) {
             return;
         }
         tokio::time::sleep(PAUSE).await;
     }
+}
+
+/// `own.rev` is zero if the put of the key has had no result.
+async fn remove_key(client: Client, mut own: LeaderKey, has_own_lease: bool) -> Result<()> {
+    if own.rev == 0 {
+        // Unlike a read, a write follows that put in the log.
+        let (_, Some(found)) = if_missing(client.clone(), &own, deletion_of(&own)).await? else {
+            return Ok(());
+        };
+        own.rev = found.create_revision;
+    }
+    if has_own_lease {
+        leave(client, own).await?;
+    } else {
+        leave_queue(client, own).await?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

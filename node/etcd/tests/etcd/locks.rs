@@ -3,10 +3,11 @@
 use std::cell::Cell;
 
 use futures_util::future::join_all;
+use rustix::process::Signal;
 use tonic::Code;
 
 use crate::client::{Call, Client, bytes};
-use crate::cluster::{Node, eventually};
+use crate::cluster::{Cluster, Node, eventually, leader};
 use crate::proto::*;
 
 /// Starts a campaign, and waits until its key exists.
@@ -17,6 +18,31 @@ async fn campaign(client: &Client, value: &str) -> (Call, i64, String) {
     let key = format!("e/{lease:x}");
     eventually("the candidate has a key", async || client.get(&key).await).await;
     (call, lease, key)
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn call_whose_put_has_timed_out_leaves_no_key() {
+    let (cluster, clients) = Cluster::new(&[]).await;
+    let at = leader(&clients[0]).await;
+    let client = &clients[at];
+    let lock = |lease| {
+        client.call::<LockResponse>("v3lockpb.Lock/Lock", LockRequest { name: bytes("l"), lease })
+    };
+    let held = lock(client.grant(600).await).await.unwrap();
+    let lease = client.grant(600).await;
+
+    let followers = [1, 2].map(|step| &cluster.nodes[(at + step) % 3]);
+    followers.iter().for_each(|node| node.signal(Signal::STOP));
+    assert!(lock(lease).await.is_err());
+    followers.iter().for_each(|node| node.signal(Signal::CONT));
+
+    client.put("later", "").await;
+    eventually("the key is removed", async || {
+        client.get(&format!("l/{lease:x}")).await.is_none().then_some(())
+    })
+    .await;
+    assert!(client.get(str::from_utf8(&held.key).unwrap()).await.is_some());
 }
 
 #[tokio::test]
