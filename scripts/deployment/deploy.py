@@ -61,12 +61,16 @@ def main() -> int:
     seed, count = map(int, sys.argv[1:3])
     directory, checker, program, *earlier = map(Path, sys.argv[3:])
     draw = random.Random(seed)
-    cluster = Cluster(Network(directory), directory, [*earlier, program][0], uses_names=draw.random() < 0.8)
+    network = Network(directory)
+    cluster = Cluster(network, directory, [*earlier, program][0], uses_names=draw.random() < 0.8)
     founders = draw.choice([1, 3])
     done = [f"{founders} by {'name' if cluster.uses_names else 'address'}"]
     history = directory / "history.jsonl"
     try:
+        # Earlier releases take members on such links for dead.
+        network.round_trip_s = 0 if earlier else 0.7
         cluster.found(founders)
+        network.round_trip_s = 0
         clients = Clients(cluster, history)
         deploy(Deployment(cluster, clients, draw, program), count, done)
         clients.stop()

@@ -70,6 +70,15 @@ fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
     assert_ends(&checker("verify store/latest"), 0, ", progress: ");
     let report = fs::read_to_string(dir.path().join("store/latest/report.html")).expect("a report");
     assert!(report.contains("<td>watch</td>"));
+    // The follower must end its watches, because it gets no entries.
+    fs::write(dir.path().join("link.txt"), "partition leader | follower for 20s").expect("ours");
+    assert_ends(
+        &checker(
+            "run quorate-etcd --workload watch --schedule link.txt --rate 50 --keys 2 --seed 1",
+        ),
+        0,
+        "valid · ",
+    );
     let kinds = if super::clocks::has_faketime() { "member,clock" } else { "member" };
     let options = format!("--nemesis {kinds} --time-limit 2 --rate 100 --keys 2 --seed 1");
     assert_ends(&checker(&format!("run quorate-etcd --workload lock {options}")), 0, "valid · ");
