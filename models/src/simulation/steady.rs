@@ -10,6 +10,7 @@ use super::world::World;
 use fastrand::Rng;
 use node::client::Outcome;
 use node::config::Timing;
+use node::protocol::Index;
 
 pub const TROUBLES: [Fault; 6] = [
     Fault::SlowLinks,
@@ -83,11 +84,20 @@ impl World {
     fn slow_down_links(&mut self) -> Result<(), Violation> {
         let latency_us = self.random.u64(500_000..1_000_000) >> self.random.u32(0..5);
         let put_us_max = SECOND_US + ROUND_TRIPS_MAX * 2 * latency_us;
+        if self.random.bool() {
+            self.let_follower_lag()?;
+        }
         self.note(|| format!("each datagram takes {latency_us} us"));
         self.links.heal(latency_us..latency_us + self.random.u64(1..latency_us / 4), 0);
         self.put_within(put_us_max)?;
         self.put_within(put_us_max)?;
         self.with_changes_of_leader(0, |world| world.put_within(put_us_max))?;
+
+        let decided = Index(self.decided_count());
+        self.wait(put_us_max / self.plan.deadline_unit_us(), |world| {
+            let lags = world.members().any(|replica| replica.status().applied < decided);
+            lags.then_some("a replica has not caught up over slow links")
+        })?;
 
         // A follower misses a write, and is then needed for a new leader.
         let leader = self.present_leader()?;
@@ -96,12 +106,29 @@ impl World {
         self.put_within(put_us_max)?;
         self.restart(follower)?;
         self.crash(leader)?;
+
         self.put_within(put_us_max)?;
         self.restart(leader)?;
 
         self.links.heal(100..101, 0);
         self.run_for(5 * SECOND_US + 2 * latency_us)?;
         self.check_failover()
+    }
+
+    /// Restarts a follower that has missed so much that it needs several pulls.
+    fn let_follower_lag(&mut self) -> Result<(), Violation> {
+        let follower = self.random.usize(1..self.plan.nodes);
+        self.crash(follower)?;
+        self.loads[0].demand = Demand {
+            per_second: 2_000,
+            in_flight_max: 50,
+            value_bytes: 100,
+            reads: false,
+            timeout_us: TIMEOUT_US,
+        };
+        self.run_for(SECOND_US / 2)?;
+        self.check_all_succeed()?;
+        self.restart(follower)
     }
 
     fn slow_down_follower(&mut self) -> Result<(), Violation> {
