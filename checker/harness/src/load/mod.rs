@@ -19,6 +19,7 @@ use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 mod additions;
 mod availability;
 mod background;
+mod earlier_data;
 mod fault_record;
 mod last_writes;
 mod outages;

@@ -14,6 +14,7 @@ use serde_json::{Value as Json, json};
 use super::LastWrites;
 use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
+use super::earlier_data::EarlierData;
 use super::stale_watches::{StaleWatches, WatchProgress};
 use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals, WriteCount};
 use crate::client::Refusal;
@@ -49,8 +50,6 @@ pub const CONTRADICTION_READERS: u64 = 2_000_000_000;
 
 /// The start of the values of the final writes. In the load, such a value comes from an earlier run.
 pub const FINAL_VALUE_PREFIX: &str = "final.";
-/// The results of this many operations are searched for one.
-const FIRST_OPERATIONS: u64 = 500;
 
 struct Records {
     out: BufWriter<File>,
@@ -84,7 +83,7 @@ struct Records {
     /// Present if reads of registers may be stale.
     last_writes: Option<LastWrites>,
     is_load_paused: bool,
-    has_earlier_data: bool,
+    earlier_data: EarlierData,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
     tracker: Tracker,
@@ -102,7 +101,7 @@ impl Recorder {
             index: Arc::default(),
             may_lag: false,
             is_load_paused: false,
-            has_earlier_data: false,
+            earlier_data: EarlierData::default(),
             additions: Additions::default(),
             last_writes: None,
             nodes: BTreeMap::new(),
@@ -297,7 +296,7 @@ impl Recorder {
 
     /// Whether the load has read a value of an earlier run.
     pub fn has_earlier_data(&self) -> bool {
-        self.records().has_earlier_data
+        self.records().earlier_data.is_found
     }
 
     /// Keeps the last write to each register from now on.
@@ -339,6 +338,7 @@ impl Recorder {
         let (function, value) = (operation.function.name, operation.invoked());
         let mut records = self.records();
         records.totals.invoked += 1;
+        records.earlier_data.invoke(operation);
         let may_lag = operation.workload.hooks.settling.is_some() || records.may_lag;
         let is_final = process >= FINAL_READERS && may_lag;
         let mark = is_final.then_some(("final?", &Json::Bool(true)));
@@ -406,8 +406,8 @@ impl Recorder {
         }
 
         let Completion::Ok(result) = completion else { return };
-        if process < BACKGROUND_PROCESSES && records.totals.invoked < FIRST_OPERATIONS {
-            records.has_earlier_data |= result.to_string().contains(FINAL_VALUE_PREFIX);
+        if process < BACKGROUND_PROCESSES {
+            records.earlier_data.succeed(operation, result);
         }
         if is_write {
             records.write_succeeded(time);

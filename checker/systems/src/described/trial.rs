@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 use std::{fmt, thread};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
 use serde_json::Value as Json;
 
-use super::{Config, Described, Source};
+use super::{Config, Described, EARLIER_DATA_ADVICE, Source};
 use crate::assertions::Assertions;
 use crate::budget::Meter;
 use crate::clients::program::Mistakes;
@@ -30,6 +31,8 @@ use client::TrialClient;
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The keys of a workload differ by this from try to try. A write that has timed out may still change its key.
 const KEY_STEP: usize = 100;
+/// No workload of a trial uses this key.
+const MARKED_KEY: usize = KEY_STEP - 1;
 
 /// Time after which the reason is printed why a node is not ready.
 const SOON: Duration = Duration::from_secs(3);
@@ -184,6 +187,7 @@ impl Trial {
         for (key, &workload) in workloads.iter().enumerate() {
             let (mut client, key) = self.try_workload(source, workload, key)?;
             if *workload == REGISTER {
+                self.check_unmarked(source)?;
                 self.find_separate(key)?;
                 if source.functions().contains(&"cas") {
                     client.check(&register::cas(key, Some("1"), "2"), None)?;
@@ -215,7 +219,35 @@ impl Trial {
                 source,
             )?;
         }
+        if workloads.contains(&&REGISTER) {
+            self.mark_data(source)?;
+        }
         self.check_running()
+    }
+
+    /// Writes the values by which a later trial or run notices that the nodes have kept this data.
+    fn mark_data(&self, source: &Source) -> Result<(), String> {
+        let mut client = TrialClient::new(self, source, &REGISTER, NodeId(1));
+        let keys =
+            if *source.workloads()[0] == REGISTER { &[MARKED_KEY, 0][..] } else { &[MARKED_KEY] };
+        for &key in keys {
+            if !client.perform(&register::write(key, format!("{FINAL_VALUE_PREFIX}0")))?.is_ok() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Call it after a write, with which some stores first apply their old log.
+    fn check_unmarked(&self, source: &Source) -> Result<(), String> {
+        match TrialClient::new(self, source, &REGISTER, NodeId(1))
+            .perform(&register::read(MARKED_KEY))?
+        {
+            Completion::Ok(Json::String(value)) if value.starts_with(FINAL_VALUE_PREFIX) => {
+                Err(EARLIER_DATA_ADVICE.to_string())
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Performs the operations of a workload. Returns the client and the key with which they have succeeded.
