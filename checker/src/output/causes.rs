@@ -33,6 +33,9 @@ pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> String {
             words(fatal_message.as_deref().unwrap_or_default())
         }
         Fact::WriteLost(_) => LOST_DATA.to_string(),
+        Fact::ReplicaStale(write) if write.needs_further_write => {
+            String::from("until a further write")
+        }
         Fact::Alarm { line, .. } => words(line),
         Fact::AssertionFailed { assertion, .. } => assertion.id.clone(),
         Fact::TestCommandFailed { name, .. } => name.clone(),

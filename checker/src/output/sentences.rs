@@ -232,9 +232,10 @@ impl Output<'_> {
 
     fn of_missing_write(&self, write: &MissingWrite) -> String {
         let MissingWrite { node, key, value, shown, since_ns, .. } = write;
+        let before = if write.follows_final_restart { ", before the final restart" } else { "" };
         format!(
-            "{key} was set to {value} {}, but {} still showed the older {shown} after {} s without a fault",
-            self.time_and_fault(*since_ns, *since_ns),
+            "{key} was set to {value} at {}{before}, but {} still showed the older {shown} after {} s without a fault",
+            seconds(*since_ns),
             self.name_of(*node),
             self.policy.recovery_timeout.as_secs()
         )

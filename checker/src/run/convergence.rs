@@ -87,6 +87,9 @@ impl<'a> Readers<'a> {
                 shown: oldest.value.to_string(),
                 since_ns: write.completed_ns,
                 needs_further_write: false,
+                follows_final_restart: context
+                    .facts
+                    .any(|fact| matches!(fact, Fact::FinalRestart(_))),
             };
             let is_nowhere = outdated.len() == self.clients.len();
             let may_lose = context.accepts(&context.cause_of(&Fact::WriteLost(missing.clone())));

@@ -373,6 +373,8 @@ pub(crate) struct MissingWrite {
     pub since_ns: u64,
     /// Whether it has shown after a write to another key.
     pub needs_further_write: bool,
+    /// Whether the nodes were read after the final restart.
+    pub follows_final_restart: bool,
 }
 
 /// A restart before the final reads.

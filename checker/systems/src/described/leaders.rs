@@ -33,7 +33,7 @@ impl Source {
             thread::sleep(COMMAND_PAUSE);
         }
         Err(format!(
-            "{} all claim to lead, before any fault; let `leader` succeed only on the leader (curl needs -f), and check that the nodes form one cluster",
+            "{} all claim to lead, before any fault; let `leader` succeed only on the leader (curl needs -f). If it does, the nodes do not form one cluster, or their election has a bug: see their logs",
             node_names(&Vec::from_iter(claimants.iter().map(|id| id.0)))
         ))
     }

@@ -135,7 +135,7 @@ impl Readiness {
         };
         let remedy = match program.state() {
             State::Ready => {
-                "the checker reads this key in every workload, so reply `ok` with the value null; if \
+                "check that the client uses the port of the nodes. The checker reads this key in every workload, so reply `ok` with the value null; if \
                  followers refuse clients, add `only_leader_serves = true`"
             }
             State::Late => "print one line for each request, and flush it",

@@ -76,7 +76,7 @@ impl<'a> TrialClient<'a> {
         if may_be_stale && !self.may_lag {
             return Err(format!("{}; {LOCAL_READS_ADVICE}", self.failure));
         }
-        Err(self.failure.clone())
+        Err(format!("{}; check that the client sends what the system expects", self.failure))
     }
 
     pub fn perform(&mut self, operation: &Operation) -> Result<Completion, String> {
