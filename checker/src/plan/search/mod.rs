@@ -41,6 +41,8 @@ const SURVEY_RATE: u32 = 20;
 pub enum Technique {
     /// Latency, late copies, and partitions that hold packets.
     LateMessages,
+    /// Single threads that are held at rare calls.
+    Holds,
     /// Each seed has its own kinds of faults, nodes and load.
     Variety,
     /// Faults that wait for a write or a message.
