@@ -83,7 +83,12 @@ impl SearchPlanner<'_> {
             Style::Storm(_) | Style::FiveNodes(_) | Style::Spaced => {
                 // No storm has the faults of the description, so chance must not leave them out here.
                 let mut own = self.allowed(plan, &self.base.nemesis);
-                own.retain(|kind| kind.needs == Needs::Commands);
+                // A cluster has only one such seed in a rotation, so it also gets half of the other kinds that storms lack.
+                own.retain(|kind| {
+                    let is_rare =
+                        plan.nodes > 1 && !Storm::allows(*kind) && self.suits_any_style(*kind);
+                    kind.needs == Needs::Commands || (is_rare && random.bool())
+                });
                 self.draw_spaced(plan, SPACED_FAULTS + own.len() as u64, &own, &[], random)
             }
             Style::CrashPoints | Style::LargeData if has_crash_rounds => {

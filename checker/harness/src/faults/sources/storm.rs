@@ -26,8 +26,8 @@ use crate::faults::schedule::{Cause, Schedule, Step, Trigger};
 const MAIN_KINDS: [(Kind, f64); 5] =
     [(PARTITION, 9.0), (KILL, 1.7), (POWER_LOSS, 1.4), (PAUSE, 0.5), (RESTART_ALL, 0.3)];
 
-/// The weight of each other kind, in a storm that follows the clock.
-const OTHER_WEIGHT: f64 = 0.3;
+/// The number of the other kinds that a storm gets, if it follows the clock. One that follows events gets one.
+const OTHER_KINDS: usize = 2;
 
 /// The shapes of partitions with their weights. Two nodes have only the first three.
 const SHAPES: [(Shape, f64); 8] = [
@@ -186,20 +186,26 @@ impl Storm<'_> {
 
     /// The kinds of this storm. One that is listed twice is drawn twice as often.
     fn draw_kinds(&self, random: &mut Rng) -> Vec<Kind> {
-        let has_main_kind = MAIN_KINDS.iter().any(|(kind, _)| self.options.kinds.contains(kind));
-        let other_weight =
-            if self.pace == Pace::Events && has_main_kind { 0.0 } else { OTHER_WEIGHT };
-        let weighted = |kind: &Kind| {
-            let main = MAIN_KINDS.into_iter().find(|(main, _)| main == kind);
-            main.unwrap_or((*kind, other_weight))
-        };
-        let allowed = self.options.kinds.iter().filter(|kind| Storm::allows(**kind));
-        let weights = Vec::from_iter(allowed.map(weighted));
+        let mut main = MAIN_KINDS.to_vec();
+        main.retain(|(kind, _)| self.options.kinds.contains(kind));
+        let mut others = self.options.kinds.clone();
+        others
+            .retain(|kind| Storm::allows(*kind) && MAIN_KINDS.iter().all(|(main, _)| main != kind));
 
-        let count = if self.has_few_kinds { random.usize(2..=5) } else { 100 };
-        let mut kinds = Vec::from_iter((0..count).map(|_| draw_weighted(random, &weights)));
+        // Weights beside those of the main kinds would leave most of the others out of a short search.
+        let mut kinds = others;
+        if self.has_few_kinds {
+            random.shuffle(&mut kinds);
+            kinds.truncate(if self.pace == Pace::Clock { OTHER_KINDS } else { 1 });
+        }
+        if !main.is_empty() {
+            let count = if self.has_few_kinds { random.usize(2..=5) } else { 50 };
+            for _ in 0..count {
+                kinds.extend([draw_weighted(random, &main); 2]);
+            }
+        }
         for FaultRequest { kind, .. } in self.requests {
-            if !kinds.contains(kind) && weights.iter().any(|(allowed, _)| allowed == kind) {
+            if !kinds.contains(kind) && Storm::allows(*kind) && self.options.kinds.contains(kind) {
                 kinds.push(*kind);
             }
         }
