@@ -43,6 +43,8 @@ def first_screen_has_competing_leaders(page, directory):
         expect(page.locator("#headline")).to_have_text(re.compile(r"^all 36 properties hold in all [\d,]+ states$"))
         expect(page.locator("#properties")).to_contain_text("reached a node has another value than the decided one")
         expect(page.locator("#properties li").first).to_have_text("holds no assertion fails")
+        expect(page.locator("#properties")).to_be_hidden()
+        page.locator("#result summary").click()
         expect(page.locator("#properties li").last).to_be_in_viewport(ratio=0.9)
         look(page, "first-screen")
         for step in ["n1 is elected", "n2 is elected", "n1 -> n3", "n2 -> n3"]:
@@ -52,7 +54,7 @@ def first_screen_has_competing_leaders(page, directory):
         look(page, "two-leaders")
         page.locator("#path a", has_text="n1 is elected").click()
         expect(page.locator("#diagram .svg-event-label")).to_have_count(1)
-        expect(page.locator("#nodes td.changed")).to_have_text(["preparing", "b1.1"])
+        expect(page.locator("#nodes td.changed")).to_have_text(["preparing", "b1.1", "b1.1"])
 
 
 def one_click_plays_each_example(page, directory):
@@ -107,6 +109,59 @@ def printed_command_opens_the_last_step_of_a_counterexample(page, directory):
         expect(page.locator("#state .blame")).to_contain_text("CONTRADICTION")
         expect(page.locator("#path li:last-child .chosen")).to_have_count(1)
         expect(page.locator("#headline")).to_contain_text("violated in")
+
+
+def take(page, *steps):
+    """Clicks each of these next steps, or the button for None."""
+    for step in steps:
+        count = page.locator("#path li").count()
+        (page.locator("#next a", has_text=step).first if step else page.locator("#deliver")).click()
+        expect(page.locator("#path li")).not_to_have_count(count)
+
+
+def value_survives_its_leader_in_free_play(page, directory):
+    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
+        page.goto(address)
+        expect(page.locator("#headline")).to_contain_text("not a proof")
+        expect(page.locator("#search")).to_be_hidden()
+        expect(page.locator("#path li")).to_have_count(1)
+        take(page, "c0 -> n1", "drop", None)
+        expect(page.locator("#nodes tr", has_text="put")).to_have_count(2)
+        take(page, "n1 crashes", "n2 is elected", None, "c1 -> n2", None)
+        expect(page.locator("#path .chosen")).to_have_text(re.compile(r"c1 receives .*\ba\b"))
+        expect(page.locator("#nodes td:nth-of-type(1)")).to_have_text(["down", "leader", "follower"])
+        look(page, "free-play")
+
+
+def link_opens_after_the_repair_up_to_where_the_paths_part(page, directory):
+    with serving(directory, "models", "explore", "course", "--bug", "suffix", "127.0.0.1:0") as address:
+        page.goto(address)
+        page.locator("#counterexample").click()
+        expect(page.locator("#nodes .blame")).to_contain_text("never decided differently")
+        link = page.url.removeprefix(address)
+        page.reload()
+        expect(page.locator("#nodes .blame")).to_contain_text("never decided differently")
+    # Only the other bug is left, which this path does not meet.
+    with serving(directory, "models", "explore", "course", "--bug", "round", "127.0.0.1:0") as address:
+        page.goto(address + link)
+        expect(page.locator("#notice")).to_have_text(re.compile(r"the paths part after [1-9]\d* of \d+ steps"))
+        expect(page.locator("#path")).to_contain_text("is elected")
+        expect(page.locator("#nodes .blame")).to_have_count(0)
+
+
+def damaged_link_gets_one_line(page, directory):
+    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
+        for link, cause in [
+            ("?steps=<img>#/steps/0/1", "damaged"),
+            ("#/steps/0/<img src=x>", "damaged"),
+            ("#/steps/0/999", "does not have step 1"),
+            ("#/steps/0" + "/0" * 5000, "more than 2000 steps"),
+        ]:
+            page.goto("about:blank")
+            page.goto(address + link)
+            expect(page.locator("#notice")).to_contain_text(cause)
+            expect(page.locator("img")).to_have_count(0)
+            expect(page.locator("#next a").first).to_be_visible()
 
 
 def handout_shows_the_state_after_each_step(page, directory):
@@ -211,6 +266,9 @@ with sync_playwright() as playwright:
         other_bounds_are_searched_on_request,
         link_opens_the_counterexample_at_its_faulty_step,
         printed_command_opens_the_last_step_of_a_counterexample,
+        value_survives_its_leader_in_free_play,
+        link_opens_after_the_repair_up_to_where_the_paths_part,
+        damaged_link_gets_one_line,
         handout_shows_the_state_after_each_step,
         list_leads_to_the_messages_of_a_violation,
         timeline_opens_its_folds_and_keeps_markup_as_text,

@@ -2,12 +2,10 @@
 
 use crate::check::{CheckedModel, violated};
 use crate::guard::guarded;
-use crate::hash::hash_of;
+use crate::path::{PathArgument, actions_of, address_of, digest, follow};
 use crate::walk::WalkId;
 use serde::Serialize;
 use stateright::Path;
-use std::fmt;
-use std::str::FromStr;
 
 #[derive(Clone, Serialize)]
 pub struct Counterexample {
@@ -24,9 +22,8 @@ pub struct Counterexample {
     pub diagram: String,
     /// The path in the addresses of the explorer.
     pub address: String,
-    /// A hash of the text of the actions. With another protocol, the same address leads to other actions.
     #[serde(skip)]
-    checksum: u32,
+    digests: String,
 }
 
 /// The faulty step of a counterexample.
@@ -43,48 +40,6 @@ pub struct Frame {
     pub action: String,
     /// What it changes, and the state afterwards.
     pub outcome: String,
-}
-
-/// The value of `--path`: `ADDRESS@CHECKSUM`, for a walk after `WALK:`.
-#[derive(Clone, PartialEq, Debug)]
-pub struct PathArgument {
-    pub walk: Option<WalkId>,
-    address: String,
-    checksum: u32,
-}
-
-/// The states of a path, each with the action that follows it.
-pub type Steps<M> =
-    Vec<(<M as stateright::Model>::State, Option<<M as stateright::Model>::Action>)>;
-
-/// Follows an address: the positions of the initial state and of each action, as in `0/2/1`. None if the model
-/// has no such path.
-pub fn follow<M: CheckedModel>(model: &M, address: &str) -> Option<Steps<M>> {
-    let mut positions = address.split('/').map(|position| position.parse().ok());
-    let mut state = model.init_states().into_iter().nth(positions.next()??)?;
-    let mut steps = Vec::new();
-    for position in positions {
-        let mut actions = Vec::new();
-        model.actions(&state, &mut actions);
-        let action = actions.into_iter().nth(position?)?;
-        let next = model.next_state(&state, action.clone())?;
-        steps.push((std::mem::replace(&mut state, next), Some(action)));
-    }
-    steps.push((state, None));
-    Some(steps)
-}
-
-/// The address of a path. Unlike stateright's `Path::encode`, this compares no states with the code under test.
-pub fn address_of<M: CheckedModel>(model: &M, steps: &Steps<M>) -> String {
-    let position = |(state, taken): &(M::State, Option<M::Action>)| {
-        let mut actions = Vec::new();
-        model.actions(state, &mut actions);
-        actions.iter().position(|action| Some(action) == taken.as_ref())
-    };
-    steps
-        .iter()
-        .filter_map(position)
-        .fold(String::from("0"), |address, position| format!("{address}/{position}"))
 }
 
 impl Counterexample {
@@ -104,7 +59,7 @@ impl Counterexample {
             frames: Vec::new(),
             diagram: String::new(),
             address: address_of(model, &path.clone().into_vec()),
-            checksum: 0,
+            digests: String::new(),
         };
         // The text comes from the core, which may be the cause of the violation.
         if let Err(panic) = guarded(|| counterexample.describe(model, path)) {
@@ -113,31 +68,18 @@ impl Counterexample {
         Some(counterexample)
     }
 
-    /// Follows a printed path. The error is one line.
-    pub fn open<M: CheckedModel>(
-        model: &M,
-        argument: &PathArgument,
-    ) -> Result<Counterexample, String> {
-        let refusal = |cause| {
-            format!(
-                "--path is from another build or other bounds: {cause}; run `models check` again"
-            )
-        };
-        let steps = follow(model, &argument.address).unwrap_or_default();
-        let actions: Vec<M::Action> = steps.into_iter().filter_map(|(_, action)| action).collect();
-        if checksum(model, &actions) != argument.checksum {
-            return Err(refusal("this model does not have its steps"));
-        }
-        Counterexample::of(model, &actions)
-            .ok_or_else(|| refusal("its steps violate no property here"))
+    /// None unless the path at this address leads to a violation.
+    pub fn at<M: CheckedModel>(model: &M, address: &str) -> Option<Counterexample> {
+        Counterexample::of(model, &actions_of::<M>(&follow(model, address).ok()?))
     }
 
     pub fn argument(&self, walk: Option<WalkId>) -> PathArgument {
-        PathArgument { walk, address: self.address.clone(), checksum: self.checksum }
+        PathArgument { walk, address: self.address.clone(), digests: self.digests.clone() }
     }
 
     fn describe<M: CheckedModel>(&mut self, model: &M, path: Path<M::State, M::Action>) {
-        self.checksum = checksum(model, &path.clone().into_actions());
+        self.digests =
+            path.clone().into_actions().iter().map(|action| digest(model, action)).collect();
         self.diagram = model.as_svg(path.clone()).unwrap_or_default();
         let path = path.into_vec();
         self.steps = model.describe(&path);
@@ -147,39 +89,5 @@ impl Counterexample {
             Some(Frame { action: model.format_action(action.as_ref()?), outcome })
         };
         self.frames = path.iter().filter_map(frame).collect();
-    }
-}
-
-fn checksum<M: CheckedModel>(model: &M, actions: &[M::Action]) -> u32 {
-    hash_of(&Vec::from_iter(actions.iter().map(|action| model.format_action(action)))) as u32
-}
-
-impl fmt::Display for PathArgument {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(walk) = self.walk {
-            write!(f, "{walk}:")?;
-        }
-        write!(f, "{}@{:08x}", self.address, self.checksum)
-    }
-}
-
-impl FromStr for PathArgument {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<PathArgument, &'static str> {
-        const EXPECTED: &str =
-            "expected a whole path, such as 0/2/1@5e1f03a7; copy it from `models check`";
-        let (walk, rest) = match text.trim().split_once(':') {
-            Some((walk, rest)) => (Some(WalkId::parse(walk).ok_or(EXPECTED)?), rest),
-            None => (None, text.trim()),
-        };
-        let (address, checksum) = rest.split_once('@').ok_or(EXPECTED)?;
-        if checksum.len() != 8
-            || address.split('/').any(|position| position.parse::<usize>().is_err())
-        {
-            return Err(EXPECTED);
-        }
-        let checksum = u32::from_str_radix(checksum, 16).or(Err(EXPECTED))?;
-        Ok(PathArgument { walk, address: address.to_owned(), checksum })
     }
 }

@@ -41,14 +41,15 @@ impl Section {
 }
 
 /// The page of the explorer. `is_second`: whether another page links to it for its counterexample.
-/// `opened`: the counterexample at whose end it starts.
+/// `start`: the address of the path at whose end it starts.
 pub fn explorer(
     model: &str,
     search: &Search,
-    opened: Option<&Counterexample>,
+    start: Option<&str>,
+    notice: Option<&str>,
     is_second: bool,
 ) -> String {
-    let examples = if opened.is_some() { Examples::default() } else { search.model.examples() };
+    let examples = if start.is_some() { Examples::default() } else { search.model.examples() };
     let variables = context! {
         model,
         is_second,
@@ -58,7 +59,8 @@ pub fn explorer(
         has_bug => search.expected_violation.is_some(),
         legend => Serde(search.model.legend()),
         examples => Serde(examples),
-        start => opened.map_or("0", |opened| opened.address.as_str()),
+        start => start.unwrap_or("0"),
+        notice => notice.unwrap_or_default(),
         script => Value::from_safe_string(include_str!("pages/explorer.js").into()),
     };
     render("explorer.html", include_str!("pages/explorer.html"), variables)

@@ -1,9 +1,11 @@
 //! One search of a model: its bounds, and what it is expected to find.
 
 use crate::check::{CheckedModel, Legend, Limits, Report, Watch, check};
-use crate::counterexample::{Counterexample, PathArgument};
+use crate::counterexample::Counterexample;
 use crate::explore::examples::{self, Examples};
 use crate::explore::nodes::{self, Nodes};
+use crate::explore::steps::{self, NextStep};
+use crate::path::{PathArgument, Reopened};
 #[cfg(test)]
 use crate::reductions::{self, Selection};
 use std::fmt::Display;
@@ -58,13 +60,17 @@ pub enum Size {
 /// A model whose type is hidden, so that one table can list all models.
 pub trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
-    fn open(&self, path: &PathArgument) -> Result<Counterexample, String>;
+    fn reopen(&self, path: &PathArgument) -> Result<Reopened, String>;
+    fn counterexample_at(&self, address: &str) -> Option<Counterexample>;
+    fn steps_after(&self, address: &str) -> Result<Vec<NextStep>, String>;
+    /// The address of this path, extended until no message has an effect.
+    fn deliver_all(&self, address: &str) -> Result<String, String>;
     #[cfg(test)]
     fn compare(&self, selection: Selection) -> (usize, usize);
     fn legend(&self) -> Legend;
     fn protocol(&self) -> &'static str;
     fn examples(&self) -> Examples;
-    fn nodes_at(&self, address: &str) -> Option<Nodes>;
+    fn nodes_at(&self, address: &str) -> Result<Nodes, String>;
     /// Starts stateright's explorer in a new thread, which ends only if it cannot listen.
     fn explore(&self, address: SocketAddr) -> JoinHandle<()>;
 }
@@ -74,8 +80,20 @@ impl<M: CheckedModel> Runnable for M {
         check(self, limits, only, watch)
     }
 
-    fn open(&self, path: &PathArgument) -> Result<Counterexample, String> {
-        Counterexample::open(self, path)
+    fn reopen(&self, path: &PathArgument) -> Result<Reopened, String> {
+        path.reopen(self)
+    }
+
+    fn counterexample_at(&self, address: &str) -> Option<Counterexample> {
+        Counterexample::at(self, address)
+    }
+
+    fn steps_after(&self, address: &str) -> Result<Vec<NextStep>, String> {
+        steps::after(self, address)
+    }
+
+    fn deliver_all(&self, address: &str) -> Result<String, String> {
+        examples::deliver_all(self, address)
     }
 
     #[cfg(test)]
@@ -95,7 +113,7 @@ impl<M: CheckedModel> Runnable for M {
         examples::of(self)
     }
 
-    fn nodes_at(&self, address: &str) -> Option<Nodes> {
+    fn nodes_at(&self, address: &str) -> Result<Nodes, String> {
         nodes::at(self, address)
     }
 

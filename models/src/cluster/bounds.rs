@@ -43,6 +43,8 @@ pub struct Bounds {
     pub unreachable: Option<NodeId>,
     /// Whether each message of the fair phase takes a round, except heartbeats.
     pub has_slow_links: bool,
+    /// Whether a user takes the walk. It then has fewer kinds of actions, and messages can be dropped.
+    pub is_free_play: bool,
 }
 
 /// When writes become durable.
@@ -139,6 +141,7 @@ impl Bounds {
             preferred: None,
             unreachable: None,
             has_slow_links: false,
+            is_free_play: false,
         }
     }
 

@@ -22,7 +22,10 @@ pub fn legend(bounds: &Bounds) -> Legend {
             "a list of members; r1b2.1 is a ballot of roster 1. Learners do not vote",
         ));
     }
-    if bounds.is_walk() {
+    if bounds.budget.heartbeats > 0 {
+        legend.push(("heartbeat", "asks a peer for its ballot. Without a leader, a node that hears a majority raises its own"));
+    }
+    if bounds.is_walk() && !bounds.is_free_play {
         legend.push(("fair phase", "old messages are lost; then timers fire, a client writes and reads, and new messages arrive"));
     }
     legend
@@ -32,6 +35,7 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Action::Deliver(envelope) => write!(f, "{envelope}"),
+            Action::Lose(envelope) => write!(f, "dropped: {envelope}"),
             Action::Elect(node) => write!(f, "{node} is elected"),
             Action::Propose(node) => write!(f, "a client appends at {node}"),
             Action::Batch(node) => write!(f, "a client appends at {node}, which waits for more"),
@@ -190,7 +194,7 @@ impl<M: Machine> fmt::Display for World<M> {
         let decided = self.oracle.decided().iter().map(|decided| entry_text::<M>(&decided.entry));
         let when = if self.broken.is_some() { " before the violation" } else { "" };
         writeln!(f, "decided by any node{when}: [{}]", Vec::from_iter(decided).join(", "))?;
-        if self.left != Budget::UNLIMITED {
+        if self.left.elections != Budget::UNLIMITED.elections {
             writeln!(f, "choices left: {}", self.left)?;
         }
         if let Some(broken) = &self.broken {

@@ -23,6 +23,7 @@ impl<M: Machine> World<M> {
             Action::Propose(_) | Action::Change(_) => Some(ActionKind::Request),
             Action::Deliver(envelope) if self.network.get(envelope)?.arrived => None,
             Action::Deliver(_) | Action::Sync(_) | Action::Save(_) => Some(ActionKind::Progress),
+            Action::Lose(_) => Some(ActionKind::Loss),
             _ => None,
         }
     }
@@ -52,6 +53,7 @@ fn row<M: Machine>(node: &Node<M>) -> NodeRow {
             phase => phase,
         },
         leads: status.leads.is_some(),
+        candidate: replica.candidate_ballot().and_then(text),
         promised: text(status.promised),
         accepted_in: text(status.accepted_ballot),
         trimmed: status.first.0,

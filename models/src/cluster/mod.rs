@@ -116,6 +116,11 @@ impl<M: Machine> World<M> {
         reductions: &Reductions<Transition<M>>,
         action: &Action,
     ) -> Stepped<World<M>, M> {
+        if let Action::Lose(envelope) = action {
+            let mut next = self.clone();
+            next.network.remove(envelope);
+            return Stepped { next: Some(next), transition: None };
+        }
         let Some(id) = action.node() else {
             return Stepped { next: Some(fair::run(self, bounds).world), transition: None };
         };

@@ -171,7 +171,7 @@ impl<M: Machine> ActiveNode<M> {
                 self.events.record_stop();
             }
             Action::Restart(node) => self.restart(bounds.config(*node))?,
-            Action::FairPhase => unreachable!("it is not the action of one node"),
+            Action::Lose(_) | Action::FairPhase => unreachable!("it is not the action of one node"),
         }
         Ok(true)
     }

@@ -3,8 +3,8 @@
 use super::MEMORY_MIB;
 use crate::campaign::cores;
 use crate::check::Limits;
-use crate::counterexample::PathArgument;
 use crate::overrides::Overrides;
+use crate::path::PathArgument;
 use crate::search::Search;
 use crate::{catalogue, explore, memory, walk};
 use clap::Args;
@@ -13,7 +13,8 @@ use std::net::SocketAddr;
 /// Step through a model in a browser.
 #[derive(Args)]
 pub struct Explore {
-    /// A model from `models list`. `paxos` is another name of `replication`.
+    /// A model from `models list`. `paxos` is another name of `replication`, and `walks` is free play
+    /// with crashes, timers and lost messages.
     model: String,
     /// The address to listen on.
     #[arg(default_value = "127.0.0.1:3000", value_parser = node::internal::address_argument)]
@@ -22,9 +23,10 @@ pub struct Explore {
     /// elections, so that leaders compete].
     #[arg(long, value_name = "TEXT")]
     only: Option<String>,
-    /// Open a counterexample. `models check` prints the whole command.
+    /// Open a counterexample, or as much of it as a changed protocol allows.
+    /// `models check` prints the whole command.
     #[arg(long)]
-    path: Option<PathArgument>,
+    path: Option<String>,
     #[command(flatten)]
     overrides: Overrides,
 }
@@ -32,9 +34,13 @@ pub struct Explore {
 impl Explore {
     /// Serves the explorer until the process ends.
     pub fn run(&self) -> Result<(), String> {
-        let (name, search) =
-            if self.model == walk::NAME { (walk::NAME, self.walk()?) } else { self.search()? };
-        let opened = self.path.as_ref().map(|path| search.model.open(path)).transpose()?;
+        let path: Option<PathArgument> = self.path.as_deref().map(str::parse).transpose()?;
+        let (name, search) = if self.model == walk::NAME {
+            (walk::NAME, self.walk(path.as_ref())?)
+        } else {
+            self.search(path.as_ref())?
+        };
+        let opened = path.map(|path| search.model.reopen(&path)).transpose()?;
         let memory_bytes = memory::available_bytes(MEMORY_MIB << 20);
         // With one thread, a known bug always has the same counterexample.
         let threads = if search.expected_violation.is_some() { 1 } else { cores() };
@@ -42,18 +48,18 @@ impl Explore {
         explore::serve(name, &search, opened, self.address, &limits)
     }
 
-    fn walk(&self) -> Result<Search, String> {
-        match self.path.as_ref().and_then(|path| path.walk) {
-            Some(id) if self.only.is_none() && self.overrides.is_empty() => Ok(walk::search(id)),
-            _ => Err("`walks` needs the --path of a walk, and no bounds; copy the command from `models check`".into()),
+    fn walk(&self, path: Option<&PathArgument>) -> Result<Search, String> {
+        if self.only.is_some() || !self.overrides.is_empty() {
+            return Err("`walks` takes no bounds; leave them out".into());
         }
+        Ok(path.and_then(|path| path.walk).map_or_else(walk::free_play, walk::search))
     }
 
-    fn search(&self) -> Result<(&'static str, Search), String> {
+    fn search(&self, path: Option<&PathArgument>) -> Result<(&'static str, Search), String> {
         let [entry] = catalogue::entries(&self.model, &self.overrides)?[..] else {
             return Err("`explore` takes one model, not all".to_owned());
         };
-        if self.path.as_ref().is_some_and(|path| path.walk.is_some()) {
+        if path.is_some_and(|path| path.walk.is_some()) {
             return Err(format!(
                 "--path is that of a walk; write `walks` in place of `{}`",
                 self.model

@@ -4,8 +4,9 @@
 use serde::Serialize;
 
 use crate::check::CheckedModel;
+use crate::path::{follow, possible_actions};
 
-/// The kinds of actions that occur on these paths.
+/// The kinds of actions that the explorer distinguishes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum ActionKind {
     /// The election of the node with this position, from 0.
@@ -13,6 +14,8 @@ pub enum ActionKind {
     Request,
     /// A message arrives for the first time, or a disk completes a write.
     Progress,
+    /// It follows the arrival of the same message among the actions.
+    Loss,
 }
 
 /// The addresses of the paths; `None` if the bounds of the model do not allow one.
@@ -30,12 +33,15 @@ const STEPS_MAX: usize = 200;
 struct Path<'a, M: CheckedModel> {
     model: &'a M,
     state: M::State,
+    /// The address at which it starts.
+    start: &'a str,
     /// The position of each action among the possible ones.
     positions: Vec<usize>,
 }
 
 pub fn of<M: CheckedModel>(model: &M) -> Examples {
-    let mut path = Path { model, state: model.init_states().remove(0), positions: Vec::new() };
+    let mut path =
+        Path { model, start: "0", state: model.init_states().remove(0), positions: Vec::new() };
     let mut examples = Examples::default();
 
     let decided = path.decided();
@@ -57,19 +63,31 @@ pub fn of<M: CheckedModel>(model: &M) -> Examples {
     examples
 }
 
+pub fn deliver_all<M: CheckedModel>(model: &M, address: &str) -> Result<String, String> {
+    let (state, _) = follow(model, address)?.pop().expect("a path has a state");
+    let mut path = Path { model, start: address, state, positions: Vec::new() };
+    path.deliver_all();
+    Ok(path.address())
+}
+
 impl<M: CheckedModel> Path<'_, M> {
     /// Takes the first wanted action, and all that follow from it. Returns whether there was one.
     fn start(&mut self, is_wanted: impl Fn(ActionKind) -> bool) -> bool {
         if !self.possible(is_wanted).iter().any(|action| self.take(action)) {
             return false;
         }
+        self.deliver_all();
+        true
+    }
+
+    fn deliver_all(&mut self) {
         let mut queue: Vec<M::Action> = Vec::new();
         loop {
             let mut new = self.possible(|kind| kind == ActionKind::Progress);
             new.retain(|action| !queue.contains(action));
             queue.extend(new);
             let Some(taken) = queue.iter().position(|action| self.take(action)) else {
-                return true;
+                return;
             };
             queue.remove(taken);
         }
@@ -97,9 +115,7 @@ impl<M: CheckedModel> Path<'_, M> {
     }
 
     fn actions(&self) -> Vec<M::Action> {
-        let mut actions = Vec::new();
-        self.model.actions(&self.state, &mut actions);
-        actions
+        possible_actions(self.model, &self.state)
     }
 
     fn leaders(&self) -> Vec<usize> {
@@ -114,7 +130,7 @@ impl<M: CheckedModel> Path<'_, M> {
     fn address(&self) -> String {
         self.positions
             .iter()
-            .fold(String::from("0"), |address, position| format!("{address}/{position}"))
+            .fold(self.start.to_owned(), |address, position| format!("{address}/{position}"))
     }
 }
 
@@ -129,7 +145,7 @@ mod tests {
         for search in MODELS.iter().flat_map(|entry| entry.searches(&Overrides::default())) {
             let examples = search.model.examples();
             for address in examples.round.iter().chain(&examples.change_of_leader) {
-                let nodes = serde_json::json!(search.model.nodes_at(address));
+                let nodes = serde_json::json!(search.model.nodes_at(address).expect("a path"));
                 assert_eq!(nodes["violated"], serde_json::json!([]), "{}", search.bounds);
                 count += 1;
             }

@@ -1,8 +1,8 @@
 //! Serves a model to a browser, with stateright's explorer. Works offline.
 //!
 //! ```text
-//!   browser ──► this server ──► stateright's server: the steps, and the script of its page
-//!                 └─ the layout of that page, the table of nodes, the examples, and the search
+//!   browser ──► this server ──► stateright's server: its own page, and the script of ours
+//!                 └─ our page, with its steps, the table of nodes, the examples, and the search
 //! ```
 //! The search is that of `models check`. The one of stateright's server rebuilds the path of each state
 //! that it visits, and has no limit on memory.
@@ -10,13 +10,14 @@
 pub mod examples;
 pub mod nodes;
 mod result;
+pub mod steps;
 
 use crate::check::{Limits, Progress};
-use crate::counterexample::Counterexample;
 use crate::course::{self, Bug};
 use crate::overrides::Overrides;
-use crate::pages;
+use crate::path::Reopened;
 use crate::search::{Search, Size};
+use crate::{pages, walk};
 use result::{SearchResult, Status};
 use serde_json::json;
 use std::io::{self, Read, Write};
@@ -34,6 +35,8 @@ struct Explorer<'a> {
     search: &'a Search,
     limits: &'a Limits,
     page: String,
+    /// What has become of the path that it opens, unless that is a counterexample.
+    notice: Option<String>,
     /// The address of stateright's server.
     inner: SocketAddr,
     result: Mutex<SearchResult>,
@@ -41,12 +44,12 @@ struct Explorer<'a> {
     url: Option<String>,
 }
 
-/// Serves the explorer of a search until the process ends. With `opened`, it shows that counterexample,
+/// Serves the explorer of a search until the process ends. With `opened`, it shows the end of that path,
 /// and does not search. The error is one line.
 pub fn serve(
     name: &str,
     search: &Search,
-    opened: Option<Counterexample>,
+    opened: Option<Reopened>,
     address: SocketAddr,
     limits: &Limits,
 ) -> Result<(), String> {
@@ -54,18 +57,22 @@ pub fn serve(
     let server = Server::http(address).map_err(refused)?;
     let url = format!("http://{}/", server.server_addr());
 
-    let explorer = Explorer::new(name, search, opened, limits, Some(url.clone()))?;
+    let explorer = Explorer::new(name, search, opened.as_ref(), limits, Some(url.clone()))?;
     let faulty = course::searches(&Overrides { bug: vec![Bug::Index], ..Overrides::default() });
     let with_bug = Explorer::new("course", &faulty[0], None, limits, None)?;
     println!("exploring {name}: {}", search.bounds);
     println!("open {url} in a browser; stop with Ctrl-C");
     println!("protocol: {}", search.model.protocol());
 
+    if let Some(notice) = &explorer.notice {
+        println!("{notice}");
+    }
+
     thread::scope(|scope| {
         let is_small = search.states.is_some() && search.size == Size::Small;
-        if explorer.result().status == Status::Violated {
+        if explorer.result().status != Status::NotStarted {
             println!("{}", explorer.result());
-        } else if is_small || search.expected_violation.is_some() {
+        } else if opened.is_none() && (is_small || search.expected_violation.is_some()) {
             explorer.start_search(scope);
         } else {
             println!("{}; the page has a button to search them", explorer.result());
@@ -89,22 +96,26 @@ impl<'a> Explorer<'a> {
     fn new(
         name: &str,
         search: &'a Search,
-        opened: Option<Counterexample>,
+        opened: Option<&Reopened>,
         limits: &'a Limits,
         url: Option<String>,
     ) -> Result<Explorer<'a>, String> {
         let inner = start(search).map_err(|error| format!("cannot start the explorer: {error}"))?;
-        let page = pages::explorer(name, search, opened.as_ref(), url.is_none());
-        Ok(Explorer {
-            search,
-            limits,
-            page,
-            inner,
-            result: Mutex::new(
-                opened.map_or(SearchResult::not_started(search.states), SearchResult::opened),
-            ),
-            url,
-        })
+        let start = opened.map(|opened| opened.address.as_str());
+        let violation = start.and_then(|address| search.model.counterexample_at(address));
+        let notice = opened.and_then(|opened| {
+            let repaired = violation.is_none().then(|| {
+                String::from("all steps of the path are possible, and violate no property")
+            });
+            opened.parting.clone().or(repaired)
+        });
+        let result = match violation {
+            Some(violation) => SearchResult::opened(violation),
+            None if name == walk::NAME => SearchResult::unbounded(),
+            None => SearchResult::not_started(search.states),
+        };
+        let page = pages::explorer(name, search, start, notice.as_deref(), url.is_none());
+        Ok(Explorer { search, limits, page, inner, result: Mutex::new(result), notice, url })
     }
 
     fn result(&self) -> MutexGuard<'_, SearchResult> {
@@ -137,6 +148,21 @@ impl<'a> Explorer<'a> {
         });
     }
 
+    /// Answers a request about a path of the model; none for other requests.
+    fn query(&self, url: &str) -> Option<Result<serde_json::Value, String>> {
+        let model = &self.search.model;
+        let (query, address) = url.strip_prefix("/.")?.split_once('/')?;
+        Some(match query {
+            "steps" => model.steps_after(address).map(|steps| json!(steps)),
+            "nodes" => model.nodes_at(address).map(|nodes| json!(nodes)),
+            "deliver" => model.deliver_all(address).map(|address| json!(address)),
+            "reopen" => {
+                address.parse().and_then(|path| model.reopen(&path)).map(|reopened| json!(reopened))
+            }
+            _ => return None,
+        })
+    }
+
     fn respond<'scope>(
         &'scope self,
         request: Request,
@@ -152,10 +178,11 @@ impl<'a> Explorer<'a> {
                 (200, json!(*self.result()).to_string().into())
             }
             "/stateright" => ask(self.inner, "GET", "/")?,
-            _ => match path.strip_prefix("/.nodes/") {
-                Some(address) => {
-                    (200, json!(self.search.model.nodes_at(address)).to_string().into())
-                }
+            // That search has no limit on memory.
+            "/.runtocompletion" => (404, Vec::new()),
+            _ => match self.query(path) {
+                Some(Ok(reply)) => (200, reply.to_string().into()),
+                Some(Err(cause)) => (404, json!(cause).to_string().into()),
                 None => ask(self.inner, request.method().as_str(), path)?,
             },
         };

@@ -1,9 +1,10 @@
 //! The nodes of a state, as the rows of the explorer's table.
 
 use serde::Serialize;
+use stateright::Path;
 
 use crate::check::{CheckedModel, violated};
-use crate::counterexample::follow;
+use crate::path::{actions_of, follow};
 
 /// One node.
 #[derive(Clone, Default, PartialEq, Serialize)]
@@ -11,6 +12,8 @@ pub struct NodeRow {
     pub name: String,
     pub role: &'static str,
     pub leads: bool,
+    /// The ballot with which it is a candidate, if it has one.
+    pub candidate: Option<String>,
     /// The highest ballot that it has promised to follow; `None` before its first promise.
     pub promised: Option<String>,
     /// The ballot in which it has accepted its log.
@@ -33,14 +36,18 @@ pub struct Nodes {
     violated: Vec<&'static str>,
     /// How it breaks an invariant; may have several lines.
     detail: Option<String>,
+    /// The messages of the path, as SVG.
+    diagram: Option<String>,
 }
 
-/// The nodes at the end of a path; none if the model has no such path.
-pub fn at<M: CheckedModel>(model: &M, address: &str) -> Option<Nodes> {
+/// The nodes at the end of a path.
+pub fn at<M: CheckedModel>(model: &M, address: &str) -> Result<Nodes, String> {
     let steps = follow(model, address)?;
     let (before, _) = &steps[steps.len().saturating_sub(2)];
-    let (after, _) = steps.last()?;
-    Some(Nodes {
+    let (after, _) = &steps[steps.len() - 1];
+    let path = Path::from_actions(model, steps[0].0.clone(), &actions_of::<M>(&steps));
+    Ok(Nodes {
+        diagram: path.and_then(|path| model.as_svg(path)),
         before: model.nodes(before),
         after: model.nodes(after),
         violated: violated(model, after),

@@ -24,6 +24,8 @@ pub struct SearchResult {
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
     NotStarted,
+    /// The model has no bounds, so it cannot be searched.
+    Unbounded,
     Searching,
     Holds,
     Violated,
@@ -48,6 +50,12 @@ impl SearchResult {
             Status::NotStarted,
             format!("not searched yet: these bounds have {size} states"),
         )
+    }
+
+    pub fn unbounded() -> SearchResult {
+        let headline =
+            "free play: each step is checked against all invariants, but a path is not a proof";
+        SearchResult::pending(Status::Unbounded, headline.to_owned())
     }
 
     pub fn searching(visited: usize, all: Option<usize>) -> SearchResult {

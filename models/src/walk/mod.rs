@@ -112,6 +112,11 @@ pub fn search(walk: WalkId) -> Search {
     }
 }
 
+/// The model in which a user of the explorer walks.
+pub fn free_play() -> Search {
+    Search::new(Size::Full, store_model(Plan::of_free_play()))
+}
+
 fn append_model(plan: Plan) -> AppendModel {
     AppendModel::new(plan.bounds)
 }
@@ -158,8 +163,8 @@ fn walk<M: WalkedModel>(model: &M, seed: u64) -> Result<Coverage, Vec<M::Action>
 mod tests {
     use super::*;
     use crate::cluster::{Budget, Chain, Elections};
-    use crate::counterexample::follow;
     use crate::guard::NO_ASSERTION_FAILS;
+    use crate::path::{PathArgument, follow};
     use stateright::Model;
 
     #[test]
@@ -187,7 +192,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow"]
-    fn shrunk_walk_needs_each_step_and_opens_only_where_it_fails() {
+    fn shrunk_walk_needs_each_step_and_still_opens_after_the_repair() {
         let all: Vec<Shrunk> =
             (0..5).filter_map(|seed| shrink::shrink(seed, |_| with_snapshots(0))).collect();
         assert!(
@@ -212,11 +217,15 @@ mod tests {
                 assert_eq!(world.broken, None, "without step {position} of {actions:?}");
             }
 
-            let path =
+            let path: PathArgument =
                 counterexample.argument(Some(walk)).to_string().parse().expect("it was printed");
-            let open = |model| Counterexample::open(&model, &path).map(|opened| opened.steps);
-            assert_eq!(open(with_snapshots(0)), Ok(counterexample.steps));
-            assert!(open(with_snapshots(1)).is_err_and(|why| why.contains("violate no property")));
+            let open = |model| {
+                let reopened = path.reopen(&model).expect("it is whole");
+                assert_eq!(reopened.parting, None);
+                Counterexample::at(&model, &reopened.address).map(|opened| opened.steps)
+            };
+            assert_eq!(open(with_snapshots(0)), Some(counterexample.steps));
+            assert_eq!(open(with_snapshots(1)), None);
         }
     }
 }

@@ -1,0 +1,174 @@
+//! Paths through a model, as the explorer and its option `--path` name them.
+//!
+//! An *address* has the positions of the initial state and of each action, as in `0/2/1`. With another protocol, it
+//! leads to other actions. So a path that must outlast a build also has a short *digest* of the text of each action.
+
+use crate::check::CheckedModel;
+use crate::hash::hash_of;
+use crate::walk::WalkId;
+use quorate_terminal::counted;
+use serde::Serialize;
+use std::fmt;
+use std::str::FromStr;
+
+/// The most steps of a path that the explorer opens.
+const STEPS_MAX: usize = 2_000;
+const DIGEST_DIGITS: usize = 5;
+/// Release 0.6 printed one checksum of this length for all actions.
+const CHECKSUM_DIGITS: usize = 8;
+
+const DAMAGED: &str = "the path is damaged; copy all of it, such as 0/2/1@5e1f03a7c4";
+
+/// The states of a path, each with the action that follows it.
+pub type Steps<M> =
+    Vec<(<M as stateright::Model>::State, Option<<M as stateright::Model>::Action>)>;
+
+/// The value of `--path`: `ADDRESS@DIGESTS`, for a walk after `WALK:`.
+#[derive(Clone, PartialEq, Debug)]
+pub struct PathArgument {
+    pub walk: Option<WalkId>,
+    pub address: String,
+    pub digests: String,
+}
+
+/// The part of a path that this build can take.
+#[derive(Serialize)]
+pub struct Reopened {
+    pub address: String,
+    /// Where and why the rest is not possible.
+    pub parting: Option<String>,
+}
+
+pub fn possible_actions<M: CheckedModel>(model: &M, state: &M::State) -> Vec<M::Action> {
+    let mut actions = Vec::new();
+    model.actions(state, &mut actions);
+    actions
+}
+
+/// The positions of the actions. Each model has one initial state.
+fn positions(address: &str) -> Result<Vec<usize>, String> {
+    let positions: Result<Vec<usize>, _> = address.split('/').map(str::parse).collect();
+    match positions.as_deref() {
+        Ok([0, rest @ ..]) if rest.len() <= STEPS_MAX => Ok(rest.to_vec()),
+        Ok([0, ..]) => Err(format!("the path has more than {STEPS_MAX} steps; use a shorter one")),
+        _ => Err(DAMAGED.to_owned()),
+    }
+}
+
+/// Follows an address. The error is one line.
+pub fn follow<M: CheckedModel>(model: &M, address: &str) -> Result<Steps<M>, String> {
+    let positions = positions(address)?;
+    let mut state = model.init_states().remove(0);
+    let mut steps = Vec::new();
+    for (position, number) in positions.into_iter().zip(1..) {
+        let missing =
+            || format!("this model does not have step {number} of the path; check its bounds");
+        let action =
+            possible_actions(model, &state).into_iter().nth(position).ok_or_else(missing)?;
+        let next = model.next_state(&state, action.clone()).ok_or_else(missing)?;
+        steps.push((std::mem::replace(&mut state, next), Some(action)));
+    }
+    steps.push((state, None));
+    Ok(steps)
+}
+
+pub fn actions_of<M: CheckedModel>(steps: &Steps<M>) -> Vec<M::Action> {
+    steps.iter().filter_map(|(_, action)| action.clone()).collect()
+}
+
+/// The address of a path. Unlike stateright's `Path::encode`, this compares no states with the code under test.
+pub fn address_of<M: CheckedModel>(model: &M, steps: &Steps<M>) -> String {
+    let position = |(state, taken): &(M::State, Option<M::Action>)| {
+        possible_actions(model, state).iter().position(|action| Some(action) == taken.as_ref())
+    };
+    steps
+        .iter()
+        .filter_map(position)
+        .fold(String::from("0"), |address, position| format!("{address}/{position}"))
+}
+
+pub fn digest<M: CheckedModel>(model: &M, action: &M::Action) -> String {
+    format!("{:016x}", hash_of(&model.format_action(action)))[..DIGEST_DIGITS].to_owned()
+}
+
+impl PathArgument {
+    /// Takes the same actions as the build that has made this path, for as long as they are possible.
+    pub fn reopen<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
+        if self.digests.len() == CHECKSUM_DIGITS {
+            return self.reopen_by_checksum(model);
+        }
+        let positions = positions(&self.address)?;
+        let mut state = model.init_states().remove(0);
+        let mut address = String::from("0");
+        for (taken, &old_position) in positions.iter().enumerate() {
+            let wanted = &self.digests[taken * DIGEST_DIGITS..][..DIGEST_DIGITS];
+            let actions = possible_actions(model, &state);
+            let same =
+                (0..actions.len()).filter(|position| digest(model, &actions[*position]) == wanted);
+            let position = same.min_by_key(|position| position.abs_diff(old_position));
+            let cause = match position {
+                Some(position)
+                    if let Some(next) = model.next_state(&state, actions[position].clone()) =>
+                {
+                    state = next;
+                    address += &format!("/{position}");
+                    continue;
+                }
+                Some(position) => {
+                    format!("\"{}\" has no effect", model.format_action(&actions[position]))
+                }
+                None => String::from("the next step is not possible"),
+            };
+            let all = counted(positions.len() as u64, "step");
+            let parting = format!(
+                "the paths part after {taken} of {all}: with this protocol and these bounds, {cause}"
+            );
+            return Ok(Reopened { address, parting: Some(parting) });
+        }
+        Ok(Reopened { address, parting: None })
+    }
+
+    fn reopen_by_checksum<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
+        let actions = actions_of::<M>(&follow(model, &self.address)?);
+        let checksum =
+            hash_of(&Vec::from_iter(actions.iter().map(|action| model.format_action(action))));
+        if u32::from_str_radix(&self.digests, 16) != Ok(checksum as u32) {
+            return Err(String::from(
+                "the path is from another build or other bounds; run `models check` again",
+            ));
+        }
+        Ok(Reopened { address: self.address.clone(), parting: None })
+    }
+}
+
+impl fmt::Display for PathArgument {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(walk) = self.walk {
+            write!(f, "{walk}:")?;
+        }
+        write!(f, "{}@{}", self.address, self.digests)
+    }
+}
+
+impl FromStr for PathArgument {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<PathArgument, String> {
+        let (walk, rest) = match text.trim().split_once(':') {
+            Some((walk, rest)) => (Some(WalkId::parse(walk).ok_or(DAMAGED)?), rest),
+            None => (None, text.trim()),
+        };
+        let (address, digests) = rest.split_once('@').ok_or(DAMAGED)?;
+        let lengths = [positions(address)?.len() * DIGEST_DIGITS, CHECKSUM_DIGITS];
+        if !lengths.contains(&digests.len())
+            || !digests.bytes().all(|digit| digit.is_ascii_hexdigit())
+        {
+            return Err(DAMAGED.to_owned());
+        }
+        Ok(PathArgument {
+            walk,
+            address: address.to_owned(),
+            digests: digests.to_ascii_lowercase(),
+        })
+    }
+}
