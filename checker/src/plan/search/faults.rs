@@ -158,6 +158,7 @@ impl SearchPlanner<'_> {
     fn may_hold_threads(&self) -> bool {
         let base = &self.base;
         self.uses(Technique::Holds)
+            && base.deterministic.is_some()
             && base.nemesis.contains(&PAUSE)
             && base.requests_of(PAUSE).iter().any(|request| request.aim.is_none())
             && base.system.as_ref().is_none_or(|system| !system.is_unfair(SLOW))

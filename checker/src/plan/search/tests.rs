@@ -161,6 +161,39 @@ fn rotation(options: &str, failover: Option<Failover>) -> Vec<Plan> {
     plans(options, failover, 1, 35)
 }
 
+#[test]
+fn holds_follow_pause_and_end_before_each_calm() {
+    let count = |options| {
+        let mut count = 0;
+        for seed in rotation(options, Some(failover(300))) {
+            for step in seed.schedule.faults().filter(|step| step.fault.holds_threads()) {
+                let calms_ms = &seed.search.as_ref().expect("a seed").calms_ms;
+                assert!(
+                    calms_ms
+                        .iter()
+                        .all(|calm_ms| *calm_ms <= step.at_ms || *calm_ms > step.heal_ms)
+                );
+                count += 1;
+            }
+        }
+        count
+    };
+    assert!(count("--nemesis partition,pause") > 5);
+    assert_eq!(count("--nemesis partition,kill"), 0);
+    assert_eq!(count("--nemesis partition,pause:leader"), 0);
+}
+
+#[test]
+fn one_rotation_has_the_rarer_kinds() {
+    let seeds = rotation("etcd", Some(failover(300)));
+    for name in ["loss", "reorder", "reset", "clock", "cpu", "disk-full"] {
+        assert!(
+            seeds.iter().any(|seed| seed.nemesis.iter().any(|kind| kind.name == name)),
+            "{name}"
+        );
+    }
+}
+
 fn style(seed: &Plan) -> String {
     seed.search.as_ref().and_then(|search| search.style.clone()).expect("each seed has one")
 }
