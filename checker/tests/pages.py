@@ -141,8 +141,7 @@ def link_opens_after_the_repair_up_to_where_the_paths_part(page, directory):
         link = page.url.removeprefix(address)
         page.reload()
         expect(page.locator("#nodes .blame")).to_contain_text("never decided differently")
-    # Only the other bug is left, which this path does not meet.
-    with serving(directory, "models", "explore", "course", "--bug", "round", "127.0.0.1:0") as address:
+    with serving(directory, "models", "explore", "course", "--only", "repaired, FIFO links, 2 elections, 2 entries", "127.0.0.1:0") as address:
         page.goto(address + link)
         expect(page.locator("#notice")).to_have_text(re.compile(r"the paths part after [1-9]\d* of \d+ steps"))
         expect(page.locator("#path")).to_contain_text("is elected")

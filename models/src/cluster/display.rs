@@ -25,7 +25,10 @@ pub fn legend(bounds: &Bounds) -> Legend {
     if bounds.budget.heartbeats > 0 {
         legend.push(("heartbeat", "asks a peer for its ballot. Without a leader, a node that hears a majority raises its own"));
     }
-    if bounds.is_walk() && !bounds.is_free_play {
+    if bounds.is_free_play {
+        legend.push(("confirm", "before a read, the leader checks that it still leads"));
+        legend.push(("s1#2", "the second write of the session s1"));
+    } else if bounds.is_walk() {
         legend.push(("fair phase", "old messages are lost; then timers fire, a client writes and reads, and new messages arrive"));
     }
     legend
