@@ -136,9 +136,10 @@ impl Output<'_> {
             .map(|(own, peer, port)| format!("n{own} waits for n{peer} (port {port})"));
         let listed = Vec::from_iter(listed).join(", ");
         (!listed.is_empty()).then(|| format!(
-"a possible cause: half-open connections, which the peer has forgotten: {listed}\n\
- only a timeout or TCP keepalive ends that; if the system has one of over {} s, raise `start_timeout` to it",
-self.policy.recovery_timeout.as_secs()))
+            "a possible cause: half-open connections, which the peer has forgotten: {listed}\n\
+             only a timeout or TCP keepalive ends that; if the system has one of over {} s, raise `start_timeout` to it",
+            self.policy.recovery_timeout.as_secs()
+        ))
     }
 
     /// The waivers that were used, once for each rule and node. Those that allow something come first.

@@ -64,10 +64,15 @@ fn shows_final_write(context: &RunContext<'_>) -> bool {
     let workload = context.plan.workload;
     let Some(read) = workload.final_read else { return false };
     context.policy.client_nodes.iter().any(|node| {
-let Ok(mut client) = context.extra_client(NodeId(*node), true, OPERATION_TIMEOUT) else { return false };
-// A node may apply its log only with the next write.
-let written = client.perform(0, &(workload.final_write)(1, String::from("1")));
-!matches!(written, Completion::Indeterminate(_))
-&& matches!(client.perform(0, &read(0)), Completion::Ok(result) if result.to_string().contains(FINAL_VALUE_PREFIX))
-})
+        let Ok(mut client) = context.extra_client(NodeId(*node), true, OPERATION_TIMEOUT) else {
+            return false;
+        };
+        // A node may apply its log only with the next write.
+        let written = client.perform(0, &(workload.final_write)(1, String::from("1")));
+        if matches!(written, Completion::Indeterminate(_)) {
+            return false;
+        }
+        let Completion::Ok(result) = client.perform(0, &read(0)) else { return false };
+        result.to_string().contains(FINAL_VALUE_PREFIX)
+    })
 }

@@ -18,12 +18,14 @@ fn project() -> Option<Project> {
 
 /// `before`: shell commands before the node starts.
 fn describe(project: &Project, before: &str, switches: &str, fields: &str) {
+    let program = "exec PYTHON -S {{here | quote}}/replicas.py {{node}}";
     project.describe(&[
-&format!("run = '{before} exec PYTHON -S {{{{here | quote}}}}/replicas.py {{{{node}}}} {switches}'"),
-"client = ['PYTHON', '-S', 'relay.py']\nclient_reconnects = true\nconcurrency = 4\nport = 8080",
-"operations = ['read', 'write']\nfailover = 1\nsurvives = 'nothing'",
-fields,
-]);
+        &format!("run = '{before} {program} {switches}'"),
+        "client = ['PYTHON', '-S', 'relay.py']\nclient_reconnects = true",
+        "concurrency = 4\nport = 8080",
+        "operations = ['read', 'write']\nfailover = 1\nsurvives = 'nothing'",
+        fields,
+    ]);
 }
 
 #[track_caller]
