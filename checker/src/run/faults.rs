@@ -289,9 +289,7 @@ impl<'a> FaultLog<'a> {
     fn heal(&mut self, step: usize, affected: u64) {
         self.release(step);
         let had_majority = self.has_majority();
-        if self.fault(step).fault.holds_threads() {
-            self.record_holds(step);
-        }
+        self.record_holds(step);
         self.fault(step).ok_at_end = Some(self.recorder.totals().ok);
         let number = self.active.remove(&step).expect("it has started").number;
         self.recorder.fault_healed(number, affected, self.has_quorum(None));
@@ -321,7 +319,11 @@ impl<'a> FaultLog<'a> {
         self.narrate(now_ns, format!("heal {name}{remark}"), had_majority);
     }
 
-    fn record_holds(&mut self, step: usize) {
+    /// Call it at the end of a fault.
+    pub fn record_holds(&mut self, step: usize) {
+        if !self.fault(step).fault.holds_threads() {
+            return;
+        }
         let now_ns = self.recorder.now_ns();
         for guest::Hold { id, group, call, duration_ns, age_ns } in guest::holds(0) {
             // The last host is that of n0, if there is one.

@@ -100,6 +100,7 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
             return Ok(Action::Reply(std::mem::take(&mut world.network.datagrams)));
         }
         Request::StartHolds => {
+            world.release_holds(None);
             world.stalls.holds = Holds::start(first, second, (third != 0).then(Default::default))
         }
         Request::AllowHold => {

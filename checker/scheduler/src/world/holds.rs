@@ -167,8 +167,9 @@ impl World {
         Some(until)
     }
 
-    /// Lets the held threads of one group continue, or those of all.
-    pub fn release_holds(&mut self, group: Option<u16>) {
+    /// Lets the held threads of one group continue, or those of all. Returns whether there was one.
+    pub fn release_holds(&mut self, group: Option<u16>) -> bool {
+        let mut has_released = false;
         for hold in &mut self.stalls.holds.started {
             if hold.until <= self.now || group.is_some_and(|group| group != hold.group) {
                 continue;
@@ -178,8 +179,10 @@ impl World {
                 && matches!(thread.state, State::Stalled)
             {
                 thread.wake();
+                has_released = true;
             }
         }
+        has_released
     }
 
     /// A program that starts makes only rare calls, and would never serve. That also spares short commands.

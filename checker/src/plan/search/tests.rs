@@ -173,12 +173,18 @@ fn holds_follow_pause_and_end_before_each_calm() {
                         .iter()
                         .all(|calm_ms| *calm_ms <= step.at_ms || *calm_ms > step.heal_ms)
                 );
+                let mut meanwhile = seed
+                    .schedule
+                    .faults()
+                    .filter(|other| (step.at_ms..step.heal_ms).contains(&other.at_ms));
+                assert!(meanwhile.all(|other| !other.fault.kind().is_orderly_stop()));
                 count += 1;
             }
         }
         count
     };
     assert!(count("--nemesis partition,pause") > 5);
+    assert!(count("--nemesis partition,pause,terminate") > 0);
     assert_eq!(count("--nemesis partition,kill"), 0);
     assert_eq!(count("--nemesis partition,pause:leader"), 0);
 }
