@@ -89,7 +89,7 @@ fn obstacle_is_named_and_the_search_goes_on() {
 #[test]
 #[ignore = "slow"]
 fn power_loss_that_cannot_reach_the_data_is_vacuous() {
-    let parts = ["no power-loss fault had an effect", "only files in the data directories"];
+    let parts = ["no power loss could reach the data", "in their working directories"];
     search("elsewhere", "--nemesis power-loss --time-limit 4", 3, &parts);
 
     for (habit, code) in [("elsewhere", 3), ("none", 0)] {
