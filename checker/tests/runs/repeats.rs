@@ -198,7 +198,13 @@ fn valid_replay_of_a_changed_script_tries_further_orders() {
     // This change hides the bug only in the order of the first run.
     project
         .write("moody.py", &STORE.replace("\"forgets\" in HABITS", &format!("DRAWN != '{drawn}'")));
-    let said = expect(&project, "", REPLAY, 1, &["not repaired: ", "moody.py has changed"]);
+    let said = expect(
+        &project,
+        "",
+        REPLAY,
+        1,
+        &["not repaired, or a new finding", "moody.py has changed"],
+    );
     assert!(said.starts_with("invalid · "), "{said}");
     let latest_log = project.read("store/latest/nodes/1/node.log");
     assert!(!latest_log.contains(drawn), "the new finding is the latest run");

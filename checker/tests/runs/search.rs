@@ -59,7 +59,7 @@ fn finding_is_shrunk_and_repeats_alone() {
                    --seed 1 --seeds 40 --jobs 1 --time-limit 2 --stop-at-first";
     let said = ran(&words, options, store.path(), 1);
     assert!(
-        (said.contains(" faults needed · ") || said.contains("out of time"))
+        (said.contains(" needed · ") || said.contains("out of time"))
             && said.contains("invalid in 1 seed, first in "),
         "{said}"
     );
