@@ -90,12 +90,15 @@ async fn restored_revision_has_at_most_14_digits_or_follows_that_of_the_snapshot
     assert!((latest + 1..latest + 10).contains(&kept), "{kept} after {latest}");
 }
 
+/// The quota counts applied writes, so these must exceed it by more than a restore has in flight.
+const LARGE_KEYS: usize = 14;
+
 #[tokio::test]
 #[ignore = "slow"]
 async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
     let ((_source, from, _kept), (target, to, dir)) =
         tokio::join!(Node::single(&[]), Node::single(&["--quota-backend-bytes=2000000"]));
-    for key in 0..8 {
+    for key in 0..LARGE_KEYS {
         from.put(&key.to_string(), &"v".repeat(900_000)).await;
     }
     let snapshot = save(&from).await;
@@ -112,7 +115,7 @@ async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
     .await;
     assert!(to.run("KV/Put", put("k", "v")).await.unwrap_err().1.contains("restore"));
     let (code, said) = restore(dir.path(), &snapshot);
-    assert!(code == 0 && said.starts_with("8 keys restored"), "{said}");
+    assert!(code == 0 && said.starts_with(&format!("{LARGE_KEYS} keys restored")), "{said}");
     assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
 }
 
@@ -123,7 +126,7 @@ async fn repeated_restore_removes_the_keys_and_the_users_of_the_earlier_attempt(
     let (target, _, dir) = Node::single(&["--quota-backend-bytes=2000000"]).await;
     from.put("k", "v").await;
     let plain = save(&from).await;
-    for key in 0..8 {
+    for key in 0..LARGE_KEYS {
         from.put(&key.to_string(), &"v".repeat(900_000)).await;
     }
     from.enable_users().await;
@@ -145,7 +148,7 @@ async fn repeated_restore_removes_the_keys_and_the_users_of_the_earlier_attempt(
 async fn unlocked_store_keeps_the_users_of_the_backup() {
     let (_source, from, _kept) = Node::single(&["--bcrypt-cost=4"]).await;
     let (_target, to, dir) = Node::single(&["--quota-backend-bytes=2000000"]).await;
-    for key in 0..8 {
+    for key in 0..LARGE_KEYS {
         from.put(&key.to_string(), &"v".repeat(900_000)).await;
     }
     from.enable_users().await;
@@ -160,7 +163,7 @@ async fn unlocked_store_keeps_the_users_of_the_backup() {
     let root =
         crate::cluster::eventually("a login", async || to.login("root", "pw").await.ok()).await;
     let mut kept = 0;
-    for key in 0..8 {
+    for key in 0..LARGE_KEYS {
         kept += usize::from(root.get(&key.to_string()).await.is_some());
     }
     assert!(kept > 0 && kept >= restored, "{kept} of {restored}");
