@@ -282,6 +282,9 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.6/roles", 4, "Exits that a supervisor has handled"),
         ("0.6/unused-disks", 3, "line 1 could undo no write"),
         ("0.6/shrunk", 1, "lost by a power loss after"),
+        ("0.7/expectations", 1, "expect writes within 500ms"),
+        ("0.7/stuck", 4, "That replica is stuck"),
+        ("0.7/held", 4, "is held before rename"),
     ] {
         let store = store_of(sample);
         let run = store.path().join("run");
@@ -511,4 +514,30 @@ fn written_run_of_100dbf3_is_replayed_with_its_early_heal() {
     let events = ["kill follower: n", "heal kill follower", "kill leader: n", "heal kill leader"];
     let said = assert_says(&mut replay, 0, &events);
     assert!(events.map(|event| said.find(&format!(" s  {event}"))).is_sorted(), "{said}");
+}
+
+#[test]
+fn search_of_0_7_is_summarised_from_its_journal() {
+    let store = store_of("0.7/search");
+    assert_says(checker("summary").arg(store.path().join("run")), 4, &["during a checkpoint"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn runs_of_0_7_are_replayed_and_their_schedule_runs() {
+    let Some(store) = crate::search::store() else { return };
+    let failed = ["failed: expect writes within 500ms"];
+    assert_replay_keeps_the_plan("0.7/expectations", 1, &failed);
+    let mut command = run(store.path());
+    command.args("--deterministic --seed 1 --concurrency 3 --rate 12 --keys 1".split(' '));
+    assert_says(
+        command.arg("--schedule").arg(pinned("0.7", "expectations/schedule.txt")),
+        1,
+        &failed,
+    );
+
+    if crate::systems::python(Path::new(".")).is_some() {
+        assert_replay_keeps_the_plan("0.7/stuck", 4, &["That replica is stuck"]);
+        assert_replay_keeps_the_plan("0.7/held", 4, &["during a checkpoint"]);
+    }
 }

@@ -1,6 +1,7 @@
 //! The command lines of a release keep working. `node/tests/releases/README.md` describes the samples.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 
 #[test]
 fn flags_of_each_release_are_accepted() {
@@ -16,5 +17,18 @@ fn flags_of_each_release_are_accepted() {
         // An unknown flag or value before `--help` is still an error.
         let output = command.args(line.split(' ').skip(1)).arg("--help").output().unwrap();
         assert!(output.status.success(), "{line}: {output:?}");
+    }
+}
+
+#[test]
+fn paths_of_0_6_and_0_7_open() {
+    for ending in ["1cb49d2f", "2d21edb6e61e93a918df918df57de9668bd037090e992"] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
+        command.args("explore course --bug index 127.0.0.1:0 --path".split(' '));
+        command.arg(format!("0/0/1/1/0/0/3/2/1/6@{ending}"));
+        let mut explorer = command.stdout(Stdio::piped()).spawn().unwrap();
+        let headline = BufReader::new(explorer.stdout.take().unwrap()).lines().nth(3);
+        explorer.kill().and_then(|()| explorer.wait()).unwrap();
+        assert!(headline.unwrap().unwrap().starts_with("violated in 9 steps"), "{ending}");
     }
 }
