@@ -47,7 +47,7 @@ async function openLink() {
   } else {
     await query(`/.steps/${address}`);
   }
-  notice(opened.parting);
+  notice(opened.parting ?? (link.has("steps") ? "all steps of the link are possible" : ""));
   location.replace(`#/steps/${opened.address}${opened.parting ? "" : linkedOffset}`);
 }
 addEventListener("load", () => linkedAddress && openLink().catch((error) => notice(error.message)));
