@@ -4,7 +4,7 @@
 has_cause() { # whether the selected run has the rule and the words of its cell
     if [ "$rule" != - ] && ! grep -qsE "\"rule\": *\"($rule)\"" "$dir/store/latest/results.json"; then
         # A search prints the rules that its seeds have missed in sum.
-        [ "$way" = search ] && grep -qE "not covered.*[[(]($rule)[])]" "$dir/output" || return 1
+        [ "$way" = search ] && grep -qzE "not covered.*[[(]($rule)[])]" "$dir/output" || return 1
     fi
     [ "$words" = - ] || grep -qE -- "$words" "$dir/output"
 }
