@@ -3,7 +3,7 @@
 
 Each case of scripts/real-bugs/cases.tsv gets a search on one core; cases with the same system and packages share it.
 A case is found if an accusation, with the logs of its nodes, matches the column `sign`. Other accusations are counted,
-and the search goes on. Do not tune the search on the set held-out.
+and the search goes on. The set held-out has been studied, too; still, do not tune the search on it.
 
 Installs the packages of the cases without root. Needs Debian 12, pip, cargo, cc, micromamba and curl. Exits with 1 if
 the sign of a bug shows in its fixed version, and with 2 if it cannot measure.
