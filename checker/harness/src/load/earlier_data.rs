@@ -41,7 +41,7 @@ impl EarlierData {
         {
             self.is_found |= result
                 .as_str()
-                .is_some_and(|value| is_value_of_load(value) && !self.written.contains(value));
+                .is_some_and(|value| is_value_of_checker(value) && !self.written.contains(value));
         }
         if !operation.written_keys().is_empty() {
             self.replaced_keys.insert(operation.key);
@@ -49,11 +49,12 @@ impl EarlierData {
     }
 }
 
-/// Whether it is the number of a client and that of its write, as in `3.17`.
-fn is_value_of_load(value: &str) -> bool {
-    value.split_once('.').is_some_and(|(client, count)| {
-        client.parse::<u32>().is_ok() && count.parse::<u32>().is_ok()
-    })
+/// Whether it is the number of a client and that of its write, as in `3.17`, or a value of `checker try`.
+fn is_value_of_checker(value: &str) -> bool {
+    ["1", "2", "3"].contains(&value)
+        || value.split_once('.').is_some_and(|(client, count)| {
+            client.parse::<u32>().is_ok() && count.parse::<u32>().is_ok()
+        })
 }
 
 #[cfg(test)]
@@ -66,6 +67,8 @@ mod tests {
         for (key, value, expected) in [
             (1, "2.40", true),
             (0, "final.0", true),
+            (1, "1", true),
+            (0, "1", false),
             (0, "2.40", false),
             (1, "0.1", false),
             (1, "0", false),

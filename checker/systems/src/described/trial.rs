@@ -244,6 +244,7 @@ impl Trial {
             .perform(&register::read(MARKED_KEY))?
         {
             Completion::Ok(Json::String(value)) if value.starts_with(FINAL_VALUE_PREFIX) => {
+                self.mark_data(source)?;
                 Err(EARLIER_DATA_ADVICE.to_string())
             }
             _ => Ok(()),
