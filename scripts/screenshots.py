@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Makes the screenshots of the guide and the README again. Needs chromium and the module playwright.
 
-checker/report.png is made only if the program etcd has the version 3.4.16, whose bug it shows.
+checker/report.png is made only if the program etcd has the version 3.4.16, whose bug it shows. That search
+is random, so repeat the script if it finds no write that was lost as a whole.
 """
 
 import argparse
