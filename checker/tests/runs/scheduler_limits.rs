@@ -138,3 +138,22 @@ fn spinning_thread_is_preempted_at_the_same_place_in_a_replay() {
     expect(&project, "", &line, 0, &["without a system call"]);
     expect(&project, "", "run --replay store/latest", 0, &["repeated exactly"]);
 }
+
+/// The servers of the disks are free threads. They share locks with the checker, such as those of the heap.
+#[test]
+#[ignore = "slow"]
+fn only_contention_between_scheduled_threads_changes_the_record() {
+    if search::store().is_none() {
+        return;
+    }
+    let record_of = |case| {
+        let output =
+            Command::new(shared::example("contention")).arg(case).output().expect("it runs");
+        assert!(output.status.success(), "{case}: {}", text(&output));
+        text(&output)
+    };
+    let uncontended = record_of("none");
+    assert_eq!(record_of("free thread holds"), uncontended);
+    assert_eq!(record_of("free thread waits"), uncontended);
+    assert_ne!(record_of("scheduled thread waits"), uncontended);
+}

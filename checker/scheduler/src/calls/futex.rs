@@ -55,6 +55,24 @@ impl Futex {
     }
 }
 
+/// Whether this is a futex call of the guest that neither suspends nor wakes a scheduled thread. The guest shares locks
+/// with its free threads, such as those of the heap, so the number of these calls depends on the machine.
+pub(super) fn is_private(world: &mut World, call: &Call) -> bool {
+    if call.number != SYS_futex || call.has_started || world.threads[&call.tid].pid != world.guest {
+        return false;
+    }
+    let futex = Futex::of(call);
+    match futex.command() {
+        // A wait for a lock has no timeout, and an idle free thread holds no lock.
+        FUTEX_WAIT | FUTEX_WAIT_BITSET if futex.timeout_or_count == NULL => {
+            world.await_free_threads();
+            futex_word(call.tid, futex.address) != Some(futex.value)
+        }
+        FUTEX_WAKE => !world.has_futex_waiter(world.guest, futex.address),
+        _ => false,
+    }
+}
+
 pub(super) fn futex(world: &mut World, call: &mut Call) -> Outcome {
     let futex = Futex::of(call);
     let has_no_bits =

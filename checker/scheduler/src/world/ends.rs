@@ -50,8 +50,7 @@ impl World {
         }
     }
 
-    /// The process may have been the last user of a replaced disk, whose free thread then ends, too. That frees
-    /// memory, and the guest must not meet its lock of the heap.
+    /// The process may have been the last user of a replaced disk, whose free thread then ends, too.
     fn await_end(&mut self, pid: Tid) {
         self.wait_until(|world| !world.processes.contains_key(&pid));
         self.await_free_threads();

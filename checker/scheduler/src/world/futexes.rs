@@ -37,6 +37,14 @@ fn end_wait(thread: &mut Thread) {
 }
 
 impl World {
+    /// Whether a scheduled thread of a process waits at this address.
+    pub fn has_futex_waiter(&self, pid: Tid, address: Address) -> bool {
+        self.threads.values().any(|thread| {
+            thread.pid == pid
+                && matches!(thread.state, State::Futex(wait) if wait.address == address)
+        })
+    }
+
     /// Wakes threads for `caller`. Returns their number in its own process.
     pub fn wake_futex(&mut self, caller: Tid, wake: FutexWake) -> i64 {
         let Thread { pid, group, .. } = self.threads[&caller];
