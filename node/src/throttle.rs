@@ -3,22 +3,18 @@
 //!
 //! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A write is
 //! refused only if too little of its time is left, or if the memory of the queue is full.
-//!
-//! Source: Golestani, A self-clocked fair queueing scheme for broadband applications (1994).
 
+mod fair_queue;
 mod window;
 
 pub use window::Permit;
 
-use std::collections::BTreeMap;
+use fair_queue::{FairQueue, Queued};
 use std::time::{Duration, Instant};
 use window::Window;
 
 /// What a write counts besides its bytes: its headers, and the work for it.
 const OVERHEAD_BYTES: u64 = 100;
-/// The size of a write beyond this delays only the next write of its client. Otherwise a large one would always be
-/// overdue before its turn.
-const RANKED_BYTES_MAX: u64 = 1 << 10;
 /// A queue that has not been empty for this long is reported as overload. So is a refusal, for this long.
 const BURST_MAX: Duration = Duration::from_secs(2);
 /// A write needs this share of its time, besides what recent writes suggest. That lets a refusal arrive in time.
@@ -29,13 +25,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub struct Throttle<T> {
     window: Window,
-    /// By rank and client. A client's ranks grow with the bytes of its writes.
-    queue: BTreeMap<(u64, u64), Queued<T>>,
-    /// The clients with queued writes.
-    shares: BTreeMap<u64, Share>,
-    /// The rank of the write that has started last.
-    rank: u64,
-    queued_bytes: u64,
+    queue: FairQueue<T>,
     queued_bytes_max: u64,
     /// When the queue was last empty.
     emptied: Instant,
@@ -57,19 +47,6 @@ pub struct Demand {
     pub deadline: Instant,
 }
 
-#[derive(Clone)]
-struct Queued<T> {
-    write: T,
-    demand: Demand,
-    arrived: Instant,
-}
-
-#[derive(Clone)]
-struct Share {
-    last_rank: u64,
-    queued_bytes: u64,
-}
-
 /// The state of a throttle, for the status and the metrics.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Pressure {
@@ -87,10 +64,7 @@ impl<T> Throttle<T> {
     pub fn new(queued_bytes_max: u64, sharers: u64, now: Instant) -> Throttle<T> {
         Throttle {
             window: Window::new(sharers, now),
-            queue: BTreeMap::new(),
-            shares: BTreeMap::new(),
-            rank: 0,
-            queued_bytes: 0,
+            queue: FairQueue::new(),
             queued_bytes_max: queued_bytes_max / sharers,
             emptied: now,
             next_sweep: now,
@@ -111,22 +85,14 @@ impl<T> Throttle<T> {
         if self.queue.is_empty() {
             self.emptied = now;
         }
-        let Demand { client, size_bytes, memory_bytes, .. } = demand;
         // A client leaves some room for the next one.
-        let own_bytes = self.shares.get(&client).map_or(0, |share| share.queued_bytes);
-        if self.queued_bytes + own_bytes / 4 > self.queued_bytes_max {
+        let own_bytes = self.queue.memory_bytes_of(demand.client);
+        if self.queue.memory_bytes() + own_bytes / 4 > self.queued_bytes_max {
             self.count_refusal(now);
             return Err(write);
         }
 
-        let size_bytes = size_bytes as u64 + OVERHEAD_BYTES;
-        let share =
-            self.shares.entry(client).or_insert(Share { last_rank: self.rank, queued_bytes: 0 });
-        let rank = share.last_rank + size_bytes.min(RANKED_BYTES_MAX);
-        share.last_rank += size_bytes;
-        share.queued_bytes += memory_bytes;
-        self.queued_bytes += memory_bytes;
-        self.queue.insert((rank, client), Queued { write, demand, arrived: now });
+        self.queue.push(Queued { write, demand, arrived: now });
         Ok(())
     }
 
@@ -151,9 +117,7 @@ impl<T> Throttle<T> {
         if !self.window.has_room() {
             return None;
         }
-        let ((rank, _), Queued { write, demand, .. }) = self.queue.pop_first()?;
-        self.rank = rank;
-        self.release(demand);
+        let Queued { write, demand, .. } = self.queue.pop()?;
         Some((write, self.window.start(demand.size_bytes as u64 + OVERHEAD_BYTES, now)))
     }
 
@@ -164,16 +128,15 @@ impl<T> Throttle<T> {
         }
         self.next_sweep = now + SWEEP_INTERVAL;
         let needed = self.window.needed_time();
-        let overdue = Vec::from_iter(self.queue.extract_if(.., |_, queued| {
+        let overdue = self.queue.take_if(|queued| {
             let whole = queued.demand.deadline - queued.arrived;
             // Each write gets a chance, because only new writes can correct the estimate.
             queued.demand.deadline - now <= (needed + whole / MARGIN_FRACTION).min(whole * 3 / 4)
-        }));
-        for (_, queued) in &overdue {
-            self.release(queued.demand);
+        });
+        for _ in &overdue {
             self.count_refusal(now);
         }
-        overdue.into_iter().map(|(_, queued)| queued.write).collect()
+        overdue
     }
 
     /// Returns when to call [`Throttle::take_overdue`]; none if time alone changes nothing.
@@ -189,7 +152,7 @@ impl<T> Throttle<T> {
     /// Returns the present state.
     pub fn pressure(&self, now: Instant) -> Pressure {
         Pressure {
-            queued: self.queue.len() as u64,
+            queued: self.queue.count(),
             refused: self.refused,
             is_overloaded: self.is_overloaded(now),
         }
@@ -203,15 +166,6 @@ impl<T> Throttle<T> {
     fn count_refusal(&mut self, now: Instant) {
         self.refused += 1;
         self.last_refusal = Some(now);
-    }
-
-    fn release(&mut self, Demand { client, memory_bytes, .. }: Demand) {
-        self.queued_bytes -= memory_bytes;
-        let share = self.shares.get_mut(&client).expect("it has a queued write");
-        share.queued_bytes -= memory_bytes;
-        if share.queued_bytes == 0 {
-            self.shares.remove(&client);
-        }
     }
 }
 
@@ -322,6 +276,24 @@ mod tests {
             std::iter::from_fn(|| throttle.start_next(now)).position(|(is_large, _)| is_large),
             Some(20)
         );
+    }
+
+    #[test]
+    fn refused_writes_do_not_use_up_the_share_of_their_client() {
+        let start = Instant::now();
+        let later = start + 5_000 * MS;
+        let mut throttle = Throttle::new(16 << 20, 1, start);
+        for number in 0..3 {
+            for _ in 0..100 {
+                throttle.enqueue(demand(1, 900, start), 0, start).unwrap();
+            }
+            throttle.enqueue(demand(1, 900, later), 10 + number, start).unwrap();
+            throttle.enqueue(demand(2, 900, later), 20 + number, start).unwrap();
+        }
+        assert_eq!(throttle.take_overdue(later), [0; 300]);
+        let started = std::iter::from_fn(|| Some(throttle.start_next(later)?.0));
+        assert_eq!(Vec::from_iter(started), [10, 20, 11, 21, 12, 22]);
+        assert!(throttle.is_empty() && throttle.queue.memory_bytes() == 0);
     }
 
     #[test]
