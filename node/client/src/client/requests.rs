@@ -481,7 +481,7 @@ impl Requests {
             service_time.add(sent, now);
             match timeout {
                 Some(timeout) => latency.back_off(timeout),
-                None => latency.add(now.saturating_duration_since(sent)),
+                None => latency.add(sent, now),
             }
             self.note_reply(place, from, now);
         }
