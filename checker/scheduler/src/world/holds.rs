@@ -5,11 +5,12 @@
 //! others are left out.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{Hash, Hasher};
 
 use fastrand::Rng;
 use libc::*;
 use rustix::fs::FileType;
+use siphasher::sip::SipHasher13;
 
 use super::{Call, Descriptor, Fd, State, World};
 use crate::clock::{CALL_NS, SECOND};
@@ -115,7 +116,7 @@ impl Holds {
     /// Returns the id and the end of the hold of a call, if it gets one.
     fn draw(&mut self, group: u16, class: Class, now: u64) -> Option<(u32, u64)> {
         let classes = if matches!(class, Class::File(_)) { FILE_CLASSES } else { SOCKET_CLASSES };
-        let mut hasher = DefaultHasher::new();
+        let mut hasher = SipHasher13::new();
         (self.seed, group, class).hash(&mut hasher);
         if !hasher.finish().is_multiple_of(classes) {
             return None;
