@@ -49,9 +49,11 @@ impl EarlierData {
     }
 }
 
-/// Whether it is the number of a client and that of its write, as in `3.17`, or a value of `checker try`.
-fn is_value_of_checker(value: &str) -> bool {
-    ["1", "2", "3"].contains(&value)
+/// Whether it is the number of a client and that of its write, as in `3.17`, a final value, or one of `checker try`.
+/// Any other value is an invention of the system, which a run reports.
+pub fn is_value_of_checker(value: &str) -> bool {
+    value.starts_with(FINAL_VALUE_PREFIX)
+        || ["1", "2", "3"].contains(&value)
         || value.split_once('.').is_some_and(|(client, count)| {
             client.parse::<u32>().is_ok() && count.parse::<u32>().is_ok()
         })

@@ -33,12 +33,13 @@ mod write_count;
 pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
+pub use earlier_data::is_value_of_checker;
 pub use fault_record::FaultRecord;
 pub use last_writes::{LastWrite, LastWrites};
 pub use stale_watches::StaleWatches;
 pub use stalls::{IN_FLIGHT_NS, WriteStall};
 pub use tally::{Tally, Totals};
-pub use values::{Padded, Sizes};
+pub use values::{Padded, Sizes, without_padding};
 pub use write_count::WriteCount;
 
 pub use outages::{OUTAGE_NS_MIN, Outages};

@@ -19,6 +19,11 @@ const SEPARATOR: char = '_';
 /// After this many failures of values that are larger than any that succeeded, the size is the likely cause.
 const REFUSALS_MIN: u64 = 5;
 
+/// Removes the padding of a value, and does not check it.
+pub fn without_padding(value: &str) -> &str {
+    value.split_once(SEPARATOR).map_or(value, |(value, _)| value)
+}
+
 /// The sizes of the padded values of a run.
 #[derive(Default)]
 pub struct Sizes(Mutex<Known>);

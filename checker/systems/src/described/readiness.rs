@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
+use quorate_harness::internal::load::{is_value_of_checker, without_padding};
 
 use super::commands::{Failure, Hook};
 use super::description::ClientName;
@@ -178,7 +178,9 @@ impl Readiness {
         }
         let read = register::read(0);
         match perform(&read) {
-            Completion::Ok(value) if value.as_str().is_some_and(is_written_by_checker) => {
+            Completion::Ok(value)
+                if value.as_str().map(without_padding).is_some_and(is_value_of_checker) =>
+            {
                 Err(NotReady::Ever(printable(format!(
                     "{}: {} is {:.40} before any write, so {EARLIER_DATA_ADVICE}",
                     config.name,
@@ -196,11 +198,6 @@ impl Readiness {
         let may_follow = self.has_client_read && !self.has_served && is_reply;
         format!("a read failed: {why}{}", if may_follow { advice } else { "" }).into()
     }
-}
-
-/// Any other value is an invention of the system, which a run reports.
-fn is_written_by_checker(value: &str) -> bool {
-    value.starts_with(FINAL_VALUE_PREFIX) || value.starts_with(char::is_numeric)
 }
 
 fn succeeded(completion: Completion) -> Result<(), String> {
