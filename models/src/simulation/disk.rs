@@ -133,6 +133,7 @@ impl Disk {
     /// records that survive.
     pub fn crash(&mut self, threads: &mut Threads, random: &mut Rng) -> Result<usize, String> {
         let Some(mut segments) = self.segments.take() else { return Ok(0) };
+        let segment = self.last_segment();
         // The only errors are those of the stop.
         if let Some(order) = threads.orders.pop_front() {
             self.files.stop_after(random.u64(..=OPERATIONS_MAX));
@@ -155,6 +156,10 @@ impl Disk {
             1 => Crash::Nothing,
             _ => Crash::Some(random.u64(..)),
         });
+        if self.last_segment() != segment {
+            // The interrupted batch has started a segment.
+            self.last_batch = HEADER_BYTES;
+        }
         if let Some(identity) = recording
             && *self.load()?.record() == identity.record
         {
@@ -202,9 +207,7 @@ impl Disk {
         let (name, end) = if index > Index::ZERO && random.bool() {
             (snapshot::name(GROUP, index), usize::MAX)
         } else {
-            let names = self.files.list(directory()).expect(NEVER_FAILS);
-            let last = names.into_iter().rfind(|name| name.starts_with("wal-"));
-            (last.expect("the node has run"), self.last_batch)
+            (self.last_segment(), self.last_batch)
         };
         let mut content =
             self.files.bytes(name.as_ref()).expect("the snapshot that the log names exists");
@@ -212,6 +215,11 @@ impl Disk {
         content[at] ^= 1 << random.u8(0..8);
         self.files.set(name.as_ref(), content);
         self.damaged = true;
+    }
+
+    fn last_segment(&self) -> String {
+        let names = self.files.list(directory()).expect(NEVER_FAILS);
+        names.into_iter().rfind(|name| name.ends_with(".log")).expect("the node has run")
     }
 
     fn options(&self) -> Options {

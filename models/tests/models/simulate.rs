@@ -54,3 +54,17 @@ fn trace_has_the_whole_run_in_order() {
     assert!(times[0] == 0.0 && times.is_sorted());
     assert!(trace.contains(" decides 0..") && trace.contains("nemesis: heals everything"));
 }
+
+#[test]
+#[ignore = "slow"]
+fn seeds_with_rare_situations_are_clean() {
+    for (seed, situation) in [
+        ("7381114", "two candidates defer to a third"),
+        ("7379071", "a flooding client has many refusals"),
+        ("6988660", "a late reply completes a quorum"),
+        ("6992721", "a bit flips beside an unfinished segment"),
+    ] {
+        let (code, stdout) = result(models(&["simulate", "--seed", seed]));
+        assert_eq!(code, 0, "{situation}: {stdout}");
+    }
+}
