@@ -100,7 +100,7 @@ impl Sizes {
 
     /// Removes the padding. A value with a wrong one becomes a value that no client wrote.
     fn strip(&self, text: &mut String) {
-        let value = text.split(SEPARATOR).next().unwrap_or_default();
+        let value = without_padding(text);
         let Some(padded) = self.padded(value) else { return };
         let same = padded.bytes().zip(text.bytes()).take_while(|(a, b)| a == b).count();
         *text = match padded == *text {
