@@ -60,7 +60,7 @@ impl Uploading {
         let now = Instant::now();
         let mut requests = requests_to_three(timeout, now);
         requests.groups[0].leader = Some(NodeId(1));
-        requests.groups[0].latency.add(Duration::from_millis(300));
+        requests.groups[0].latency.add(now, now + Duration::from_millis(300));
         requests.groups[0].sessions.opened(SessionId(1));
         for _ in 0..COUNT {
             requests.submit(0, Request::Put { key: b"k", value: &[0; 5_000] }, now);
