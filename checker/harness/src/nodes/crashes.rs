@@ -167,7 +167,10 @@ impl<S: System + ?Sized> Nodes<S> {
                 self.count_misses(&classes, request);
             }
             let any_call = Wanted::Except { classes: [].into(), skipped: 0 };
-            catch(&disks, (&any_call, effect), CALL_TIMEOUT_MIN / 3, || (), is_useful);
+            // Unlike a crash, a failure has no effect without a call, and a light load has gaps between writes.
+            let needs_call = effect == Effect::Fail && request.is_alone;
+            let timeout = if needs_call { call_timeout } else { CALL_TIMEOUT_MIN / 3 };
+            catch(&disks, (&any_call, effect), timeout, || (), is_useful);
         }
         lock(&self.crashes).is_aimed = request.kind == POWER_LOSS;
         self.count_hits(ids, request, false)
