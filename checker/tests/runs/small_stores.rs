@@ -123,7 +123,15 @@ fn kept_finding_fails_until_its_repair_although_its_call_has_changed() {
 fn search_of_a_store_that_spins_names_that_cause() {
     let Some(project) = project() else { return };
     describe(&project, "", "spins", "promises.register = 'eventual'");
-    expect(&project, "search db.toml --for 30s --jobs 1", 3, "a node spins");
+    // On a busy machine, the time may end before the node has spun for long. The test then follows the advice.
+    let said = [30, 60, 120, 240]
+        .into_iter()
+        .map(|seconds| {
+            expect(&project, &format!("search db.toml --for {seconds}s --jobs 1"), 3, "vacuous")
+        })
+        .find(|said| !said.contains("not even the first run ended in time; raise --for"))
+        .expect("the node gets processor time");
+    assert!(said.contains("a node spins"), "{said}");
 }
 
 #[test]
