@@ -55,7 +55,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--transport", choices=["udp", "tcp"], default="udp")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="campaigns side by side")
     parser.add_argument("--run", action="store_true", help="measure `checker run --nemesis all --rate 30` instead")
-    parser.add_argument("--without", help="techniques to leave out: late-messages, holds, variety, triggers, copies")
+    parser.add_argument("--without", help="techniques to leave out: late-messages, variety, triggers, copies")
     parser.add_argument("--node-bins", type=Path, help="test each build of quorate-node in this directory instead")
     return parser.parse_intermixed_args()
 

@@ -7,9 +7,7 @@ own copies. These switches are harmless:
   caches       a node also keeps each write in a file outside its directory
   prints       a node prints a line for each write, without a flush
   starts-late  a node fails at its first start
-  checkpoints  a thread renames a file twice a second, and a timer polls until it is done
 These are bugs:
-  races        with checkpoints, the timer ends the node instead
   stuck        n3 stops fetching after its first records
   discards     the primary acknowledges its later writes, and discards them
   invents      n3 returns values that nobody has written
@@ -59,8 +57,6 @@ class Node:
             sys.exit("not ready to start")
         if "spins" in self.switches:
             threading.Thread(target=spin, daemon=True).start()
-        if "checkpoints" in self.switches:
-            Checkpoints("races" in self.switches).start()
         if self.name != self.primary:
             threading.Thread(target=self.fetch, daemon=True).start()
         listener = socket.create_server(("", PORT))
@@ -131,35 +127,6 @@ class Node:
         if "asserts" in self.switches:
             traceback.print_exception(AssertionError("index out of order"))
             os._exit(1)
-
-
-class Checkpoints:
-    def __init__(self, races: bool) -> None:
-        self.races = races
-        self.is_renaming = False
-
-    def start(self) -> None:
-        for job in [self.save, self.watch]:
-            threading.Thread(target=job, daemon=True).start()
-
-    def save(self) -> None:
-        while True:
-            time.sleep(0.5)
-            Path("new").touch()
-            self.is_renaming = True
-            os.rename("new", "checkpoint")
-            self.is_renaming = False
-
-    def watch(self) -> None:
-        ticks = 0
-        while True:
-            time.sleep(0.1)
-            ticks = ticks + 1 if self.is_renaming else 0
-            if ticks > 2 and self.races:
-                print("fatal: the timer has fired during a checkpoint", flush=True)
-                os._exit(1)
-            while ticks > 2 and self.is_renaming:
-                os.stat(".")
 
 
 def spin() -> None:

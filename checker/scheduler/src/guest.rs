@@ -61,11 +61,7 @@ requests!(
     Capture,
     SetPower,
     SetCut,
-    GetRealTime,
-    StartHolds,
-    AllowHold,
-    EndHolds,
-    GetHold
+    GetRealTime
 );
 
 impl Request {
@@ -166,54 +162,6 @@ pub fn set_power(host: Ipv4Addr, has_power: bool) {
 /// Reports whether a link is cut, for the timeouts of TCP.
 pub fn set_cut(from: Ipv4Addr, to: Ipv4Addr, is_cut: bool) {
     tell(Request::SetCut, [from.to_bits().into(), to.to_bits().into(), is_cut.into()]);
-}
-
-/// A thread that was held before a call, while its group went on.
-pub struct Hold {
-    /// The same in each run with the same seed of [`start_holds`].
-    pub id: u32,
-    /// See [`set_group_of_children`].
-    pub group: u16,
-    /// The name of the system call.
-    pub call: &'static str,
-    /// How long it lasts, unless the thread is killed.
-    pub duration_ns: u64,
-    /// The time since its start.
-    pub age_ns: u64,
-}
-
-/// Holds single threads of the groups at rare calls, each for about `failover`. `only`: the ids of the allowed holds.
-pub fn start_holds(seed: u64, failover: Duration, only: Option<&[u32]>) {
-    tell(Request::StartHolds, [seed, failover.as_nanos() as u64, only.is_some().into()]);
-    for &id in only.unwrap_or_default() {
-        tell(Request::AllowHold, [id.into(), 0, 0]);
-    }
-}
-
-/// Lets all held threads continue, and holds no more.
-pub fn end_holds() {
-    tell(Request::EndHolds, [0; 3]);
-}
-
-/// The holds since the latest [`start_holds`], from the one with the number `first` on.
-pub fn holds(first: u64) -> impl Iterator<Item = Hold> {
-    (first..).map_while(|number| {
-        let field = |position| u64::try_from(ask(Request::GetHold, [number, position, 0])).ok();
-        Some(Hold {
-            id: field(0)? as u32,
-            group: field(1)? as u16,
-            call: call_name(field(2)?)?,
-            duration_ns: field(3)?,
-            age_ns: field(4)?,
-        })
-    })
-}
-
-fn call_name(number: u64) -> Option<&'static str> {
-    std::cfg_select! {
-        target_arch = "x86_64" => { crate::calls::table::find(number as i64).map(|entry| entry.name()) }
-        _ => { let _ = number; None }
-    }
 }
 
 /// Lets the next thread that this one starts run freely, beside the scheduled threads. That is for a server on

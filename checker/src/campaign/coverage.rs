@@ -170,8 +170,7 @@ impl SeedCoverage {
         let mut faults = BTreeMap::new();
         for fault in &run.results.faults {
             let may_be_idle = fault.kind.idle == Idle::Lossless && !run.load.are_disks_unused;
-            // A held thread does not stand for the pause of a node.
-            if (fault.affected > 0 && fault.holds().is_empty()) || may_be_idle {
+            if fault.affected > 0 || may_be_idle {
                 *faults.entry(fault.kind).or_default() += 1;
             }
         }

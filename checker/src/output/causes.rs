@@ -10,7 +10,7 @@ use crate::checking::{CheckedFile, Violation};
 use crate::nodes::{Exit, error_in_tail};
 use crate::plan::Policy;
 use crate::storage::Cause;
-use crate::verdict::record::{Fact, InjectedFault, RunRecord};
+use crate::verdict::record::{Fact, RunRecord};
 use crate::verdict::rules::{self, Rule};
 use crate::verdict::{Evidence, Finding};
 
@@ -174,14 +174,8 @@ impl Output<'_> {
     }
 
     fn cause(&self, finding: &Finding, name: String, reason: String, time_ns: u64) -> Cause {
-        let is_earlier = |injected: &&InjectedFault| {
-            if injected.fault.holds_threads() {
-                return injected.record.holds().iter().any(|hold| hold.from_ns <= time_ns);
-            }
-            injected.record.started <= time_ns
-        };
-        let earlier =
-            self.record.load.faults.iter().filter(is_earlier).map(|injected| &injected.record);
+        let faults = self.record.load.faults.iter().map(|fault| &fault.record);
+        let earlier = faults.filter(|fault| fault.started <= time_ns);
         let entry =
             if finding.is_accusation() { self.plan.entry_for(&name, earlier) } else { None };
         Cause {

@@ -73,13 +73,6 @@ pub(crate) fn with_late_messages(mut plan: Plan, at: usize, numbers: Vec<u32>) -
     plan
 }
 
-/// Of the holds that the step at the position `at` draws, lets only those with these ids take place.
-pub(crate) fn with_holds(mut plan: Plan, at: usize, ids: Vec<u32>) -> Plan {
-    let step = &mut plan.schedule.steps[at];
-    step.fault = step.fault.clone().with_only_holds(ids);
-    plan
-}
-
 /// Lets each fault hit the same crash point as in an earlier run, whichever others are left.
 pub(crate) fn with_crash_points(mut plan: Plan, hits: &[CrashHit]) -> Plan {
     if !hits.is_empty() {
@@ -99,7 +92,7 @@ fn without_effect(step: &Step) -> Option<Step> {
 
 /// Whether the fault lasts for a whole storm, beside its other faults.
 pub(crate) fn is_background(step: &Step) -> bool {
-    step.fault.lateness().is_some() || step.fault.holds_threads()
+    step.fault.lateness().is_some()
 }
 
 /// Ends the load soon after `time_ns` of the history. `plan`: from [`as_happened`] with this `load`.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
-use quorate_scheduler::guest;
 
 use super::cuts;
 use super::damage::Damage;
@@ -11,8 +10,7 @@ use super::narrator::Narrator;
 use super::write_gaps::WriteGaps;
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
-    Blocked, Effect, Event, EventKind, FaultyState, HeldThread, Idle, Phase, Step, Struck,
-    node_names,
+    Blocked, Effect, Event, EventKind, FaultyState, Idle, Phase, Step, Struck, node_names,
 };
 use crate::load::{FaultRecord, Recorder, Tally};
 use crate::plan::{Plan, Policy};
@@ -109,7 +107,6 @@ impl<'a> FaultLog<'a> {
                 }
                 let struck = Struck {
                     links: named_links,
-                    holds: Vec::new(),
                     name: planned.fault.name(),
                     nodes: nodes.iter().map(|node| node.0).collect(),
                     leader: leader.map(|node| node.0),
@@ -289,7 +286,6 @@ impl<'a> FaultLog<'a> {
     fn heal(&mut self, step: usize, affected: u64) {
         self.release(step);
         let had_majority = self.has_majority();
-        self.record_holds(step);
         self.fault(step).ok_at_end = Some(self.recorder.totals().ok);
         let number = self.active.remove(&step).expect("it has started").number;
         self.recorder.fault_healed(number, affected, self.has_quorum(None));
@@ -317,26 +313,6 @@ impl<'a> FaultLog<'a> {
             cuts::short_name(injected, &self.policy.roles)
         };
         self.narrate(now_ns, format!("heal {name}{remark}"), had_majority);
-    }
-
-    /// Call it at the end of a fault.
-    pub fn record_holds(&mut self, step: usize) {
-        if !self.fault(step).fault.holds_threads() {
-            return;
-        }
-        let now_ns = self.recorder.now_ns();
-        for guest::Hold { id, group, call, duration_ns, age_ns } in guest::holds(0) {
-            // The last host is that of n0, if there is one.
-            let node = if self.ids.contains(&NodeId(group)) { group } else { 0 };
-            let hold = HeldThread {
-                id,
-                node,
-                call: call.to_string(),
-                from_ns: now_ns.saturating_sub(age_ns),
-                duration_ns,
-            };
-            self.fault(step).record.struck.get_or_insert_default().holds.push(hold);
-        }
     }
 
     fn active_mut(&mut self, step: usize) -> &mut Active {

@@ -273,8 +273,6 @@ impl Run for Pacing<'_> {
             self.recovery.faults.get_mut().has_lasting_damage = self.recovery.has_lasting_damage();
             let step = &self.steps[event.step];
             self.recovery.faults.get_mut().record(event, step, effect);
-        } else {
-            self.recovery.faults.get_mut().record_holds(event.step);
         }
     }
 

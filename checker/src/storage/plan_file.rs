@@ -65,7 +65,6 @@ impl Plan {
         json["format"] = match self.workload {
             _ if !self.heal_lines.is_empty() || !self.directives.is_empty() => FORMAT.into(),
             _ if self.schedule.steps.iter().any(|step| step.fault.has_sides()) => FORMAT.into(),
-            _ if self.schedule.steps.iter().any(|step| step.fault.holds_threads()) => FORMAT.into(),
             _ if self.has_written_schedule && self.nemesis.contains(&CPU) => FORMAT.into(),
             _ if self.schedule.steps.iter().any(|step| step.awaits_progress) => FORMAT.into(),
             _ if self.has_written_schedule || names_node || self.has_roles => 7.into(),

@@ -284,7 +284,6 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.6/shrunk", 1, "lost by a power loss after"),
         ("0.7/expectations", 1, "expect writes within 500ms"),
         ("0.7/stuck", 4, "That replica is stuck"),
-        ("0.7/held", 4, "is held before rename"),
     ] {
         let store = store_of(sample);
         let run = store.path().join("run");
@@ -519,7 +518,7 @@ fn written_run_of_100dbf3_is_replayed_with_its_early_heal() {
 #[test]
 fn search_of_0_7_is_summarised_from_its_journal() {
     let store = store_of("0.7/search");
-    assert_says(checker("summary").arg(store.path().join("run")), 4, &["during a checkpoint"]);
+    assert_says(checker("summary").arg(store.path().join("run")), 4, &["That replica is stuck"]);
 }
 
 #[test]
@@ -538,6 +537,5 @@ fn runs_of_0_7_are_replayed_and_their_schedule_runs() {
 
     if crate::systems::python(Path::new(".")).is_some() {
         assert_replay_keeps_the_plan("0.7/stuck", 4, &["That replica is stuck"]);
-        assert_replay_keeps_the_plan("0.7/held", 4, &["during a checkpoint"]);
     }
 }

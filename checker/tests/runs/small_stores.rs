@@ -133,19 +133,3 @@ fn search_of_a_store_that_spins_names_that_cause() {
         .expect("the node gets processor time");
     assert!(said.contains("a node spins"), "{said}");
 }
-
-#[test]
-#[ignore = "slow"]
-fn held_thread_finds_a_race_and_accuses_no_thread_that_polls_for_it() {
-    let Some(project) = project() else { return };
-    let search = "search db.toml --nemesis pause --seed 1 --seeds 12 --jobs 1 --rate 8 --concurrency 2 --stop-at-first";
-    describe(&project, "", "checkpoints,races", "nodes = 1");
-    let held = "a thread of n1 is held before rename";
-    let said = expect(&project, search, 4, held);
-    assert!(said.contains("single threads: 1 hold") && said.contains("repeats exactly"), "{said}");
-    for file in ["timeline.txt", "schedule.txt"] {
-        assert!(project.read(&format!("store/latest/{file}")).contains(held), "{file}");
-    }
-    describe(&project, "", "checkpoints", "nodes = 1");
-    expect(&project, search, 0, "12 valid");
-}

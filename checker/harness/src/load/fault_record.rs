@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Tally;
-use crate::faults::{HeldThread, Kind, Struck};
+use crate::faults::{Kind, Struck};
 
 /// A fault of the schedule and its effect. Times are nanoseconds since the start of the run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -59,11 +59,6 @@ impl std::fmt::Display for FaultRecord {
 }
 
 impl FaultRecord {
-    /// The single threads that it has held.
-    pub fn holds(&self) -> &[HeldThread] {
-        self.struck.as_ref().map_or(&[], |struck| &struck.holds)
-    }
-
     /// Creates the record of a fault that has had no effect yet.
     pub fn new(kind: Kind, what: String, started: u64) -> FaultRecord {
         let (healed, quorum_ns, affected, ok, written, write_outage_ns) = Default::default();

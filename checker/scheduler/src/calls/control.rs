@@ -1,26 +1,20 @@
 //! Serves the requests of [`guest`](crate::guest).
 
-use libc::{EAGAIN, EBADF, ENOENT};
+use libc::{EAGAIN, EBADF};
 
 use super::{Action, Outcome};
 use crate::capture::Event;
 use crate::clock::{MILLISECOND, SECOND};
 use crate::guest::{MAGIC, Request};
 use crate::network::PacketSocket;
-use crate::world::{Call, Descriptor, Fd, Holds, World};
+use crate::world::{Call, Descriptor, Fd, World};
 
-/// Whether the call only reports or reads an event, which must leave no trace in the run.
+/// Whether the call only reports an event, which must leave no trace in the run.
 pub(super) fn is_report(call: &Call) -> bool {
     let (option, request): (i32, u64) = call.arguments();
     let is_report = matches!(
         Request::with_number(request),
-        Some(
-            Request::Capture
-                | Request::SetPower
-                | Request::SetCut
-                | Request::AllowHold
-                | Request::GetHold
-        )
+        Some(Request::Capture | Request::SetPower | Request::SetCut)
     );
     call.number == libc::SYS_prctl && option == MAGIC as i32 && is_report
 }
@@ -98,28 +92,6 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         }
         Request::TakeCount => {
             return Ok(Action::Reply(std::mem::take(&mut world.network.datagrams)));
-        }
-        Request::StartHolds => {
-            world.release_holds(None);
-            world.stalls.holds = Holds::start(first, second, (third != 0).then(Default::default))
-        }
-        Request::AllowHold => {
-            world.stalls.holds.only.get_or_insert_default().insert(first as u32);
-        }
-        Request::EndHolds => {
-            world.release_holds(None);
-            world.stalls.holds.is_active = false;
-        }
-        Request::GetHold => {
-            let hold = world.stalls.holds.started.get(first as usize).ok_or(ENOENT)?;
-            let fields = [
-                hold.id.into(),
-                hold.group.into(),
-                hold.call as u64,
-                hold.until - hold.from,
-                world.now - hold.from,
-            ];
-            return Ok(Action::Reply(*fields.get(second as usize).ok_or(ENOENT)? as i64));
         }
         Request::EndSoon => world.real_time.start_ending(),
         Request::Freeze => {

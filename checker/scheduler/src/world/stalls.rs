@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use fastrand::Rng;
 
-use super::Holds;
 use crate::clock::{CALL_NS, MILLISECOND};
 
 /// The shortest stall, and how often it may be doubled: to 20 ms.
@@ -17,7 +16,6 @@ const PARTS: u64 = 20;
 const BURST: u64 = 30 * MILLISECOND;
 
 pub struct Stalls {
-    pub holds: Holds,
     random: Rng,
     /// One of this many calls is stalled. Each seed has its own rate.
     calls: u32,
@@ -27,12 +25,7 @@ pub struct Stalls {
 
 impl Stalls {
     pub fn new(mut random: Rng) -> Stalls {
-        Stalls {
-            calls: [10, 30, 100, 1_000][random.usize(..4)],
-            random,
-            earned: BTreeMap::new(),
-            holds: Holds::default(),
-        }
+        Stalls { calls: [10, 30, 100, 1_000][random.usize(..4)], random, earned: BTreeMap::new() }
     }
 
     /// Draws whether, and for how long, a call of a group waits before it is made.

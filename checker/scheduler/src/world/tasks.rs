@@ -73,8 +73,6 @@ pub struct Process {
     pub segv_action: Option<SignalAction>,
     /// Whether it has the filter for programs, which it cannot lose.
     pub has_program_filter: bool,
-    /// The true time at which it, or the process that it is a copy of, has loaded its program.
-    pub loaded_at: u64,
     /// Whether it has called `mount`.
     pub has_mounted: bool,
     pub descriptors: Descriptors,
@@ -136,7 +134,6 @@ impl Process {
             unreported: None,
             has_signalfd: false,
             has_mounted: false,
-            loaded_at: 0,
             file_signals: None,
             segv_action: None,
             has_program_filter: false,

@@ -53,12 +53,7 @@ impl World {
         let computing_max = if preemptions > 0 { AGAIN } else { COMPUTING_MAX };
         if state == 'R' && computed_ticks >= computing_max && self.tracer.preemption.is_none() {
             let why = "a thread ran for 5 s without a system call, and was preempted; let its loop yield or sleep";
-            // If it spins on the lock of a held thread, that explains no later failure.
-            if self.release_holds(Some(self.threads[&tid].group)) {
-                self.add_caveat(Topic::Spin, tid, why);
-            } else {
-                self.add_limit(Topic::Spin, tid, why);
-            }
+            self.add_limit(Topic::Spin, tid, why);
             self.thread_mut(tid).preemptions += 1;
             self.tracer.preemption = Some(Preemption::new(preemptions.into()));
             self.suspend_running(MILLISECOND << preemptions.min(10));

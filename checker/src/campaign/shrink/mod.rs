@@ -194,7 +194,6 @@ impl Shrinker {
         }
 
         if self.is_deterministic() {
-            self.remove_holds()?;
             self.remove_late_messages()?;
             self.remove_final_crash()?;
             self.replay_smallest()
@@ -340,29 +339,6 @@ impl Shrinker {
         Ok(())
     }
 
-    /// Removes single holds of threads.
-    fn remove_holds(&mut self) -> Result<(), Error> {
-        for position in 0.. {
-            let base = self.smallest().until_violation();
-            let steps = &base.schedule.steps;
-            let planned = (0..steps.len()).filter(|at| steps[*at].fault.holds_threads());
-            let injected = self
-                .smallest()
-                .run
-                .load
-                .faults
-                .iter()
-                .filter(|injected| injected.fault.holds_threads());
-            let Some((at, injected)) = planned.zip(injected).nth(position) else { break };
-
-            let ids = Vec::from_iter(injected.record.holds().iter().rev().map(|hold| hold.id));
-            smallest(ids, &mut |kept| {
-                self.shows(&smaller::with_holds(base.clone(), at, kept.to_vec()), 1)
-            })?;
-        }
-        Ok(())
-    }
-
     /// Removes single late messages and copies, the last ones first. Their numbers hold only for one order of
     /// threads and one set of clients, so this stage comes last, and has one try for each plan.
     fn remove_late_messages(&mut self) -> Result<(), Error> {
@@ -371,8 +347,8 @@ impl Shrinker {
         {
             let base = self.smallest().until_violation();
             let steps = base.schedule.steps.iter().enumerate();
-            let mut late = steps.filter(|(_, step)| step.fault.lateness().is_some());
-            let Some((at, step)) = late.nth(position) else { break };
+            let mut background = steps.filter(|(_, step)| smaller::is_background(step));
+            let Some((at, step)) = background.nth(position) else { break };
 
             let mut numbers = step.fault.only_messages().unwrap_or_else(|| (0..count).collect());
             numbers.reverse();

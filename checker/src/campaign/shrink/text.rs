@@ -60,9 +60,6 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
     for (number, fault) in faults.iter().enumerate() {
         let word = if shrinker.needed.contains_key(&number) { "needed" } else { "remains" };
         text += &format!("  {word}: {}\n", printable(&fault.to_string()));
-        for hold in fault.holds() {
-            text += &format!("    at {:.3} s, {hold}\n", hold.from_ns as f64 / 1e9);
-        }
     }
     let restarts = run.dir.final_restarts(&run.results);
     for restart in &restarts {

@@ -6,11 +6,10 @@ use fastrand::Rng;
 
 use super::{SearchPlanner, Style, Technique, failover_of, search_of};
 use crate::faults::kinds::bandwidth::BANDWIDTH;
-use crate::faults::kinds::disk::{ERROR, FULL, SLOW};
+use crate::faults::kinds::disk::{ERROR, FULL};
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::kinds::links::DELAY;
 use crate::faults::kinds::partition::PARTITION;
-use crate::faults::kinds::pause::PAUSE;
 use crate::faults::{
     self, CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm,
     draw_weighted,
@@ -149,19 +148,8 @@ impl SearchPlanner<'_> {
             events: failover.map_or(&[], |failover| &failover.events),
             has_failover: failover.is_some(),
             has_late_messages: self.uses(Technique::LateMessages),
-            has_holds: self.may_hold_threads(),
             has_few_kinds: self.uses(Technique::Variety),
         }
-    }
-
-    /// To a node, a hold is like a pause or a stall of its disk.
-    fn may_hold_threads(&self) -> bool {
-        let base = &self.base;
-        self.uses(Technique::Holds)
-            && base.deterministic.is_some()
-            && base.nemesis.contains(&PAUSE)
-            && base.requests_of(PAUSE).iter().any(|request| request.aim.is_none())
-            && base.system.as_ref().is_none_or(|system| !system.is_unfair(SLOW))
     }
 
     /// The constraints of the faults of a run, with the failover time as their interval.

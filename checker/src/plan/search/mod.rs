@@ -41,8 +41,6 @@ const SURVEY_RATE: u32 = 20;
 pub enum Technique {
     /// Latency, late copies, and partitions that hold packets.
     LateMessages,
-    /// Single threads that are held at rare calls.
-    Holds,
     /// Each seed has its own kinds of faults, nodes and load.
     Variety,
     /// Faults that wait for a write or a message.
@@ -289,8 +287,7 @@ impl<'a> SearchPlanner<'a> {
         }
     }
 
-    fn set_schedule(&self, plan: &mut Plan, mut schedule: Schedule) {
-        remove_conflicting_holds(&mut schedule);
+    fn set_schedule(&self, plan: &mut Plan, schedule: Schedule) {
         // The calm end: readers see every node before the final restart, which could cure it.
         plan.time_limit_ms = schedule.end_ms() + 2 * failover_of(plan);
         plan.set_schedule(schedule);
@@ -307,26 +304,6 @@ impl<'a> SearchPlanner<'a> {
             plan.concurrency = clients.min(stated.unwrap_or(clients));
         }
     }
-}
-
-/// Holds would use up the grace period of an orderly stop. And the scheduler has only one set of them, although the
-/// storm of a continuation may start during that of its parent.
-fn remove_conflicting_holds(schedule: &mut Schedule) {
-    let all = schedule.steps.clone();
-    let mut held_until_ms = 0;
-    schedule.steps.retain(|step| {
-        if !step.fault.holds_threads() {
-            return true;
-        }
-        let mut stops = all.iter().filter(|other| other.fault.kind().is_orderly_stop());
-        if step.at_ms < held_until_ms
-            || stops.any(|stop| stop.at_ms <= step.heal_ms && step.at_ms <= stop.heal_ms)
-        {
-            return false;
-        }
-        held_until_ms = step.heal_ms;
-        true
-    });
 }
 
 /// Lets each fault wait until every node serves again. It could otherwise cure what the previous one has broken.

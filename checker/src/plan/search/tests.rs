@@ -162,34 +162,6 @@ fn rotation(options: &str, failover: Option<Failover>) -> Vec<Plan> {
 }
 
 #[test]
-fn holds_follow_pause_and_end_before_each_calm() {
-    let count = |options| {
-        let mut count = 0;
-        for seed in rotation(options, Some(failover(300))) {
-            for step in seed.schedule.faults().filter(|step| step.fault.holds_threads()) {
-                let calms_ms = &seed.search.as_ref().expect("a seed").calms_ms;
-                assert!(
-                    calms_ms
-                        .iter()
-                        .all(|calm_ms| *calm_ms <= step.at_ms || *calm_ms > step.heal_ms)
-                );
-                let mut meanwhile = seed
-                    .schedule
-                    .faults()
-                    .filter(|other| (step.at_ms..step.heal_ms).contains(&other.at_ms));
-                assert!(meanwhile.all(|other| !other.fault.kind().is_orderly_stop()));
-                count += 1;
-            }
-        }
-        count
-    };
-    assert!(count("--nemesis partition,pause") > 5);
-    assert!(count("--nemesis partition,pause,terminate") > 0);
-    assert_eq!(count("--nemesis partition,kill"), 0);
-    assert_eq!(count("--nemesis partition,pause:leader"), 0);
-}
-
-#[test]
 fn one_rotation_has_the_rarer_kinds() {
     let seeds = rotation("etcd", Some(failover(300)));
     for name in ["loss", "reorder", "reset", "clock", "cpu", "disk-full"] {

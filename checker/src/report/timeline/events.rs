@@ -17,9 +17,6 @@ impl Timeline {
                 self.rows.push(Row::new(time_ns, Kind::Fault, None, fault.text().to_string()));
             }
         }
-        for hold in contents.results.faults.iter().flat_map(|fault| fault.holds()) {
-            self.rows.push(Row::new(hold.from_ns as i64, Kind::Fault, None, hold.to_string()));
-        }
         for finding in &contents.results.findings {
             if finding.rule != rules::VIOLATION.name && finding.time_ns > 0 {
                 let time_ns = finding.time_ns as i64;

@@ -1,7 +1,5 @@
 //! What a fault has really done. The narration, the report and the verdict all read this record.
 
-use std::fmt::{self, Display};
-
 use serde::{Deserialize, Serialize};
 
 /// A fault as it has struck.
@@ -18,36 +16,6 @@ pub struct Struck {
     pub leader: Option<u16>,
     /// Each lasts until the next one, or until the heal.
     pub phases: Vec<Phase>,
-    /// The single threads that it has held.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub holds: Vec<HeldThread>,
-}
-
-/// A thread that had to wait before a system call, while its node went on.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct HeldThread {
-    /// The same in each replay.
-    pub id: u32,
-    /// Its node.
-    pub node: u16,
-    /// The name of the call.
-    pub call: String,
-    /// Its start in the history.
-    pub from_ns: u64,
-    /// How long it lasted, unless the node ended before.
-    pub duration_ns: u64,
-}
-
-impl Display for HeldThread {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "a thread of n{} is held before {} for {} ms",
-            self.node,
-            self.call,
-            self.duration_ns / 1_000_000
-        )
-    }
 }
 
 /// A time in which the effect of a fault stays the same.

@@ -16,10 +16,10 @@ use crate::faults::definition::{
     Fault, FaultRequest, Kind, Needs, Options, Shape, Target, draw_logarithmic, draw_weighted,
 };
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use crate::faults::kinds::late;
 use crate::faults::kinds::links::{DELAY, DUPLICATE};
 use crate::faults::kinds::partition::{self, PARTITION};
 use crate::faults::kinds::pause::{self, PAUSE};
-use crate::faults::kinds::{holds, late};
 use crate::faults::schedule::{Cause, Schedule, Step, Trigger};
 
 /// The kinds that change who leads, with their weights.
@@ -83,8 +83,6 @@ pub struct Storm<'a> {
     pub has_failover: bool,
     /// Whether messages may be late or held.
     pub has_late_messages: bool,
-    /// Whether single threads may be held.
-    pub has_holds: bool,
     /// Whether it chooses a few of the kinds. Otherwise each fault is drawn from all.
     pub has_few_kinds: bool,
 }
@@ -122,18 +120,7 @@ impl Storm<'_> {
                 faults.into_iter().map(|fault| self.step(0..=heal_ms, fault, Cause::Time, random));
             schedule.steps.splice(..0, steps);
         }
-        self.add_holds(&mut schedule, random);
         schedule
-    }
-
-    /// Holds slow elections down, so only half of the storms of a cluster get them.
-    fn add_holds(&self, schedule: &mut Schedule, random: &mut Rng) {
-        let fault = holds::fault(random.u32(..), self.options.interval_ms as u32);
-        let step = self.step(0..=schedule.end_ms(), fault, Cause::Time, random);
-        let is_drawn = random.bool() || self.options.nodes.len() == 1;
-        if is_drawn && self.has_holds {
-            schedule.steps.insert(0, step);
-        }
     }
 
     /// Draws a short schedule with one fault of each kind.

@@ -4,7 +4,6 @@ pub mod bandwidth;
 pub mod clock;
 pub mod cpu;
 pub mod disk;
-pub(crate) mod holds;
 pub mod kill;
 pub(crate) mod late;
 pub mod links;

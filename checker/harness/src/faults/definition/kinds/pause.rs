@@ -7,7 +7,7 @@
 use std::{io, iter};
 
 use super::{
-    Fault, Hold, Injection, Kind, Links, Row, Scene, Target, Traits, cut_off, few, holds, in_turn,
+    Fault, Hold, Injection, Kind, Links, Row, Scene, Target, Traits, cut_off, few, in_turn,
 };
 
 /// Nodes are paused. A suspended leader is drawn twice as often as the others, because only this
@@ -16,7 +16,7 @@ pub const PAUSE: Kind = Kind(&Row {
     needs_only_signals: true,
     needs_failover: true,
     is_essential_in_cluster: true,
-    variants: &["pause", SUSPEND, holds::VARIANT],
+    variants: &["pause", SUSPEND],
     draw: |kind, options| {
         let nodes = options.nodes.len();
         let pauses = few(nodes).into_iter().chain([Target::All]).map(|it| Fault::new(kind).at(it));
@@ -24,9 +24,6 @@ pub const PAUSE: Kind = Kind(&Row {
     },
     choose: |fault, options| if options.nodes.len() > 1 { suspension() } else { fault },
     ..Row::new("pause", |fault| {
-        if fault.holds_threads() {
-            return holds::build(fault);
-        }
         Ok(Box::new(Pause { suspends: fault.variant == SUSPEND, resume_ms: None }))
     })
 });

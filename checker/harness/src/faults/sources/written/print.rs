@@ -8,8 +8,8 @@ use quorate_client::wire::NodeId;
 use super::MARGIN_MS;
 use super::instruction::Instruction;
 use crate::faults::definition::{
-    Aim, Blocks, Fault, FaultRequest, FaultyState, HeldThread, Kind, Needs, NodeName, Phase, Shape,
-    Sides, Strength, Struck, Target, node_names,
+    Aim, Blocks, Fault, FaultRequest, FaultyState, Kind, Needs, NodeName, Phase, Shape, Sides,
+    Strength, Struck, Target, node_names,
 };
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::schedule::{Directive, DirectiveKind, Entry, HealLines, Schedule, Step};
@@ -180,16 +180,6 @@ fn resolved_requests(steps: &[Step], struck: &[&Struck]) -> Option<Vec<Vec<Fault
 /// A fault may need several lines: one for its nodes, and some for the links that it cuts in each phase.
 fn parts_of(hit: &Hit<'_>) -> Vec<Part> {
     let Hit { fault, struck, time_ns, .. } = hit;
-    if fault.holds_threads() {
-        let pause = |hold: &HeldThread| Part {
-            request: aimed(fault.kind(), &node_names(&[hold.node])),
-            strength: None,
-            time_ms: hold.from_ns / NS_PER_MS..(hold.from_ns + hold.duration_ns) / NS_PER_MS,
-            comment: format!("was: {hold}"),
-            has_effect: true,
-        };
-        return struck.holds.iter().map(pause).collect();
-    }
     let mut parts = Vec::new();
     let mut add = |requests: Vec<FaultRequest>, from_ns: u64, next: Option<&Phase>| {
         let to_ns = next.map_or(time_ns.end, |phase| phase.from_ns);
