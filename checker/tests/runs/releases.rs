@@ -519,6 +519,8 @@ fn written_run_of_100dbf3_is_replayed_with_its_early_heal() {
 fn search_of_0_7_is_summarised_from_its_journal() {
     let store = store_of("0.7/search");
     assert_says(checker("summary").arg(store.path().join("run")), 4, &["That replica is stuck"]);
+    let store = store_of("0.7/claims");
+    assert_says(checker("summary").arg(store.path().join("run")), 0, &["1 valid"]);
 }
 
 #[test]
