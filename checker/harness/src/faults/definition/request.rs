@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::aim::{Aim, Shape, Target};
 use super::fault::Fault;
-use super::kind::{Aims, Kind};
+use super::kind::{Aims, Kind, Needs};
 use super::named::{NamedNodes, NodeName};
 use super::roles::Roles;
 
@@ -145,6 +145,11 @@ impl FaultRequest {
         };
         let request = FaultRequest { kind, aim: Some(Aim::Named(named)) };
         if let Aims::Nodes { allowed, .. } = kind.aims {
+            if named.has_sides() && kind.needs == Needs::Commands {
+                return Err(format!(
+                    "{kind} has no sides, because its command decides the links; list its nodes without `|` or `to`"
+                ));
+            }
             if named.has_sides() && !kind.acts_on_links {
                 return Err(format!(
                     "only a partition or a fault of links has two sides; list the nodes of {kind} without `|` or `to`"

@@ -65,6 +65,17 @@ fn only_waits_let_time_pass() {
 }
 
 #[test]
+fn fault_of_commands_takes_nodes_but_no_sides() {
+    let mut vocabulary = vocabulary();
+    let kind = kinds::own::kind("cut").expect("a free name");
+    vocabulary.kinds.insert(String::from("partition"), kind);
+
+    assert!(WrittenSchedule::parse("partition n1", &vocabulary).is_ok());
+    let error = WrittenSchedule::parse("partition all to n1", &vocabulary).unwrap_err();
+    assert!(error.message.contains("its command decides the links"), "{}", error.message);
+}
+
+#[test]
 fn spelling_changes_nothing() {
     let plain = times("partition n1 n2 | n3/wait 2s/heal");
     for text in [
