@@ -74,9 +74,14 @@ fn duration(plan: &Plan) -> String {
         .filter_map(Directive::condition)
         .filter(|condition| condition.duration_ms().is_none());
     let open_ms: u64 = open_waits.map(Condition::planned_ms).sum();
+    let mut duration_ms = plan.time_limit_ms.saturating_sub(open_ms);
+    if open_ms > 0 {
+        // The time limit lacks the planned millisecond of a wait after the last heal.
+        duration_ms = duration_ms.next_multiple_of(10);
+    }
     format!(
         "{} s{}{}",
-        plan.time_limit_ms.saturating_sub(open_ms) as f64 / 1000.0,
+        duration_ms as f64 / 1000.0,
         if is_exact && open_ms == 0 { "" } else { " or more" },
         if plan.deterministic.is_some() { ", in virtual time" } else { "" }
     )

@@ -114,6 +114,24 @@ fn finding_of_random_faults_returns_from_its_schedule() {
 
 #[test]
 #[ignore = "slow"]
+fn only_the_schedule_of_a_run_without_faults_asks_for_one() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    for (nemesis, has_remedy) in [("none", true), ("pause", false)] {
+        shell.expect(&format!("checker run --nemesis {nemesis} --time-limit 2 {VIRTUAL}"), 0, &[]);
+        let schedule = shell.read("store/latest/schedule.txt");
+        assert_eq!(schedule.contains("use --nemesis none"), has_remedy, "{schedule}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn wait_after_the_last_heal_leaves_the_announced_time_round() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    shell.run("pause n3/wait 1s/heal/expect writes within 5s", VIRTUAL, 0, &["· 3 s or more"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn schedule_of_all_kinds_runs_and_prints_itself() {
     let Some(shell) = Shell::in_virtual_time() else { return };
     let options = "--deterministic --rate 10 --keys 2 --seed 1";

@@ -71,7 +71,9 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
     if shrinker.has_untried_messages {
         text += "  not every late message was tried alone; to go on, add --shrink to the replay\n";
     }
-    text += &format!("  as a schedule to edit: {}\n", run.dir.path().join(SCHEDULE).display());
+    if !faults.is_empty() {
+        text += &format!("  as a schedule to edit: {}\n", run.dir.path().join(SCHEDULE).display());
+    }
     text += &format!("  cause: {}", printable(run.cause.as_deref().unwrap_or_default()));
     if let Some(tries) = shrinker.needed.values().min() {
         text += &format!(

@@ -91,6 +91,10 @@ pub fn text_of_drawn(hits: &[Hit<'_>], end_ns: u64) -> String {
         }
     }
     printer.wait_until(end_ns / NS_PER_MS);
+    if !parts.iter().any(|part| part.has_effect) {
+        printer.text +=
+            "# No fault had an effect. Add one, or use --nemesis none in place of this schedule.\n";
+    }
     printer.text
 }
 
