@@ -45,7 +45,7 @@ pub struct SearchLine {
     #[arg(long = "for", value_name = "TIME", value_parser = determinism::budget)]
     budget: Option<Duration>,
 
-    /// The first seed [default: $CHECKER_SEED, or random; it is printed]
+    /// The lowest seed; those with cheap styles run first [default: $CHECKER_SEED, or random; it is printed]
     #[arg(long, value_name = "SEED")]
     seed: Option<u64>,
 
