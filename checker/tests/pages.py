@@ -163,6 +163,20 @@ def damaged_link_gets_one_line(page, directory):
             expect(page.locator("#next a").first).to_be_visible()
 
 
+def long_link_opens_in_few_requests_and_can_branch(page, directory):
+    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
+        requests = []
+        page.on("request", requests.append)
+        page.goto(address + "#/steps/0" + "/1" * 200)
+        expect(page.locator("#path .chosen")).to_contain_text("200. ")
+        expect(page.locator("#next a").first).to_be_visible()
+        assert len(requests) < 50, len(requests)
+        page.locator("#path a").nth(2).click()
+        expect(page.locator("#path .chosen")).to_contain_text("2. ")
+        take(page, "n1 crashes")
+        expect(page.locator("#path .chosen")).to_have_text("3. n1 crashes")
+
+
 def handout_shows_the_state_after_each_step(page, directory):
     command = [PROGRAMS / "models", "check", "course", "--bug", "suffix", "--report", "handout.html"]
     subprocess.run(command, cwd=directory, check=True, capture_output=True)
@@ -268,6 +282,7 @@ with sync_playwright() as playwright:
         value_survives_its_leader_in_free_play,
         link_opens_after_the_repair_up_to_where_the_paths_part,
         damaged_link_gets_one_line,
+        long_link_opens_in_few_requests_and_can_branch,
         handout_shows_the_state_after_each_step,
         list_leads_to_the_messages_of_a_violation,
         timeline_opens_its_folds_and_keeps_markup_as_text,

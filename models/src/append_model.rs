@@ -70,13 +70,7 @@ impl Model for AppendModel {
     }
 
     fn as_svg(&self, path: Path<World<Chain>, Action>) -> Option<String> {
-        let path = path.into_vec();
-        let event = |(step, (_, action)): (usize, &(_, Option<Action>))| {
-            Some(display::event(action.as_ref()?, step, |at| &path[at].0))
-        };
-        let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
-        let lines: Vec<String> = (1..=self.bounds.nodes).map(|node| format!("n{node}")).collect();
-        Some(draw(&lines, &events))
+        Some(self.diagram(&path.into_vec()))
     }
 
     fn properties(&self) -> Vec<Property<AppendModel>> {
@@ -106,6 +100,15 @@ impl CheckedModel for AppendModel {
 
     fn legend(&self) -> Legend {
         display::legend(&self.bounds)
+    }
+
+    fn diagram(&self, path: &[(World<Chain>, Option<Action>)]) -> String {
+        let event = |(step, (_, action)): (usize, &(_, Option<Action>))| {
+            Some(display::event(action.as_ref()?, step, |at| &path[at].0))
+        };
+        let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
+        let lines: Vec<String> = (1..=self.bounds.nodes).map(|node| format!("n{node}")).collect();
+        draw(&lines, &events)
     }
 
     fn nodes(&self, state: &World<Chain>) -> Vec<NodeRow> {

@@ -60,6 +60,9 @@ pub trait CheckedModel:
     /// Describes a path, one line for each action and each effect.
     fn describe(&self, path: &[(Self::State, Option<Self::Action>)]) -> Vec<String>;
 
+    /// The messages of a path, as SVG. Unlike `as_svg`, it needs no `Path`, which tries all actions of each state.
+    fn diagram(&self, path: &[(Self::State, Option<Self::Action>)]) -> String;
+
     fn nodes(&self, state: &Self::State) -> Vec<NodeRow>;
 
     /// `None` for a fault or a timeout.

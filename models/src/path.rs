@@ -46,7 +46,7 @@ pub fn possible_actions<M: CheckedModel>(model: &M, state: &M::State) -> Vec<M::
 }
 
 /// The positions of the actions. Each model has one initial state.
-fn positions(address: &str) -> Result<Vec<usize>, String> {
+pub fn positions(address: &str) -> Result<Vec<usize>, String> {
     let positions: Result<Vec<usize>, _> = address.split('/').map(str::parse).collect();
     match positions.as_deref() {
         Ok([0, rest @ ..]) if rest.len() <= STEPS_MAX => Ok(rest.to_vec()),

@@ -4,7 +4,7 @@ use crate::check::{CheckedModel, Legend, Limits, Report, Watch, check};
 use crate::counterexample::Counterexample;
 use crate::explore::examples::{self, Examples};
 use crate::explore::nodes::{self, Nodes};
-use crate::explore::steps::{self, NextStep};
+use crate::explore::steps::{self, NextStep, TakenStep};
 use crate::path::{PathArgument, Reopened};
 #[cfg(test)]
 use crate::reductions::{self, Selection};
@@ -62,6 +62,7 @@ pub trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
     fn reopen(&self, path: &PathArgument) -> Result<Reopened, String>;
     fn counterexample_at(&self, address: &str) -> Option<Counterexample>;
+    fn steps_of(&self, address: &str) -> Result<Vec<TakenStep>, String>;
     fn steps_after(&self, address: &str) -> Result<Vec<NextStep>, String>;
     /// The address of this path, extended until no message has an effect.
     fn deliver_all(&self, address: &str) -> Result<String, String>;
@@ -86,6 +87,10 @@ impl<M: CheckedModel> Runnable for M {
 
     fn counterexample_at(&self, address: &str) -> Option<Counterexample> {
         Counterexample::at(self, address)
+    }
+
+    fn steps_of(&self, address: &str) -> Result<Vec<TakenStep>, String> {
+        steps::of(self, address)
     }
 
     fn steps_after(&self, address: &str) -> Result<Vec<NextStep>, String> {

@@ -115,22 +115,7 @@ impl Model for StoreModel {
     }
 
     fn as_svg(&self, path: Path<State, Step>) -> Option<String> {
-        let (path, nodes) = (path.into_vec(), usize::from(self.bounds.nodes));
-        let event = |(at, (_, step)): (usize, &(_, Option<Step>))| match step.as_ref()? {
-            Step::Cluster(action) => Some(display::event(action, at, |at| &path[at].0.world)),
-            Step::Call { client, retry, call, node } => {
-                let (line, from) = (usize::from(node.0) - 1, Some((nodes + client, at)));
-                let retry = if *retry { " (retry)" } else { "" };
-                Some(Event { line, from, label: format!("{call}{retry}") })
-            }
-            Step::Receive { client, reply } => {
-                Some(Event { line: nodes + client, from: None, label: reply_text(reply) })
-            }
-        };
-        let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
-        let clients = (0..self.scripts.len()).map(|client| format!("c{client}"));
-        let lines = (1..=nodes).map(|node| format!("n{node}")).chain(clients);
-        Some(draw(&lines.collect::<Vec<_>>(), &events))
+        Some(self.diagram(&path.into_vec()))
     }
 
     fn properties(&self) -> Vec<Property<StoreModel>> {
@@ -389,6 +374,25 @@ impl CheckedModel for StoreModel {
 
     fn legend(&self) -> Legend {
         display::legend(&self.bounds)
+    }
+
+    fn diagram(&self, path: &[(State, Option<Step>)]) -> String {
+        let nodes = usize::from(self.bounds.nodes);
+        let event = |(at, (_, step)): (usize, &(_, Option<Step>))| match step.as_ref()? {
+            Step::Cluster(action) => Some(display::event(action, at, |at| &path[at].0.world)),
+            Step::Call { client, retry, call, node } => {
+                let (line, from) = (usize::from(node.0) - 1, Some((nodes + client, at)));
+                let retry = if *retry { " (retry)" } else { "" };
+                Some(Event { line, from, label: format!("{call}{retry}") })
+            }
+            Step::Receive { client, reply } => {
+                Some(Event { line: nodes + client, from: None, label: reply_text(reply) })
+            }
+        };
+        let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
+        let clients = (0..self.scripts.len()).map(|client| format!("c{client}"));
+        let lines = (1..=nodes).map(|node| format!("n{node}")).chain(clients);
+        draw(&lines.collect::<Vec<_>>(), &events)
     }
 
     fn nodes(&self, state: &State) -> Vec<NodeRow> {

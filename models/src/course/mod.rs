@@ -165,21 +165,7 @@ impl Model for Course {
     }
 
     fn as_svg(&self, path: Path<State, Action>) -> Option<String> {
-        let path = path.into_vec();
-        let line = |pid: Pid| usize::from(pid) - 1;
-        let event = |(step, (_, action)): (usize, &(State, Option<Action>))| {
-            let action = action.as_ref()?;
-            let (from, label) = match action {
-                Action::Deliver(envelope) => {
-                    let sent = (0..=step).find(|at| path[*at].0.links.holds(envelope));
-                    (Some((line(envelope.from), sent.unwrap_or(step))), envelope.to_string())
-                }
-                other => (None, format!("{other:?}")),
-            };
-            Some(Event { line: line(action.process()), from, label })
-        };
-        let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
-        Some(draw(&PROCESSES.map(|pid| format!("p{pid}")), &events))
+        Some(self.diagram(&path.into_vec()))
     }
 
     fn properties(&self) -> Vec<Property<Course>> {
@@ -245,6 +231,23 @@ impl CheckedModel for Course {
         } else {
             "Sequence Paxos with a bug (not Quorate's code)"
         }
+    }
+
+    fn diagram(&self, path: &[(State, Option<Action>)]) -> String {
+        let line = |pid: Pid| usize::from(pid) - 1;
+        let event = |(step, (_, action)): (usize, &(State, Option<Action>))| {
+            let action = action.as_ref()?;
+            let (from, label) = match action {
+                Action::Deliver(envelope) => {
+                    let sent = (0..=step).find(|at| path[*at].0.links.holds(envelope));
+                    (Some((line(envelope.from), sent.unwrap_or(step))), envelope.to_string())
+                }
+                other => (None, format!("{other:?}")),
+            };
+            Some(Event { line: line(action.process()), from, label })
+        };
+        let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
+        draw(&PROCESSES.map(|pid| format!("p{pid}")), &events)
     }
 
     fn nodes(&self, state: &State) -> Vec<NodeRow> {

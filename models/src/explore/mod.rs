@@ -153,6 +153,7 @@ impl<'a> Explorer<'a> {
         let model = &self.search.model;
         let (query, address) = url.strip_prefix("/.")?.split_once('/')?;
         Some(match query {
+            "path" => model.steps_of(address).map(|steps| json!(steps)),
             "steps" => model.steps_after(address).map(|steps| json!(steps)),
             "nodes" => model.nodes_at(address).map(|nodes| json!(nodes)),
             "deliver" => model.deliver_all(address).map(|address| json!(address)),

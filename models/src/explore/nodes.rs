@@ -1,10 +1,9 @@
 //! The nodes of a state, as the rows of the explorer's table.
 
 use serde::Serialize;
-use stateright::Path;
 
 use crate::check::{CheckedModel, violated};
-use crate::path::{actions_of, follow};
+use crate::path::follow;
 
 /// One node.
 #[derive(Clone, Default, PartialEq, Serialize)]
@@ -32,24 +31,29 @@ pub struct NodeRow {
 pub struct Nodes {
     before: Vec<NodeRow>,
     after: Vec<NodeRow>,
+    /// Its effects, an empty line, and the state.
+    outcome: Option<String>,
+    /// The whole state after it.
+    state: String,
     /// The properties that do not hold after it.
     violated: Vec<&'static str>,
     /// How it breaks an invariant; may have several lines.
     detail: Option<String>,
     /// The messages of the path, as SVG.
-    diagram: Option<String>,
+    diagram: String,
 }
 
 /// The nodes at the end of a path.
 pub fn at<M: CheckedModel>(model: &M, address: &str) -> Result<Nodes, String> {
     let steps = follow(model, address)?;
-    let (before, _) = &steps[steps.len().saturating_sub(2)];
+    let (before, action) = &steps[steps.len().saturating_sub(2)];
     let (after, _) = &steps[steps.len() - 1];
-    let path = Path::from_actions(model, steps[0].0.clone(), &actions_of::<M>(&steps));
     Ok(Nodes {
-        diagram: path.and_then(|path| model.as_svg(path)),
+        diagram: model.diagram(&steps),
         before: model.nodes(before),
         after: model.nodes(after),
+        outcome: action.clone().and_then(|action| model.format_step(before, action)),
+        state: format!("{after:#?}"),
         violated: violated(model, after),
         detail: model.broken(after).map(|violation| violation.detail.clone()),
     })

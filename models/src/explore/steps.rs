@@ -1,49 +1,60 @@
-//! The next steps of a path, as stateright's script expects them. stateright's own server follows the whole path again
-//! for each of them, which takes seconds on a long path.
+//! The steps of a path, and those that can follow it. stateright's own server follows the whole path again for each
+//! possible step of each of its states, which takes minutes on a long path.
 
 use serde::Serialize;
 
 use super::examples::ActionKind;
 use crate::check::CheckedModel;
-use crate::path::{digest, follow, possible_actions};
+use crate::path::{actions_of, digest, follow, positions, possible_actions};
 
+/// A step of a path, as stateright's script expects it.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct NextStep {
+pub struct TakenStep {
     action: String,
     action_index: usize,
-    outcome: Option<String>,
-    state: String,
     /// The page shows the properties of its own search instead.
     properties: [(); 0],
     digest: String,
+}
+
+#[derive(Serialize)]
+pub struct NextStep {
+    action: String,
+    position: usize,
     /// The list of the page in which it stands.
     group: &'static str,
 }
 
-/// The steps that have an effect. An empty address is followed by the initial state.
-pub fn after<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<NextStep>, String> {
-    if address.is_empty() {
-        return Ok(vec![NextStep {
-            state: format!("{:#?}", model.init_states()[0]),
-            ..NextStep::default()
-        }]);
-    }
-    let (state, _) = follow(model, address)?.pop().expect("a path has a state");
-    let step = |(action_index, action): (usize, M::Action)| {
-        Some(NextStep {
-            state: format!("{:#?}", model.next_state(&state, action.clone())?),
-            action: model.format_action(&action),
+/// The first of them stands for the initial state.
+pub fn of<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<TakenStep>, String> {
+    let actions = actions_of::<M>(&follow(model, address)?);
+    let mut steps = vec![TakenStep::default()];
+    for (action, action_index) in actions.iter().zip(positions(address)?) {
+        steps.push(TakenStep {
+            action: model.format_action(action),
             action_index,
             properties: [],
-            digest: digest(model, &action),
+            digest: digest(model, action),
+        });
+    }
+    Ok(steps)
+}
+
+/// The steps that have an effect.
+pub fn after<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<NextStep>, String> {
+    let (state, _) = follow(model, address)?.pop().expect("a path has a state");
+    let step = |(position, action): (usize, M::Action)| {
+        model.next_state(&state, action.clone())?;
+        Some(NextStep {
+            action: model.format_action(&action),
+            position,
             group: match model.kind(&state, &action) {
                 Some(ActionKind::Progress) => "messages",
                 Some(ActionKind::Loss) => "losses",
                 Some(ActionKind::Request) => "clients",
                 Some(ActionKind::Election(_)) | None => "others",
             },
-            outcome: model.format_step(&state, action),
         })
     };
     Ok(possible_actions(model, &state).into_iter().enumerate().filter_map(step).collect())

@@ -10,18 +10,33 @@ const COLUMNS = ["role", ...(document.body.dataset.model === "course" ? [] : ["c
 /** A line about the path that was opened, or about a request that has failed. */
 const notice = ko.observable(document.body.dataset.notice);
 
-/** The steps as the server has described them, by their paths. app.js keeps only some of their fields. */
-const described = new Map();
+const addressOf = (hash) => hash.replace("#/steps/", "").split("?")[0];
 
-// app.js requests absolute paths, but one server has two models.
+/** The steps of all paths that were opened, by the path before them and their position. */
+const taken = new Map();
+let opening = { address: null };
+
+async function openPath(address) {
+  let path = "";
+  for (const step of await query(`/.path/${address}`)) {
+    taken.set(path, { ...taken.get(path), [step.actionIndex]: step });
+    path += `/${step.actionIndex}`;
+  }
+}
+
+// app.js requests absolute paths, but one server has two models. It also requests the next steps of each state of a
+// path. It gets only those that were taken, so that one request is enough.
 const fetchAbsolute = window.fetch;
 window.fetch = async (url, options) => {
   if (!url.startsWith("/.states")) return fetchAbsolute(`.${url}`, options);
-  const path = url.slice("/.states".length);
-  const steps = await query(`/.steps/${path.slice(1)}`);
-  for (const step of steps) described.set(`${path}/${step.actionIndex}`, step);
-  return Response.json(steps);
+  const address = addressOf(location.hash);
+  if (address !== opening.address) opening = { address, done: openPath(address) };
+  await opening.done;
+  return { json: () => Object.values(taken.get(url.slice("/.states".length)) ?? {}) };
 };
+
+// The cache of app.js lacks the steps that the new path is the first to take.
+addEventListener("hashchange", () => (Step._NEXT_STEPS = {}));
 
 async function query(url) {
   const response = await fetch(url);
@@ -33,7 +48,7 @@ async function query(url) {
 // --- Links ---
 
 const link = new URLSearchParams(location.search);
-const linkedAddress = location.hash.replace("#/steps/", "").split("?")[0];
+const linkedAddress = addressOf(location.hash);
 const linkedOffset = location.hash.match(/\?offset=\d+$/)?.[0] ?? "";
 let playsCounterexample = link.has("play");
 history.replaceState(null, "", `${location.pathname}#/steps/${linkedAddress ? 0 : document.body.dataset.start}`);
@@ -58,7 +73,7 @@ addEventListener("unhandledrejection", () => notice("this path cannot be shown; 
 function updateLink() {
   const { path, pathSteps } = app.farthestStep();
   if (location.hash.split("?")[0] !== `#/steps${path}`) return;
-  const digests = pathSteps().map((step) => described.get(step.path)?.digest).join("");
+  const digests = pathSteps().slice(1).map((step) => taken.get(step.prevStep.path)[step.actionIndex].digest).join("");
   history.replaceState(null, "", location.pathname + (digests && `?steps=${digests}`) + location.hash);
 }
 
@@ -89,20 +104,22 @@ addEventListener("load", () => loadResult());
 
 const nodes = ko.observable(null);
 
-/** The outcome of a step has its effects, an empty line, and then the state. */
-const effects = (step) => (step.outcome ?? "").split("\n\n")[0].split("\n").filter(Boolean);
+/** The next steps of the selected one; null until they are loaded. */
+const choices = ko.observable(null);
+const hasMessages = () => choices()?.some((choice) => choice.group === "messages");
 
-const groupOf = (step) => described.get(step.path).group;
-const hasMessages = (step) => step.nextSteps().some((next) => groupOf(next) === "messages");
+/** The outcome of a step has its effects, an empty line, and then the state. */
+const effectsOf = (outcome) => (outcome ?? "").split("\n\n")[0].split("\n").filter(Boolean);
 
 /** The next steps in the order of their groups. A message has the step that drops it, if there is one. */
-function choices(step) {
-  const inGroup = (group) => step.nextSteps().filter((next) => groupOf(next) === group);
-  const choice = (next) => ({
-    action: next.action,
-    path: next.path,
-    group: groupOf(next),
-    loss: inGroup("losses").find((loss) => loss.actionIndex === next.actionIndex + 1),
+function choicesOf(path, nextSteps) {
+  const inGroup = (group) => nextSteps.filter((next) => next.group === group);
+  const losses = new Set(inGroup("losses").map((loss) => loss.position));
+  const choice = ({ action, group, position }) => ({
+    action,
+    group,
+    path: `${path}/${position}`,
+    lossPath: losses.has(position + 1) ? `${path}/${position + 1}` : null,
   });
   return ["clients", "messages", "others"].flatMap(inGroup).map(choice);
 }
@@ -128,13 +145,16 @@ function row(node, before) {
 }
 
 async function showStep(step) {
+  choices(null);
   // app.js passes through all later steps on its way to the selected one.
   await Promise.resolve();
   if (step !== app.selectedStep() || !step.path) return;
   updateLink();
-  const { before, after, violated, detail, diagram } = await query(`/.nodes${step.path}`);
+  const [shown, nextSteps] = await Promise.all([query(`/.nodes${step.path}`), query(`/.steps${step.path}`)]);
   if (step !== app.selectedStep()) return;
-  nodes({ rows: after.map((node, index) => row(node, before[index])), violated, detail, diagram });
+  const rows = shown.after.map((node, index) => row(node, shown.before[index]));
+  nodes({ ...shown, rows, effects: effectsOf(shown.outcome) });
+  choices(choicesOf(step.path, nextSteps));
 
   // The names of the nodes and the latest step of a long path stay in view.
   const drawing = document.querySelector("#drawing svg");
