@@ -70,10 +70,10 @@ check_store() {
         return
     fi
     step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=4 scripts/deployment.sh 1 2 3 5
-    if git cat-file -e '100dbf3^{commit}' 2>/dev/null; then
-        step "a cluster of 100dbf3 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
+    if git cat-file -e 'b8027e3^{commit}' 2>/dev/null; then
+        step "a cluster of b8027e3 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
     else
-        skip "the upgrade from 100dbf3 (git fetch --unshallow)"
+        skip "the upgrade from b8027e3 (git fetch --unshallow)"
     fi
 }
 

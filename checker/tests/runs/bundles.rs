@@ -120,6 +120,13 @@ fn calls_of_a_replay_stay_out_of_its_bundle() {
 
 #[test]
 #[ignore = "slow"]
+fn bundle_of_b8027e3_is_replayed() {
+    let Some(project) = project_of("b8027e3") else { return };
+    expect(&project, "run --replay run", 1);
+}
+
+#[test]
+#[ignore = "slow"]
 fn bundle_of_100dbf3_is_replayed() {
     let Some(project) = project_of("100dbf3") else { return };
     expect(&project, "run --replay run", 1);

@@ -49,8 +49,9 @@ use crate::machine::{self, Feature};
 use crate::{node, read_json, run, shared, text};
 
 /// The releases with pins of their command lines.
-const RELEASES: [&str; 6] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3"];
-const RUNS: [&str; 15] = [
+const RELEASES: [&str; 7] =
+    ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3", "b8027e3"];
+const RUNS: [&str; 16] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -66,6 +67,7 @@ const RUNS: [&str; 15] = [
     "2fa2947/run",
     "100dbf3/run",
     "100dbf3/early-heal",
+    "b8027e3/run",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -284,6 +286,7 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.6/shrunk", 1, "lost by a power loss after"),
         ("0.7/expectations", 1, "expect writes within 500ms"),
         ("0.7/stuck", 4, "That replica is stuck"),
+        ("b8027e3/failed-expectation", 1, "expect writes within 1s"),
     ] {
         let store = store_of(sample);
         let run = store.path().join("run");
@@ -539,5 +542,35 @@ fn runs_of_0_7_are_replayed_and_their_schedule_runs() {
 
     if crate::systems::python(Path::new(".")).is_some() {
         assert_replay_keeps_the_plan("0.7/stuck", 4, &["That replica is stuck"]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn run_of_b8027e3_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("b8027e3/run");
+}
+
+/// Its schedule has `expect writes within 1s` after `kill n1 n2 for 2s`, so the expectation starts during the fault.
+#[test]
+#[ignore = "slow"]
+fn failed_expectation_of_b8027e3_fails_in_its_replay() {
+    if machine::has(Feature::Scheduler) {
+        let failed = ["line 3 failed: expect writes within 1s"];
+        assert_replay_keeps_the_plan("b8027e3/failed-expectation", 1, &failed);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn shipped_schedules_of_b8027e3_are_accepted_and_valid() {
+    let Some(store) = crate::search::store() else { return };
+    let files = Vec::from_iter(fs::read_dir(pinned("b8027e3", "schedules")).expect("it is there"));
+    assert_eq!(files.len(), 10);
+    for file in files {
+        let mut command = run(store.path());
+        command.args("--deterministic --seed 1 --concurrency 6 --rate 12 --keys 1".split(' '));
+        command.arg("--schedule").arg(file.expect("an entry").path());
+        assert_says(&mut command, 0, &["expectations: "]);
     }
 }

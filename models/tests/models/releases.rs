@@ -11,6 +11,7 @@ fn flags_of_each_release_are_accepted() {
         include_str!("../releases/07bcf0e/flags.txt"),
         include_str!("../releases/2fa2947/flags.txt"),
         include_str!("../releases/100dbf3/flags.txt"),
+        include_str!("../releases/b8027e3/flags.txt"),
     ];
     for line in files.concat().lines() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_models"));

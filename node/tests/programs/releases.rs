@@ -46,8 +46,16 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The samples that have a backup beside their directories.
-const WITH_BACKUPS: [&str; 7] =
-    ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3"];
+const WITH_BACKUPS: [&str; 8] = [
+    "e7f1d74",
+    "7925483",
+    "7925483/level-2",
+    "6e8fbaa",
+    "07bcf0e",
+    "2fa2947",
+    "100dbf3",
+    "b8027e3",
+];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
 fn keys(json: &Value, path: &str) -> BTreeSet<String> {
