@@ -1,5 +1,7 @@
 //! The value of `--nemesis`.
 
+use std::collections::BTreeMap;
+
 use quorate_client::wire::NodeId;
 
 use crate::faults::{Aim, FaultRequest, Kind, Roles, Shape, Target, kinds};
@@ -18,20 +20,25 @@ impl Selected {
     /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
     /// `own`: the kinds of the description.
     pub fn parse(text: &str, own: &[Kind], roles: &Roles) -> Result<Selected, String> {
-        let selected = Selected::parse_among(text, kinds::with_own(own), roles)?;
+        let selected = Selected::parse_among(text, kinds::with_own(own), &BTreeMap::new(), roles)?;
         for request in &selected.requests {
             check_aim_of_own_kind(*request, own)?;
         }
         Ok(selected)
     }
 
-    /// As [`Selected::parse`], if only these kinds exist.
+    /// As [`Selected::parse`], if only these kinds exist. `aliases`: further names of these kinds.
     pub fn parse_among(
         text: &str,
         mut kinds: Vec<Kind>,
+        aliases: &BTreeMap<String, Kind>,
         roles: &Roles,
     ) -> Result<Selected, String> {
-        let parse = |word: &str| FaultRequest::parse(word, roles, |name| Kind::find(name, &kinds));
+        let find = |name: &str| match aliases.get(name) {
+            Some(kind) => Ok(*kind),
+            None => Kind::find(name, &kinds),
+        };
+        let parse = |word: &str| FaultRequest::parse(word, roles, find);
         let (mut requests, mut left_out, mut is_all) =
             (Vec::<FaultRequest>::new(), Vec::new(), false);
         for word in text.split(',').map(str::trim).filter(|_| text != "none") {

@@ -322,7 +322,8 @@ impl RunLine {
 
 #[cfg(test)]
 mod tests {
-    use crate::command_line::tests::{campaign, requested};
+    use crate::command_line::tests::{campaign, plan_of, requested};
+    use crate::faults::Kind;
 
     fn plan(line: &str) -> crate::plan::Plan {
         requested(&line["checker run".len()..])
@@ -362,6 +363,13 @@ mod tests {
                 format!("{test:?}")
             });
             assert_eq!(usual, other);
+        }
+    }
+
+    #[test]
+    fn default_faults_are_those_that_the_nodes_can_have() {
+        for (nodes, kinds) in [(1, "kill,pause"), (2, "kill,pause,partition")] {
+            assert_eq!(Kind::join(&plan_of(&format!("--nodes {nodes}")).nemesis, ","), kinds);
         }
     }
 

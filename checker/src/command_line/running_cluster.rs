@@ -105,8 +105,30 @@ pub(super) fn select(faults: &FaultFile, nemesis: Option<&str>) -> Result<Select
 
     let not_in_file =
         |why| refused(format!("{why}; a running cluster has only the faults of --faults"));
-    let mut selected =
-        Selected::parse_among(text, own, &Default::default()).map_err(not_in_file)?;
+    let mut selected = Selected::parse_among(text, own, &faults.words(), &Default::default())
+        .map_err(not_in_file)?;
     selected.is_all = false;
     Ok(selected)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn alias_selects_the_same_fault_as_its_name() {
+        let faults = FaultFile::read(Path::new("../scripts/cluster-faults.toml")).expect("ours");
+        for lists in [
+            ["kill", "crash"],
+            ["kill:leader,pause:n2", "crash:leader,freeze:n2"],
+            ["kill,crash", "crash"],
+            ["all,-pause", "all,-freeze"],
+        ] {
+            let [by_alias, by_name] = lists.map(|list| select(&faults, Some(list)).expect(list));
+            assert_eq!((by_alias.kinds, by_alias.requests), (by_name.kinds, by_name.requests));
+        }
+        assert!(select(&faults, Some("partition")).is_err());
+    }
 }

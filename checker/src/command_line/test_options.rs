@@ -237,16 +237,18 @@ impl TestOptions {
         selected.check_aims(&system.ids(), system.profile().finds_leader)?;
         let Selected { mut kinds, requests, is_all } = selected;
 
-        // Scripts name the default kinds for any system, so that list is never refused.
+        // Scripts name the default kinds for any description, so that list is never refused.
         let are_default = self.nemesis.is_empty();
         let mut omitted = Vec::new();
-        if let Some(description) = &system.description
-            && (are_default || Selected::parse(NEMESIS, &[], &system.roles())?.kinds == kinds)
+        let description = system.description.as_ref();
+        if are_default
+            || (description.is_some()
+                && Selected::parse(NEMESIS, &[], &system.roles())?.kinds == kinds)
         {
             kinds.retain(|&kind| {
                 let why = if system.nodes < kind.nodes_min {
                     "needs more nodes"
-                } else if description.is_unfair(kind) {
+                } else if description.is_some_and(|description| description.is_unfair(kind)) {
                     "the description lists them as `unfair`"
                 } else {
                     return true;
