@@ -10,8 +10,8 @@ use crate::described::{Source, TrialError, try_description, write_new};
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, checking, clean, doctor, error, guard, passwords, report, sandbox, serve,
-    stdio, storage, summary,
+    benchmark, bundle, checking, clean, doctor, error, guard, output, passwords, report, sandbox,
+    serve, stdio, storage, summary,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -35,7 +35,7 @@ pub fn main() -> ExitCode {
 fn run(command: Command, given: Given) -> Result<u8, Stop> {
     // The output of internal commands is for the checker, and that of `verify` is about the user's own file.
     if !matches!(command, Command::Internal(_) | Command::Verify(_)) {
-        stdio::set_filter(passwords::mask);
+        stdio::set_filter(|text| output::escape_layout_marks(&passwords::mask(text)));
     }
     Ok(match command {
         Command::Verify(line) => code(checking::verify(&line.settings(&given)?), failed),

@@ -13,6 +13,7 @@ use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::error::Error;
 use crate::faults::Kind;
+use crate::output::escape_layout_marks;
 use crate::passwords;
 use crate::plan::Plan;
 use crate::stdio::located;
@@ -213,12 +214,19 @@ fn xml(suites: &[Suite]) -> String {
     let xml = xml.expect("the template is valid").replace("&#x2f;", "/");
     // XML has no escape for these characters.
     let is_illegal = |c| matches!(c, '\0'..='\x08' | '\x0b'..='\x1f' | '\u{fffe}' | '\u{ffff}');
-    xml.replace(is_illegal, "\u{fffd}") + "\n"
+    escape_layout_marks(&xml).replace(is_illegal, "\u{fffd}") + "\n"
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn marks_of_direction_are_escaped() {
+        let row = Row::made(1, State::failed(String::from("a\u{202e}b")));
+        let xml = xml(&[Suite::of_rows("c\u{2067}d", &[row])]);
+        assert!(xml.is_ascii() && xml.contains(r"a\u202eb") && xml.contains(r"c\u2067d"), "{xml}");
+    }
 
     #[test]
     fn each_verdict_has_its_element_and_text_stays_text() {

@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_terminal::quoted;
 use serde_json::Value as Json;
 
 use super::journal::{Entry, FORMAT, Header, SeedEntry};
 use super::results::CampaignResults;
 use super::row::{Finished, Row, State};
 use super::{Build, Seeds};
+use crate::checking::typed;
 use crate::storage::RunDir;
 use crate::verdict::many::RunResult;
 use crate::verdict::{Verdict, rules};
@@ -241,12 +241,9 @@ impl StoredJournal {
 
         let old_dir = old_dir.to_string_lossy();
         let new_dir = new_dir.to_string_lossy();
-        let old_store = format!(" --store {}", quoted(&self.header.store));
-        let replay = run.replay.replacen(&old_store, "", 1).replacen(
-            &quoted(&old_dir),
-            &quoted(&new_dir),
-            1,
-        );
+        let old_store = format!(" --store {}", typed(&self.header.store));
+        let replay =
+            run.replay.replacen(&old_store, "", 1).replacen(&typed(&old_dir), &typed(&new_dir), 1);
         let parts = run.text.split(&run.replay).map(|part| part.replace(&*old_dir, &new_dir));
         run.text = Vec::from_iter(parts).join(&replay);
         run.replay = replay;

@@ -173,7 +173,7 @@ fn check_running_cluster(plan: &Plan) -> Result<(), Error> {
 fn print_pages(store: &Path, seeds: Seeds) {
     // A thousand shards in one store must not each read the results of all.
     if seeds.shard().count > 1 {
-        let store = quorate_terminal::quoted(&store.to_string_lossy());
+        let store = crate::checking::typed(&store.to_string_lossy());
         stdio::print_error(format_args!("to merge the shards: checker summary --complete {store}"));
     } else {
         match summary::write_page(store) {

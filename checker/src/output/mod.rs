@@ -14,6 +14,7 @@ use crate::verdict::record::RunRecord;
 
 mod causes;
 mod colour;
+mod direction;
 mod disks;
 mod excerpts;
 mod files;
@@ -32,6 +33,7 @@ mod width;
 
 pub(crate) use causes::{KINDS_OF_LOSS, LOST_DATA, cause_so_far};
 pub(crate) use colour::{coloured, with_colour};
+pub(crate) use direction::{escape_layout_marks, is_layout_mark};
 pub(crate) use introduction::{introduction, search_introduction};
 pub(crate) use running_cluster::{announce_own_data, clean_command, not_tested};
 pub(crate) use status_line::{StatusLine, load_state};

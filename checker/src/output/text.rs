@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
-use quorate_terminal::{counted, quoted};
 
 use super::{Output, disks, fits, folded, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
@@ -313,7 +313,7 @@ impl Output<'_> {
         let level = plan.consistency.map(|level| format!(" --consistency {}", level.name()));
         let model = plan.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
-        let history = quoted(&dir.history().to_string_lossy());
+        let history = crate::checking::typed(&dir.history().to_string_lossy());
         if self.policy.has_client {
             writeln!(out, "  check again: checker verify{option} {history}")?;
         }

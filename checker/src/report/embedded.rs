@@ -13,12 +13,25 @@ use crate::load::{
     AUDIT_PROCESSES, BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
     FaultRecord,
 };
+use crate::output::is_layout_mark;
 use crate::plan::Plan;
 use crate::storage::{Error, Expectation};
 
-/// Returns JSON in which `<` is escaped as `\u003c`. It can only occur in strings.
+/// Returns JSON in which `<` is escaped as `\u003c`. It can only occur in strings. Marks of text
+/// direction are spelled out, as in the templates, because scripts show these strings.
 pub(super) fn inert(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("it has only text and numbers").replace('<', "\\u003c")
+    let json = serde_json::to_string(value).expect("it has only text and numbers");
+    let mut inert = String::with_capacity(json.len());
+    for c in json.chars() {
+        if c == '<' {
+            inert += "\\u003c";
+        } else if is_layout_mark(c) {
+            inert += &format!("\\{}", c.escape_unicode());
+        } else {
+            inert.push(c);
+        }
+    }
+    inert
 }
 
 /// Returns the run as JSON.
@@ -153,6 +166,13 @@ fn lane(process: u64, test: &Plan) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn scripts_get_neither_markup_nor_marks_of_direction() {
+        let json = inert(&"<a>\\\u{202e}");
+        assert!(!json.contains('<'));
+        assert_eq!(serde_json::from_str::<String>(&json).expect("JSON"), r"<a>\\u{202e}");
+    }
 
     #[test]
     fn lane_follows_from_the_process_number() {
