@@ -50,6 +50,8 @@ pub(super) struct Jobs<'a> {
     junit: Junit<'a>,
     /// Present in a search.
     pub survey: Option<Survey>,
+    /// The first seed of a search that tests the claims of progress.
+    seed_for_claims: Option<u64>,
     copies: Copies,
     shared: Mutex<Shared>,
 }
@@ -97,6 +99,11 @@ impl<'a> Jobs<'a> {
         }
 
         let planner = search_planner(campaign, &machine, &outline);
+        let seed_for_claims =
+            planner.as_ref().and_then(|planner| planner.seed_for_claims(seeds.first_of_all()));
+        if let Some(seed) = seed_for_claims {
+            seeds = seeds.including(seed);
+        }
         let rotation = planner.as_ref().map(SearchPlanner::rotation).unwrap_or_default();
         let survey = planner.as_ref().map(|planner| Survey::new(planner, &output.store, &id));
         let requirements = planner.as_ref().map(|planner| requirements(planner, &outline));
@@ -132,6 +139,7 @@ impl<'a> Jobs<'a> {
             started,
             junit,
             survey,
+            seed_for_claims,
             copies: Copies::new(test.stop_at_first),
             shared,
         };
@@ -399,7 +407,8 @@ impl<'a> Jobs<'a> {
         }
 
         let mut shared = lock(&self.shared);
-        if let Some(planner) = search_planner(self.campaign, &machine, &self.outline)
+        if self.seed_for_claims != Some(seed)
+            && let Some(planner) = search_planner(self.campaign, &machine, &self.outline)
             && let Some(continuation) = shared.search.feedback.next(&planner, seed)
         {
             return Ok(continuation);
@@ -474,9 +483,13 @@ impl<'a> Jobs<'a> {
         queue.is_closed |=
             plan.running.is_some() && !plan.nemesis.is_empty() && !row.state.result().passes();
 
-        crash_points.add(&result.crash_points);
-        if let Some(planner) = self.search_planner() {
-            search.learn(&planner, plan, row, result.coverage.as_ref(), &journal.results.coverage);
+        // An added seed must not change the plans of the seeds that the user has asked for.
+        if self.seeds.added() != Some(row.seed) {
+            crash_points.add(&result.crash_points);
+            if let Some(planner) = self.search_planner() {
+                let known = &journal.results.coverage;
+                search.learn(&planner, plan, row, result.coverage.as_ref(), known);
+            }
         }
         journal
             .add_seed(row, result.coverage, self.remark_on(plan, row))

@@ -104,6 +104,12 @@ mod tests {
     }
 
     #[test]
+    fn added_seed_runs_in_the_turn_of_its_style() {
+        let seeds = Seeds::new(11, 2, None).expect("they fit").including(13);
+        assert_eq!(take_all(&mut Queue::new(seeds, ROTATION.to_vec()), true), [13, 11, 12]);
+    }
+
+    #[test]
     fn seeds_that_need_no_survey_run_during_it_and_each_seed_runs_once() {
         let mut queue = queue(1, 9, &ROTATION);
         queue.resumed = [1, 6].into();

@@ -7,12 +7,16 @@ use std::str::FromStr;
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
-/// Consecutive seeds. Invariant: `1 <= shard.count <= count`, and the last seed fits into 64 bits.
+/// Consecutive seeds, and perhaps a further one.
+/// Invariant: `1 <= shard.count <= count`, and the last seed fits into 64 bits.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Seeds {
     first: u64,
     count: u32,
     shard: Shard,
+    /// A seed of this shard that is not among the consecutive ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    added: Option<u64>,
 }
 
 /// One of several parts of a campaign. Invariant: `1 <= number <= count`.
@@ -36,7 +40,7 @@ impl Seeds {
             ));
         }
         match first.checked_add(u64::from(count - 1)) {
-            Some(_) => Ok(Seeds { first, count, shard }),
+            Some(_) => Ok(Seeds { first, count, shard, added: None }),
             None => Err(format!(
                 "--seed {first}: {count} seeds from here on exceed 64 bits; use a lower one"
             )),
@@ -54,6 +58,18 @@ impl Seeds {
         Seeds::new(first, self.count, Some(self.shard)).unwrap_or(self)
     }
 
+    /// Adds `seed` to the first shard, unless some shard has it.
+    pub fn including(self, seed: u64) -> Seeds {
+        if self.shard.number > 1 || self.of_all_shards().contains(&seed) {
+            return self;
+        }
+        Seeds { added: Some(seed), ..self }
+    }
+
+    pub fn added(self) -> Option<u64> {
+        self.added
+    }
+
     pub fn shard(self) -> Shard {
         self.shard
     }
@@ -68,17 +84,23 @@ impl Seeds {
 
     /// Whether this shard has a seed.
     pub fn contains(self, seed: u64) -> bool {
+        if self.added == Some(seed) {
+            return true;
+        }
         self.of_all_shards().contains(&seed)
             && (seed - self.first) % u64::from(self.shard.count) == u64::from(self.shard.number - 1)
     }
 
-    /// The seeds of this shard, ascending; at least one.
+    /// The seeds of this shard; at least one. The consecutive ones come first, ascending.
     pub fn of_shard(self) -> impl Iterator<Item = u64> {
         (0..).map_while(move |index| self.at(index))
     }
 
     /// The seed of this shard with this index, if there is one. Shards take turns.
     pub fn at(self, index: usize) -> Option<u64> {
+        if index == self.consecutive_count() {
+            return self.added;
+        }
         let offset = index as u64 * u64::from(self.shard.count) + u64::from(self.shard.number - 1);
         (offset < self.count.into()).then(|| self.first + offset)
     }
@@ -90,6 +112,10 @@ impl Seeds {
 
     /// Number of the seeds of this shard.
     pub fn count(self) -> usize {
+        self.consecutive_count() + usize::from(self.added.is_some())
+    }
+
+    fn consecutive_count(self) -> usize {
         (self.count - (self.shard.number - 1)).div_ceil(self.shard.count) as usize
     }
 }
@@ -121,6 +147,21 @@ impl FromStr for Shard {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn included_seed_is_in_exactly_one_shard() {
+        for seed in 8..18 {
+            let shards = [1, 2, 3].map(|number| {
+                let seeds = Seeds::new(10, 5, Some(Shard { number, count: 3 })).expect("they fit");
+                seeds.including(seed)
+            });
+            for shard in shards {
+                assert_eq!(shard.of_shard().count(), shard.count());
+                assert_eq!(shard.of_shard().any(|own| own == seed), shard.contains(seed));
+            }
+            assert_eq!(shards.iter().filter(|shard| shard.contains(seed)).count(), 1, "{seed}");
+        }
+    }
 
     #[test]
     fn shards_have_each_seed_once_and_differ_by_at_most_one_run() {

@@ -49,7 +49,7 @@ pub struct SearchLine {
     #[arg(long, value_name = "SEED")]
     seed: Option<u64>,
 
-    /// Run at most N seeds
+    /// Run at most N seeds, and a further one if none of these tests the failover
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     seeds: Option<u32>,
 

@@ -39,12 +39,13 @@ fn writes_are_due_whenever_only_a_minority_is_lost() {
 
 #[test]
 #[ignore = "slow"]
-fn search_without_the_seed_for_claims_says_so() {
+fn search_tests_the_claims_from_any_first_seed() {
     let Some(shell) = shell() else { return };
     let search =
         "checker search --nemesis kill --workload register --rate 20 --time-limit 1 --seeds 1";
-    shell.expect(&format!("{search} --seed 2"), 3, &["tested progress during kill:leader faults"]);
-    shell.expect(&format!("{search} --seed 1"), 0, &[]);
+    shell.expect(&format!("{search} --seed 2"), 0, &["adding seed ", "2 seeds: 2 valid"]);
+    shell.expect(&format!("{search} --seed 2 --resume"), 0, &["resuming after 2 finished seeds"]);
+    shell.expect("checker summary --complete", 0, &["2 seeds: 2 valid"]);
 }
 
 #[test]

@@ -48,6 +48,9 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
         jobs.seeds.first(),
         jobs.campaign.budget,
     ));
+    if let Some(seed) = jobs.seeds.added() {
+        stdio::print_error(format_args!("adding seed {seed}, which tests the claims of progress"));
+    }
     let planner = jobs.search_planner().expect("it is a search");
     planner.omitted_workloads().iter().for_each(stdio::print_error);
     if jobs.outline.nodes > 1 && !jobs.outline.profile().finds_leader {

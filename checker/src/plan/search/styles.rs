@@ -177,6 +177,14 @@ impl SearchPlanner<'_> {
         names
     }
 
+    /// The first seed from `first` on that tests the claims; `None` if the test has no claims.
+    pub fn seed_for_claims(&self, first: u64) -> Option<u64> {
+        let rotation = self.rotation();
+        let turn = rotation.iter().position(|style| !self.claims_of(*style).is_empty())?;
+        let mut seeds = (first..=u64::MAX).chain(1..=u64::MAX);
+        seeds.find(|seed| SearchPlanner::turn_of(*seed, rotation.len()) == turn)
+    }
+
     /// The first short seed of a rotation tests all claims.
     pub(super) fn claims_of(&self, style: Style) -> Vec<Claim> {
         if style == Style::Workload(self.base.workload) { self.base.claims() } else { Vec::new() }

@@ -22,7 +22,7 @@ fn plans(options: &str, failover: Option<Failover>, first: u64, count: u64) -> V
     let campaign = campaign_of("search", &format!("{options} --seed {first}")).expect(options);
     let machine = Machine { failover, ..Machine::default() };
     let plan = |seed| crate::plan::plan(&campaign.test, &machine, seed).expect(options).plan;
-    (first..first + count).map(plan).collect()
+    (first..=first + (count - 1)).map(plan).collect()
 }
 
 /// The runs of 100 seeds from `first` on.
@@ -32,6 +32,23 @@ fn seeds(options: &str, first: u64) -> Vec<Plan> {
 
 fn distinct<T: Ord>(seeds: &[Plan], of: impl Fn(&Plan) -> T) -> BTreeSet<T> {
     seeds.iter().map(of).collect()
+}
+
+#[test]
+fn each_first_seed_leads_to_a_seed_that_tests_the_claims() {
+    let seed_for_claims = |options: &str, first| {
+        let test = campaign_of("search", options).expect(options).test;
+        let crate::plan::Mode::Search(search) = &test.mode else { panic!("it is a search") };
+        let machine = Machine::default();
+        SearchPlanner::new(&test, search, &machine, test.requested(first)).seed_for_claims(first)
+    };
+    assert_eq!(seed_for_claims("--nemesis kill", 1), Some(1));
+    assert_eq!(seed_for_claims("--nemesis none", 2), None);
+    for first in [0, 2, 1_000, u64::MAX] {
+        let seed = seed_for_claims("--nemesis kill", first).expect("it has claims");
+        let steps = plans("--nemesis kill", None, seed, 1)[0].schedule.steps.clone();
+        assert!(steps.iter().any(|step| step.awaits_progress), "{first}");
+    }
 }
 
 #[test]

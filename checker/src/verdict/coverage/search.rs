@@ -117,9 +117,7 @@ pub(super) fn untested_claim(search: &Requirements, covered: &Covered) -> Gap {
     let mut untested = search.claims.iter().filter(|claim| !covered.claims.contains(claim));
     // Another rule reports a kind without an effect.
     let claim = untested.find(|claim| covered.faults.contains_key(&claim.request.kind))?;
-    let reason = format!(
-        "no valid seed has tested progress during {claim}; search for longer, or from --seed 1"
-    );
+    let reason = format!("no valid seed has tested progress during {claim}; search for longer");
     Some((rules::AIM_UNTESTED, reason))
 }
 
