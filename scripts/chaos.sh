@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the checker on clusters with faults, and prints a table of the results. See docs/tasks/chaos.md.
 # Usage: chaos.sh FAULTS [SYSTEM] [OPTIONS OF checker run], where FAULTS is one of
-#   FILE...         Schedules, such as those in scripts/schedules; or - for standard input. One run for each.
+#   FILE...         Schedules, such as those in scripts/schedules; or - for standard input. One run for each;
+#                   all are checked before the first one starts.
 #   KIND,KIND...    A value of --nemesis, such as kill:leader,loss. One run of 30 seconds.
 #   kill            Kills nodes: the leader, others, a minority, voters, all at once. 3 minutes.
 #   pause           Pauses nodes, some of them isolated meanwhile, like a virtual machine during a
@@ -62,16 +63,16 @@ case ${1-} in
         ;;
 esac
 
-# The script itself uses these two options. The checker gets the others.
-options=() store= system=
+# The script itself uses these three options. The checker gets the others.
+options=() store= junit= system=
 [[ ${1:--} == -* ]] || system=$1
 [[ ! $system =~ ^[0-9.]+[a-z]?$ ]] || refuse "unexpected ${system@Q}; $usage"
 while [ $# -gt 0 ]; do
     case $1 in
-        --seed=* | --store=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
-        --seed | --store)
+        --seed=* | --store=* | --junit=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
+        --seed | --store | --junit)
             [ -n "${2-}" ] || refuse "$1 needs a value"
-            if [ "$1" = --seed ]; then SEED=$2; else store=$2; fi
+            if [ "$1" = --seed ]; then SEED=$2; elif [ "$1" = --junit ]; then junit=$2; else store=$2; fi
             shift 2
             ;;
         *) options+=("$1") && shift ;;
@@ -140,6 +141,17 @@ merge_options() { # merge_options [OPTION VALUE]...: sets `merged` to the user's
     merged+=("${options[@]}")
 }
 
+# The first checker writes the JUnit file. A further one would replace it, so the file then comes from the store.
+has_run=
+call_checker() { # call_checker ARGUMENT...: returns its exit code
+    local code=0 own=()
+    [[ -z $junit || -n $has_run ]] || own=(--junit "$junit")
+    "$checker" "$1" "${own[@]}" "${@:2}" || code=$?
+    [[ -z $junit || -z $has_run ]] || "$checker" summary "$store" --junit "$junit" &>/dev/null || true
+    has_run=1
+    return "$code"
+}
+
 run() { # run SECONDS [OPTION VALUE]...
     run_checker --time-limit "${SECONDS_EACH:-$1}" --seed "$seed" "${@:2}"
 }
@@ -149,7 +161,7 @@ run_checker() { # run_checker [OPTION VALUE]...: runs the checker once. A violat
     merge_options "$@"
     words=$(printf ' %q' "${merged[@]}")
     printf '== checker run%s\n' "${words//\\,/,}"
-    "$checker" run --store "$store" "${merged[@]}" || code=$?
+    call_checker run --store "$store" "${merged[@]}" || code=$?
     [ "$code" -lt 254 ] || failed=$code # the run did not start, so the table will not show it
     [[ $code -ne 254 || -e $store ]] || exit "$code"
     seed=$((seed + 1))
@@ -173,7 +185,7 @@ campaigns() { # campaigns MINUTES SUBCOMMAND OPTIONS SYSTEM...: shares the time 
         # shellcheck disable=SC2086
         merge_options $settings $3 --for "${seconds}s"
         # shellcheck disable=SC2086
-        "$checker" $2 $name --store "$store" --seed "$seed" "${merged[@]}" || code=$?
+        call_checker $2 $name --store "$store" --seed "$seed" "${merged[@]}" || code=$?
         [[ $code -ne 254 || -e $store ]] || exit "$code"
         # A violation matters most.
         [[ $worst -eq 1 || $code -eq 0 ]] || worst=$code
@@ -197,9 +209,11 @@ memory() { # prints, once a minute, the time since the start and the resident me
 
 case $mode in
     schedule)
+        files=()
         for schedule in "${schedules[@]}"; do
-            run_checker --schedule "$schedule" --seed "$seed"
+            files+=(--schedule "$schedule")
         done
+        run_checker "${files[@]}" --seed "$seed"
         ;;
     list) run 30 --nemesis "$kinds" ;;
     kill)

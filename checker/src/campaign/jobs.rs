@@ -84,13 +84,15 @@ impl<'a> Jobs<'a> {
         machine: Machine,
         outline: Plan,
         junit: Junit<'a>,
+        options: RunOptions,
     ) -> Result<Jobs<'a>, Error> {
         let Campaign { test, output, .. } = campaign;
-        let options = RunOptions { is_latest: !test.is_search(), ..output.run_options()? };
+        let options = RunOptions { is_latest: !test.is_search(), ..options };
         let id = test.id(&outline, &named_files::hash(&test.system));
         let mut earlier = Vec::new();
         if campaign.resumes {
-            earlier = resume::read_journals(&output.store, &id, &junit.name);
+            earlier =
+                resume::read_journals(&output.store, &id, &junit.name, junit.schedule.as_deref());
         }
         if !campaign.has_stated_seed
             && let Some(latest) = earlier.last()

@@ -2,15 +2,18 @@
 //! follows `junit-10.xsd` of the xUnit plugin of Jenkins.
 
 use std::path::Path;
+use std::sync::Mutex;
 use std::time::Duration;
 use std::{fs, io};
 
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, context};
+use quorate_lab::internal::lock::lock;
 use serde::Serialize;
 
 use super::results::CampaignResults;
 use super::row::{Row, State};
+use crate::checking::typed;
 use crate::error::Error;
 use crate::faults::Kind;
 use crate::output::escape_layout_marks;
@@ -24,9 +27,19 @@ use crate::verdict::{BAD_ARGUMENTS, Verdict};
 const TEMPLATE: &str = include_str!("junit.xml");
 
 /// The file of `--junit`, if there is one.
+pub(super) struct JunitFile<'a> {
+    path: Option<&'a Path>,
+    /// The latest state of each test of the command line.
+    suites: Mutex<Vec<Suite>>,
+}
+
+/// The suite of one test in that file.
 pub(super) struct Junit<'a> {
-    file: Option<&'a Path>,
+    file: &'a JunitFile<'a>,
+    position: usize,
     pub name: String,
+    /// The name of the test's schedule, with which the name of each case starts.
+    pub schedule: Option<String>,
 }
 
 /// The cases of one test.
@@ -64,7 +77,11 @@ struct Counts {
 fn name_of(plan: &Plan) -> String {
     let kinds = Kind::join(&plan.nemesis, ",");
     let kinds = if kinds.is_empty() { "no faults" } else { &kinds };
-    format!("{} · {kinds}", Label::of(plan))
+    let mut name = format!("{} · {kinds}", Label::of(plan));
+    if let Some(schedule) = &plan.schedule_name {
+        name += &format!(" · {}", typed(schedule));
+    }
+    passwords::mask(&name)
 }
 
 /// Replaces the file, and creates its directory. Errors contain the path.
@@ -75,9 +92,25 @@ pub(crate) fn write_suites(file: &Path, suites: &[Suite]) -> io::Result<()> {
     replace_file(file, &xml(suites))
 }
 
-impl<'a> Junit<'a> {
-    pub fn new(file: Option<&'a Path>, plan: &Plan) -> Junit<'a> {
-        Junit { file, name: passwords::mask(&name_of(plan)) }
+impl<'a> JunitFile<'a> {
+    pub fn new(path: Option<&'a Path>) -> JunitFile<'a> {
+        JunitFile { path, suites: Mutex::default() }
+    }
+
+    /// Adds an empty suite for the test of `plan`, and writes nothing.
+    pub fn add_suite(&'a self, plan: &Plan) -> Junit<'a> {
+        let name = name_of(plan);
+        let mut suites = lock(&self.suites);
+        let position = suites.len();
+        suites.push(Suite::of_rows(&name, &[]));
+        Junit { file: self, position, name, schedule: plan.schedule_name.as_deref().map(typed) }
+    }
+}
+
+impl Junit<'_> {
+    /// Takes the name of the test of `plan`.
+    pub fn rename(&mut self, plan: &Plan) {
+        self.name = name_of(plan);
     }
 
     /// Writes the file before the first run, so that a killed job leaves no stale one.
@@ -96,7 +129,17 @@ impl<'a> Junit<'a> {
     }
 
     fn write_file(&self, suite: impl FnOnce(&str) -> Suite) -> io::Result<()> {
-        self.file.map_or(Ok(()), |file| write_suites(file, &[suite(&self.name)]))
+        let Some(path) = self.file.path else { return Ok(()) };
+        let mut suite = suite(&self.name);
+        if let Some(schedule) = &self.schedule {
+            for case in &mut suite.cases {
+                case.name = format!("{schedule} · {}", case.name);
+            }
+        }
+
+        let mut suites = lock(&self.file.suites);
+        suites[self.position] = suite;
+        write_suites(path, &suites)
     }
 }
 
@@ -220,6 +263,25 @@ fn xml(suites: &[Suite]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn later_schedule_keeps_the_failure_of_an_earlier_one() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("junit.xml");
+        let file = JunitFile::new(Some(&path));
+        for (name, verdict) in [("a.txt", Verdict::Invalid), ("b.txt", Verdict::Valid)] {
+            let plan = Plan::default().with(serde_json::json!({ "schedule_name": name }));
+            let junit = file.add_suite(&plan);
+            junit.start(&[Row::made(1, State::NotRun)]).expect("ours");
+            junit
+                .write(|name| Suite::of_rows(name, &[Row::made(1, verdict.into())]))
+                .expect("ours");
+        }
+        let xml = fs::read_to_string(&path).expect("it was written");
+        for part in [r#"tests="2" failures="1""#, r#""a.txt · seed 1""#, r#""b.txt · seed 1""#] {
+            assert!(xml.contains(part), "{part}\n{xml}");
+        }
+    }
 
     #[test]
     fn marks_of_direction_are_escaped() {

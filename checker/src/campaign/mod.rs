@@ -1,11 +1,11 @@
-//! The runs of one command line: one run, many seeds, a search, or the runs that shrink a finding.
+//! The runs of one command line: one run, many seeds, several schedules, a search, or the runs that shrink a finding.
 //! Start with `execute.rs`, which takes one run from its plan to its output.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::error::Error;
-use crate::plan::{self, Plan, Planned, Test};
+use crate::plan::{self, Machine, Plan, Planned, Test};
 use crate::run::RunOptions;
 use crate::verdict::BAD_ARGUMENTS;
 use crate::{doctor, output, passwords, report, stdio, summary};
@@ -28,6 +28,7 @@ mod queue;
 mod results;
 mod resume;
 mod row;
+mod schedules;
 mod search;
 mod seeds;
 mod series;
@@ -43,7 +44,7 @@ pub(crate) use coverage::{AssertionCoverage, Coverage};
 pub(crate) use findings::Cause;
 use jobs::Jobs;
 pub(crate) use journal::{Header, is_journal};
-use junit::Junit;
+use junit::{Junit, JunitFile};
 pub(crate) use junit::{Suite, write_suites};
 pub(crate) use merge::{Merged, Role, StoredJournal, merge};
 pub(crate) use orders::{find_again, replay_quietly};
@@ -57,6 +58,8 @@ pub(crate) use worker::{WORKER, WorkerLine, work};
 /// The runs of one command line.
 pub enum Request {
     Test(Box<Campaign>),
+    /// A campaign for each of several schedules, in their order.
+    Schedules(Vec<Campaign>),
     Replay(Box<ReplayRequest>),
 }
 
@@ -80,6 +83,15 @@ pub struct Campaign {
     pub output: OutputOptions,
 }
 
+/// A campaign that the system and this machine allow.
+struct Prepared<'a> {
+    campaign: &'a Campaign,
+    machine: Machine,
+    outline: Plan,
+    remarks: Vec<String>,
+    junit: Junit<'a>,
+}
+
 /// Where the results go.
 #[derive(Clone, Debug)]
 pub struct OutputOptions {
@@ -94,18 +106,23 @@ impl Request {
     /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
     pub fn run(&self) -> Result<u8, Error> {
         match self {
-            Request::Test(campaign) => campaign.run(),
+            Request::Test(campaign) => {
+                let junit = JunitFile::new(campaign.output.junit.as_deref());
+                campaign.prepare(&junit)?.run(campaign.output.run_options()?)
+            }
+            Request::Schedules(campaigns) => schedules::run(campaigns),
             Request::Replay(replay) => replay.run(),
         }
     }
 }
 
 impl Campaign {
-    fn run(&self) -> Result<u8, Error> {
+    /// Adds its suite to the JUnit file, and starts no run. Fails if the test is impossible.
+    fn prepare<'a>(&'a self, file: &'a JunitFile<'a>) -> Result<Prepared<'a>, Error> {
         let Campaign { test, seed, .. } = self;
         let requested = test.requested(*seed);
         passwords::learn_from_plan(&requested);
-        let mut junit = Junit::new(self.output.junit.as_deref(), &requested);
+        let mut junit = file.add_suite(&requested);
         let first = Row::planned(*seed, requested.command.clone());
         junit.start(std::slice::from_ref(&first))?;
 
@@ -120,22 +137,36 @@ impl Campaign {
             let _ = junit.start(&[Row { state, ..first }]);
         })?;
         if test.is_search() {
-            junit = Junit::new(self.output.junit.as_deref(), &outline);
-        } else {
+            junit.rename(&outline);
+        }
+        Ok(Prepared { campaign: self, machine, outline, remarks, junit })
+    }
+
+    /// Whether the campaign is a search, or has deterministic seeds. They are too many to print each one.
+    fn has_many_seeds(&self) -> bool {
+        self.test.deterministic.is_some()
+    }
+}
+
+impl Prepared<'_> {
+    fn run(self, options: RunOptions) -> Result<u8, Error> {
+        let Prepared { campaign, machine, outline, remarks, junit } = self;
+        let Campaign { test, seed, .. } = campaign;
+        if !test.is_search() {
             stdio::print_error(output::introduction(&outline));
         }
         remarks.iter().for_each(stdio::print_error);
 
-        let Some(seeds) = self.seeds else {
+        let Some(seeds) = campaign.seeds else {
             let plan = plan::plan(test, &machine, *seed)?.plan;
             let options = RunOptions {
                 narrates: true,
                 captures: plan.has_written_schedule || test.finding.is_some(),
-                ..self.output.run_options()?
+                ..options
             };
             return single::run(&plan, &options, &junit);
         };
-        let mut jobs = Jobs::start(self, seeds, machine, outline, junit)?;
+        let mut jobs = Jobs::start(campaign, seeds, machine, outline, junit, options)?;
         let code = if test.is_search() { search::run(&mut jobs) } else { series::run(&mut jobs) };
         code.inspect_err(|_| {
             let journal = jobs.journal();
@@ -146,11 +177,6 @@ impl Campaign {
                 let _ = stdio::print(format_args!("{}{findings}", worst.text));
             }
         })
-    }
-
-    /// Whether the campaign is a search, or has deterministic seeds. They are too many to print each one.
-    fn has_many_seeds(&self) -> bool {
-        self.test.deterministic.is_some()
     }
 }
 

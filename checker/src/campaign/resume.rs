@@ -16,7 +16,13 @@ use crate::stdio;
 use crate::verdict::many::RunResult;
 
 /// The journals of this test in a store, the oldest first. Prints what it cannot use.
-pub(super) fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJournal> {
+/// `schedule`: the name of its schedule, with which `name` ends.
+pub(super) fn read_journals(
+    store: &Path,
+    test: &str,
+    name: &str,
+    schedule: Option<&str>,
+) -> Vec<StoredJournal> {
     let entries = fs::read_dir(store).into_iter().flatten().flatten();
     let mut files = Vec::from_iter(
         entries
@@ -30,7 +36,11 @@ pub(super) fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJ
     for file in files {
         match StoredJournal::read(&file) {
             Ok(journal) if journal.header.test == test => journals.push(journal),
-            Ok(journal) => has_other_test |= system_in(&journal.header.name) == system_in(name),
+            Ok(journal) => {
+                let other = &journal.header.name;
+                has_other_test |= system_in(other) == system_in(name)
+                    && schedule.is_none_or(|schedule| other.ends_with(&format!(" · {schedule}")));
+            }
             Err(why) => stdio::print_error(format_args!("checker: {why}")),
         }
     }

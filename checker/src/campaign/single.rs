@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::execute::execute;
-use super::junit::{Junit, Suite};
+use super::junit::{Junit, JunitFile, Suite};
 use super::row::{Row, State};
 use super::{OutputOptions, check_running_cluster, shrink, worker};
 use crate::error::Error;
@@ -44,7 +44,8 @@ impl ReplayRequest {
         }
 
         check_running_cluster(&plan)?;
-        let junit = Junit::new(self.output.junit.as_deref(), &plan);
+        let file = JunitFile::new(self.output.junit.as_deref());
+        let junit = file.add_suite(&plan);
         junit.start(&[Row::planned(plan.seed, plan.command.clone())])?;
         stdio::print_error(output::introduction(&plan));
         let options = RunOptions {

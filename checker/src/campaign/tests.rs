@@ -98,7 +98,7 @@ fn draw_result(random: &mut Rng) -> (State, Option<SeedCoverage>) {
 }
 
 fn journals(store: &Path) -> Vec<StoredJournal> {
-    resume::read_journals(store, "", "")
+    resume::read_journals(store, "", "", None)
 }
 
 fn summary(store: &Path, random: &mut Rng) -> CampaignResults {

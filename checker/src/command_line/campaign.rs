@@ -42,7 +42,7 @@ pub(super) struct CampaignLine {
           value_parser = clap::value_parser!(u16).range(1..=JOBS_MAX))]
     jobs: Option<u16>,
 
-    /// Write the verdicts to this file as JUnit XML, with one test case for each seed
+    /// Write the verdicts to this file as JUnit XML, with one test case for each seed and schedule
     #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
     junit: Option<PathBuf>,
 
@@ -80,25 +80,50 @@ pub(super) struct CampaignOptions {
 
 impl CampaignOptions {
     pub fn request(self, test: Test, output: OutputOptions) -> Result<Request, clap::Error> {
-        // The jobs of a CI system share nothing but their command line, so their first seed is not random.
-        let first = self.seed.or(self.shard.map(|_| 1));
-        let seed = first.map_or_else(default_seed, Ok)?;
+        let seed = self.stated_seed().map_or_else(default_seed, Ok)?;
+        Ok(Request::Test(Box::new(self.campaign(test, seed, output)?)))
+    }
 
+    /// `tests`: one for each schedule. The first seed of each is one above that of the test before it.
+    pub fn request_of_schedules(
+        self,
+        tests: Vec<Test>,
+        output: &OutputOptions,
+    ) -> Result<Request, clap::Error> {
+        let first = self.stated_seed().map_or_else(default_seed, Ok)?;
+        let mut campaigns = Vec::new();
+        for (offset, test) in (0..).zip(tests) {
+            campaigns.push(self.campaign(test, first.wrapping_add(offset), output.clone())?);
+        }
+        Ok(Request::Schedules(campaigns))
+    }
+
+    fn stated_seed(&self) -> Option<u64> {
+        // The jobs of a CI system share nothing but their command line, so their first seed is not random.
+        self.seed.or(self.shard.map(|_| 1))
+    }
+
+    fn campaign(
+        &self,
+        test: Test,
+        seed: u64,
+        output: OutputOptions,
+    ) -> Result<Campaign, clap::Error> {
         let seeds_left = (u64::MAX - seed).saturating_add(1).min(u32::MAX.into()) as u32;
         let most = if test.is_search() { seeds_left } else { SEEDS_MAX };
         let count = self.seeds.or(self.budget.map(|_| most));
         let seeds = count.map(|count| Seeds::new(seed, count, self.shard));
-        Ok(Request::Test(Box::new(Campaign {
+        Ok(Campaign {
             test,
             seed,
-            has_stated_seed: first.is_some(),
+            has_stated_seed: self.stated_seed().is_some(),
             seeds: seeds.transpose().map_err(unusable)?,
             budget: self.budget,
             jobs: self.jobs.map(usize::from),
             resumes: self.resume,
             shrinks: self.shrinks,
             output,
-        })))
+        })
     }
 }
 

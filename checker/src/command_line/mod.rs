@@ -257,7 +257,7 @@ pub(crate) mod tests {
             };
         match request.map_err(|error| Stop::from(error).code())? {
             Request::Test(campaign) => Ok(*campaign),
-            Request::Replay(_) => unreachable!("the options have a test"),
+            Request::Schedules(_) | Request::Replay(_) => unreachable!("the options have one test"),
         }
     }
 

@@ -1,7 +1,7 @@
 //! The command line of `checker run`.
 
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -11,6 +11,7 @@ use quorate_terminal::duration::seconds;
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::running_cluster::RunningClusterLine;
+use super::schedule::ScheduleFile;
 use super::test_options::{
     Concurrency, NEMESIS, NEMESIS_EMBEDDED, TestOptions, concurrency, workloads,
 };
@@ -100,8 +101,10 @@ pub struct RunLine {
     ///
     /// Each line is a step, such as `kill leader`, `wait 2s`, `partition n1 | n2 n3`, `pause follower for 1s` or
     /// `heal`. The run lasts as long as the schedule, and prints what happens.
+    ///
+    /// Repeat the option to run several schedules in turn, each with the next seed. --seeds and --for apply to each.
     #[arg(long, value_name = "FILE")]
-    schedule: Option<PathBuf>,
+    schedule: Vec<PathBuf>,
 
     /// Average time between the starts of two faults, in seconds [default: 5, or more if the system
     /// is slow to replace a leader]
@@ -264,32 +267,25 @@ impl RunLine {
         self.determinism.check_without_replay().map_err(unusable)?;
         self.running.check_other_options(given).map_err(unusable)?;
         before.extend(self.system.as_deref().map(super::typed));
-        let mut after = without(&["seed"]);
 
-        let mut schedule = None;
-        let mut schedule_name = None;
-        if let Some(path) = &self.schedule {
-            if let Some((option, remedy)) =
+        if !self.schedule.is_empty()
+            && let Some((option, remedy)) =
                 schedule::REPLACED_OPTIONS.iter().find(|(option, _)| given.has(option))
-            {
-                return Err(unusable(format!(
-                    "--schedule takes the place of --{option}; leave that out, and {remedy}"
-                )));
-            }
-            let text = schedule::read(path).map_err(unusable)?;
-            if let Some(pipeline) = schedule::pipeline(path, &text) {
-                before.insert(0, pipeline);
-                after = without(&["seed", "schedule"]);
-                after.push(String::from("--schedule -"));
-            } else {
-                schedule_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
-            }
-            schedule = Some(text);
+        {
+            return Err(unusable(format!(
+                "--schedule takes the place of --{option}; leave that out, and {remedy}"
+            )));
         }
+        let command_with = |path: &Path| {
+            let mut after = without(&["seed", "schedule"]);
+            after.push(format!("--schedule {}", super::typed(&path.to_string_lossy())));
+            SeedCommand { before: before.clone(), after }
+        };
+        let schedules = schedule::read_all(&self.schedule, command_with).map_err(unusable)?;
 
         let options = TestOptions {
-            schedule,
-            schedule_name,
+            schedule: None,
+            schedule_name: None,
             system: self.system,
             set: self.set,
             running: self.running,
@@ -310,19 +306,32 @@ impl RunLine {
             deterministic: self.determinism.settings(),
             clean_env: self.determinism.clean_env,
         };
-        let command = SeedCommand { before, after };
+        let command = SeedCommand { before, after: without(&["seed"]) };
         if let Some(dir) = &self.replay {
             let test = regression::test(dir, options, command)?;
             return self.campaign.options(self.seed.or(Some(1))).request(test, output);
         }
-        let test = options.test(Mode::Run, command)?;
-        self.campaign.options(self.seed).request(test, output)
+
+        let mut tests = Vec::new();
+        for ScheduleFile { text, name, command } in schedules {
+            let options =
+                TestOptions { schedule: Some(text), schedule_name: name, ..options.clone() };
+            tests.push(options.test(Mode::Run, command)?);
+        }
+        let campaign = self.campaign.options(self.seed);
+        match tests.len() {
+            0 => campaign.request(options.test(Mode::Run, command)?, output),
+            1 => campaign.request(tests.remove(0), output),
+            _ => campaign.request_of_schedules(tests, &output),
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use crate::campaign::Request;
     use crate::command_line::tests::{campaign, plan_of, requested};
+    use crate::command_line::{Command, parse};
     use crate::faults::Kind;
 
     fn plan(line: &str) -> crate::plan::Plan {
@@ -370,6 +379,47 @@ mod tests {
     fn default_faults_are_those_that_the_nodes_can_have() {
         for (nodes, kinds) in [(1, "kill,pause"), (2, "kill,pause,partition")] {
             assert_eq!(Kind::join(&plan_of(&format!("--nodes {nodes}")).nemesis, ","), kinds);
+        }
+    }
+
+    #[test]
+    fn each_schedule_has_its_own_name_nodes_seed_and_command() {
+        let dir = tempfile::tempdir().expect("a directory");
+        std::fs::create_dir(dir.path().join("five")).expect("ours");
+        let files =
+            [("a.txt", "kill n1"), ("five/a.txt", "nodes 5\nkill n5"), ("b.txt", "pause n1")];
+        let mut line = String::from("checker run --seed 7");
+        let paths = files.map(|(name, text)| {
+            let path = dir.path().join(name).to_string_lossy().into_owned();
+            std::fs::write(&path, text).expect("ours");
+            line += &format!(" --schedule {path}");
+            path
+        });
+        let request = |line: &str| match parse(line.split(' ').map(Into::into)).expect(line) {
+            (Command::Run(line), given) => line.request(&given),
+            _ => unreachable!("it is a run"),
+        };
+
+        let Ok(Request::Schedules(campaigns)) = request(&format!("{line} quorate")) else {
+            panic!("{line}")
+        };
+        let expected = [(7, 3, paths[0].as_str()), (8, 5, paths[1].as_str()), (9, 3, "b.txt")];
+        for ((campaign, path), (seed, nodes, name)) in campaigns.iter().zip(&paths).zip(expected) {
+            let plan = campaign.test.requested(campaign.seed);
+            assert_eq!(
+                plan.command,
+                format!("checker run quorate --seed {seed} --schedule {path}")
+            );
+            assert_eq!((plan.nodes, plan.schedule_name.as_deref()), (nodes, Some(name)));
+        }
+
+        std::fs::write(&paths[2], "kill n5").expect("ours");
+        for (options, words) in [
+            ("", "--schedule b.txt, line 1: kill n5"),
+            (" --schedule - --schedule -", "standard input has only one schedule"),
+        ] {
+            let error = request(&format!("{line}{options}")).err().expect(words).to_string();
+            assert!(error.contains(words), "{error}");
         }
     }
 

@@ -12,7 +12,7 @@ use super::faults::Selected;
 const OF_OWN_NODES: [&str; 6] =
     ["deterministic", "nodes", "partitions", "node-bin", "disk", "stop-at-first"];
 
-#[derive(Args, Default)]
+#[derive(Args, Clone, Default)]
 #[command(next_help_heading = "A cluster that already runs (docs/tasks/running-cluster.md)")]
 pub(super) struct RunningClusterLine {
     /// Test the Quorate cluster of this cluster file, and start no node

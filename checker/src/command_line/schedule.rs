@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use quorate_systems::described::decode;
 use quorate_systems::running::FaultFile;
@@ -13,7 +13,7 @@ use super::faults::{check_aim, check_aim_of_own_kind};
 use super::typed;
 use crate::faults::written::{self, LineError, Vocabulary, WrittenSchedule};
 use crate::faults::{Aim, Clock, Condition, DirectiveKind, Kind, Needs, Target, kinds};
-use crate::plan::System;
+use crate::plan::{SeedCommand, System};
 
 const SIZE_BYTES_MAX: u64 = 1 << 20;
 
@@ -24,8 +24,49 @@ pub(super) const REPLACED_OPTIONS: [(&str, &str); 3] = [
     ("time-limit", "end the schedule with a `wait`"),
 ];
 
+/// One value of `--schedule`.
+pub(super) struct ScheduleFile {
+    pub text: String,
+    /// Its name in messages and tables. A pipe has none, unless there are several schedules.
+    pub name: Option<String>,
+    /// The command that runs only this schedule.
+    pub command: SeedCommand,
+}
+
+/// Reads all `paths`. `command`: returns the command of one run with this value of `--schedule`.
+pub(super) fn read_all(
+    paths: &[PathBuf],
+    command: impl Fn(&Path) -> SeedCommand,
+) -> Result<Vec<ScheduleFile>, String> {
+    if paths.iter().filter(|path| path.as_path() == "-").count() > 1 {
+        return Err(String::from(
+            "--schedule -: standard input has only one schedule; put the others into files",
+        ));
+    }
+
+    let mut files = Vec::new();
+    for path in paths {
+        let text = read(path)?;
+        let whole_path = path.to_string_lossy().into_owned();
+        let Some(pipeline) = pipeline(path, &text) else {
+            let is_namesake =
+                |other: &PathBuf| other != path && other.file_name() == path.file_name();
+            let name = match path.file_name() {
+                Some(name) if !paths.iter().any(is_namesake) => name.to_string_lossy().into_owned(),
+                _ => whole_path,
+            };
+            files.push(ScheduleFile { text, name: Some(name), command: command(path) });
+            continue;
+        };
+        let mut command = command(Path::new("-"));
+        command.before.insert(0, pipeline);
+        files.push(ScheduleFile { text, name: (paths.len() > 1).then_some(whole_path), command });
+    }
+    Ok(files)
+}
+
 /// Reads a file, or standard input for `-`.
-pub(super) fn read(path: &Path) -> Result<String, String> {
+fn read(path: &Path) -> Result<String, String> {
     let name = typed(&path.to_string_lossy());
     let unreadable =
         |error| format!("--schedule {name}: {error}; name a text file, or - for standard input");
@@ -49,7 +90,7 @@ pub(super) fn read(path: &Path) -> Result<String, String> {
 }
 
 /// If a later command cannot read `path` again, returns the start of a pipeline that prints its `text`.
-pub(super) fn pipeline(path: &Path, text: &str) -> Option<String> {
+fn pipeline(path: &Path, text: &str) -> Option<String> {
     let is_descriptor =
         ["-", "/dev/stdin", "/dev/fd", "/proc"].iter().any(|name| path.starts_with(name));
     if path.is_file() && !is_descriptor {

@@ -15,7 +15,9 @@ use super::{load, typed, unusable};
 use crate::described::Source;
 use crate::faults::Clock;
 use crate::faults::written;
-use crate::plan::{BudgetOption, Determinism, Faults, Load, Mode, SeedCommand, System, Test};
+use crate::plan::{
+    BudgetOption, Determinism, Faults, Load, Mode, SeedCommand, System, Test, with_schedule_name,
+};
 use crate::run::deterministic::{clean_values, named_values};
 use crate::workloads::{self, Workload};
 
@@ -30,7 +32,7 @@ const RATE: u32 = 200;
 const KEYS: usize = 10;
 
 /// What a user has stated about a test. `checker run --help` explains the fields.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct TestOptions {
     pub system: Option<String>,
     pub set: Vec<String>,
@@ -82,9 +84,10 @@ pub(super) fn workloads() -> PossibleValuesParser {
 
 impl TestOptions {
     pub fn test(self, mode: Mode, command: SeedCommand) -> Result<Test, clap::Error> {
-        let system = self.system().map_err(unusable)?;
+        let refuse = |why| unusable(with_schedule_name(why, self.schedule_name.as_deref()));
+        let system = self.system().map_err(refuse)?;
         let load = self.load(&system).map_err(unusable)?;
-        let mut faults = self.faults(&system).map_err(unusable)?;
+        let mut faults = self.faults(&system).map_err(refuse)?;
         if let (Some(description), None) = (&system.description, &system.running) {
             description.check_needs().map_err(unusable)?;
         }
@@ -165,16 +168,19 @@ impl TestOptions {
         let stated = written::stated_nodes(self.schedule.as_deref().unwrap_or_default());
         let stated = self.nodes.or(stated.map_err(|error| error.to_string())?);
         let nodes = stated.unwrap_or(description.as_ref().map_or(3, Source::nodes));
+        let is_written = self.nodes.is_none() && stated.is_some();
         if let Some(system) = single
             && nodes > 1
         {
-            return Err(format!("--nodes {nodes}: {} has a single node", system.name));
+            let origin = if is_written { "--schedule: nodes" } else { "--nodes" };
+            return Err(format!("{origin} {nodes}: {} has a single node", system.name));
         }
         // Each of several groups has three replicas.
         let partitions = self.partitions.unwrap_or(1);
         if partitions > 1 && 3 * partitions < nodes.into() {
+            let origin = if is_written { "--schedule: " } else { "" };
             return Err(format!(
-                "--partitions {partitions} leaves some of {nodes} nodes without a group; use 1, or at least {}",
+                "{origin}--partitions {partitions} leaves some of {nodes} nodes without a group; use 1, or at least {}",
                 nodes.div_ceil(3)
             ));
         }

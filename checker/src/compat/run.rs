@@ -134,6 +134,7 @@ pub(super) fn plan_of(request: Request) -> Option<cli::Plan> {
                 test: Test::of(requested).ok()?,
             }))
         }
+        Request::Schedules(_) => None,
         Request::Replay(request) => {
             let plan::Replay { dir, command, stop_at_first, node_bin, deterministic: None, .. } =
                 request.replay

@@ -59,7 +59,7 @@ pub(crate) use purpose::Purpose;
 pub(crate) use replay::{Replay, check_stored, read_finding};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
 pub(crate) use survey::survey;
-pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test};
+pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test, with_schedule_name};
 
 /// All that a run is to do. A field that an earlier release did not store needs a default.
 ///

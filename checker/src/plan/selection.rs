@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
 
-use super::{Machine, Mode};
+use super::{Machine, Mode, with_schedule_name};
 use crate::error::Error;
 use crate::faults::kinds::{kill::KILL, partition::PARTITION};
 use crate::faults::written::LineError;
@@ -41,7 +41,8 @@ pub(super) fn omit_impossible_faults(
             };
             let error =
                 LineError { line: line.number, message: format!("{kind}: {why}; remove the line") };
-            return Err(Error::WithCode(BAD_ARGUMENTS, error.to_string()));
+            let error = with_schedule_name(error.to_string(), plan.schedule_name.as_deref());
+            return Err(Error::WithCode(BAD_ARGUMENTS, error));
         }
         // If disks were requested by name, the attempt to mount them reports what is missing.
         if !plan.is_all || !plan.is_new() || plan.named_kinds().contains(&kind) {

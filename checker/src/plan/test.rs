@@ -196,6 +196,14 @@ impl Faults {
     }
 }
 
+/// Adds the name of the file to an error that starts with `--schedule`.
+pub(crate) fn with_schedule_name(error: String, name: Option<&str>) -> String {
+    match (error.strip_prefix("--schedule"), name) {
+        (Some(rest), Some(name)) => format!("--schedule {}{rest}", crate::checking::typed(name)),
+        _ => error,
+    }
+}
+
 impl System {
     /// The ids of all nodes, ascending.
     pub fn ids(&self) -> Vec<NodeId> {

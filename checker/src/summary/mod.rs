@@ -268,11 +268,16 @@ impl Summary {
         for run in self.single_runs() {
             let unfinished = if run.results.is_none() { "unfinished run of " } else { "" };
             let reason = format!("{unfinished}{} · seed {}", run.label, run.test.seed);
+            let mut text = String::new();
+            if let Some(results) = &run.results {
+                text.extend(results.reasons.iter().map(|reason| format!("{reason}\n")));
+                text += &format!("  replay: {}\n", results.replay);
+            }
             others.add(
                 &run.dir.to_string_lossy(),
                 run.result().verdict_in_summary(),
                 &reason,
-                String::new(),
+                text,
             );
         }
         for (number, (verdict, why)) in (1..).zip(failures) {

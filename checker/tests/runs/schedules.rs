@@ -74,6 +74,27 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
 }
 
 #[test]
+fn impossible_fault_in_a_later_schedule_is_refused_before_any_run() {
+    let shell = Shell::new();
+    let line = "echo 'reset n1' >b.txt; echo 'kill n1' | checker run --schedule - --schedule b.txt";
+    assert_eq!(shell.expect(line, 254, &["--schedule b.txt, line 1: reset"]).lines().count(), 1);
+    assert!(!shell.path().join("store").exists());
+}
+
+#[test]
+#[ignore = "slow"]
+fn chaos_script_keeps_an_earlier_failure_in_its_junit_file() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    let line = "printf 'kill n1 n2\\nexpect writes within 2s' >a.txt; echo 'pause n3 for 1s' >b.txt; \
+                $SCRIPTS/chaos.sh a.txt b.txt --deterministic --rate 20 --keys 1 --seed 7 \
+                --store $'s\\342\\200\\256' --junit junit.xml";
+    let printed = shell.expect(line, 1, &["seed 7\n", "seed 8\n", "2 runs"]);
+    let xml = shell.read("junit.xml");
+    assert!(xml.contains(r#"tests="2" failures="1""#) && xml.contains("a.txt · seed 7"), "{xml}");
+    assert!(!(printed + &xml).contains('\u{202e}'));
+}
+
+#[test]
 fn short_help_fits_a_screen_and_the_long_one_has_all() {
     let shell = Shell::new();
     assert!(shell.expect("checker run -h", 0, &["--schedule"]).lines().count() <= 35);

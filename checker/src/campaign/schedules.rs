@@ -1,0 +1,100 @@
+//! `checker run` with several schedules: the campaign of each in turn, with one JUnit file and one exit code.
+
+use super::junit::JunitFile;
+use super::{Campaign, Prepared};
+use crate::checking::typed;
+use crate::error::Error;
+use crate::run::RunOptions;
+use crate::verdict::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
+use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
+use crate::{nodes, output, stdio};
+
+/// Checks all campaigns, runs them, and returns the worst exit code. `campaigns`: at least one. They
+/// differ only in their schedules and their seeds.
+pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
+    let output = &campaigns[0].output;
+    let junit = JunitFile::new(output.junit.as_deref());
+    let prepared = campaigns.iter().map(|campaign| campaign.prepare(&junit));
+    let prepared: Vec<Prepared<'_>> = prepared.collect::<Result<_, _>>()?;
+    let options = output.run_options()?;
+
+    let mut results = Vec::new();
+    for (campaign, prepared) in campaigns.iter().zip(prepared) {
+        let number = results.len() + 1;
+        let name = name_of(campaign);
+        stdio::print_error(format_args!("\nschedule {number} of {}: {name}", campaigns.len()));
+
+        let ended = prepared.run(RunOptions { spin: Default::default(), ..options.clone() });
+        let is_refused = ended.as_ref().is_err_and(Error::is_refusal);
+        let result = match ended {
+            Ok(code) => result_of(code),
+            Err(Error::Cluster(nodes::Error::Cancelled)) => break,
+            Err(error) if is_refused && results.is_empty() => return Err(error),
+            Err(error) => {
+                stdio::print_error(format_args!("checker: {error}"));
+                result_of(error.code())
+            }
+        };
+        results.push(result);
+        if is_refused || options.interrupts.received() || ends_campaign(campaign, result) {
+            break;
+        }
+    }
+
+    let is_interrupted = options.interrupts.received();
+    let decision = decide(&results, is_interrupted);
+    let mut text = String::from("\n");
+    for (position, campaign) in campaigns.iter().enumerate() {
+        let word = results.get(position).map_or("not run", |result| result.word());
+        text += &format!("{word:<10} {}\n", name_of(campaign));
+    }
+    text += &format!("{} · the worst of {} schedules", decision.word(), campaigns.len());
+    text += if is_interrupted { " · interrupted\n" } else { "\n" };
+    stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
+    Ok(decision.code())
+}
+
+fn name_of(campaign: &Campaign) -> String {
+    typed(campaign.test.faults.schedule_name.as_deref().unwrap_or_default())
+}
+
+/// The result that the exit code of one schedule stands for.
+fn result_of(code: u8) -> RunResult {
+    let mut verdicts = [Valid, Invalid, Unknown, Vacuous, Crashed].into_iter();
+    verdicts.find(|verdict| verdict.code() == code).map_or(RunResult::Failed, RunResult::of)
+}
+
+/// Whether no further schedule may start, by the same rules as for seeds.
+fn ends_campaign(campaign: &Campaign, result: RunResult) -> bool {
+    let test = &campaign.test;
+    // A running cluster may still be broken, and further faults would add to that.
+    let may_be_broken =
+        test.system.running.is_some() && !test.faults.kinds.is_empty() && !result.passes();
+    may_be_broken || (test.stop_at_first && result.is_accusation())
+}
+
+fn decide(results: &[RunResult], is_interrupted: bool) -> Decision {
+    let results = results.iter().copied().collect();
+    decide_many(&ManyRuns { results, is_interrupted, ..ManyRuns::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exit_code_is_the_worst_and_never_zero_after_an_interrupt() {
+        for (codes, is_interrupted, worst) in [
+            (&[0, 0][..], false, 0),
+            (&[1, 0], false, 1),
+            (&[3, 4, 2], false, 4),
+            (&[255, 1], false, 1),
+            (&[0, 254], false, 255),
+            (&[0], true, 3),
+            (&[], true, 3),
+        ] {
+            let results = Vec::from_iter(codes.iter().copied().map(result_of));
+            assert_eq!(decide(&results, is_interrupted).code(), worst, "{codes:?}");
+        }
+    }
+}
