@@ -5,7 +5,7 @@
 #   mutants.sh --all [...]    runs all its checks and all models, and reports which detect it
 #   mutants.sh --checks LIST  runs only these of its checks, such as scenarios,simulate
 #   mutants.sh --control      runs the checks on the unmodified code, where none may fail
-#   mutants.sh --canary       runs the scenarios on three mutants and `models check` on one, for scripts/slow.sh
+#   mutants.sh --canary       runs the scenarios on three mutants and `models check` on one, for scripts/slow.sh --all
 # Exit codes: 0 all mutants detected, 1 a mutant survived, 254 bad arguments, 255 a patch does not apply
 # or build. Needs jq for the checks simulate, models and run.
 #

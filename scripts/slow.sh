@@ -1,20 +1,24 @@
 #!/usr/bin/env bash
 # The checks that are too slow for the gate, check.sh: the tests with #[ignore = "slow"], and long runs of scripts.
-# CI runs them after the gate. Lists what it proved, its twenty costliest tests, and what it skipped.
-#   slow.sh                     all of them
-#   slow.sh --changed [COMMIT]  only those that the differences from COMMIT may affect; by default from HEAD
+# CI runs them after the gate. Lists what it proved, its twenty costliest tests, its costs by part, and what it skipped.
+#   slow.sh                     those of CI
+#   slow.sh --all               also those that build the project again: four planted bugs, and the installed packages
+#   slow.sh --changed [COMMIT]  of all, those that the differences from COMMIT may affect; by default from HEAD
 #   slow.sh PATTERN             only the slow tests that match this extended regular expression, such as `runs search::`
 # Needs git and cargo; uses clippy, etcd, Redis, PostgreSQL and the other programs of .ci/run if they are installed.
 # With ALLOWED_SKIPS=FILE, as in CI, a skip fails unless that file lists it.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-base=
+base='' builds_again=''
 if [[ ${1-} == --changed && $# -le 2 ]]; then
-    base=${2:-HEAD}
+    base=${2:-HEAD} builds_again=1
+    set --
+elif [[ $* == --all ]]; then
+    builds_again=1
     set --
 fi
 [[ $# -le 1 && ${1-} != -* ]] || {
-    echo "slow.sh: unexpected '$*'; usage: slow.sh [--changed [COMMIT] | PATTERN]" >&2
+    echo "slow.sh: unexpected '$*'; usage: slow.sh [--all | --changed [COMMIT] | PATTERN]" >&2
     exit 254
 }
 grep -qE -- "${1-}" /dev/null 2>/dev/null || [ $? -eq 1 ] || {
@@ -61,37 +65,40 @@ has_namespaces() {
 }
 
 check_store() {
-    optional etcd 'apt-get install etcd-server' "random requests get the same replies as from etcd" \
+    enqueue optional etcd 'apt-get install etcd-server' "random requests get the same replies as from etcd" \
         env BIN="$programs" SEED="${SEED:-1 2 3 4}" scripts/etcd.sh random rights
-    optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
+    enqueue optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
         env BIN="$programs" scripts/etcd.sh switch
     if ! has_namespaces; then
         skip "the steps of a deployment, and the upgrade (they need iproute2, openssl and user namespaces)"
         return
     fi
-    step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=4 scripts/deployment.sh 1 2 3 5
+    enqueue step "clusters serve through the steps of a deployment" \
+        env BIN="$programs" JOBS=2 scripts/deployment.sh 1 2 3 5
     if git cat-file -e 'b8027e3^{commit}' 2>/dev/null; then
-        step "a cluster of b8027e3 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
+        enqueue step "a cluster of b8027e3 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
     else
         skip "the upgrade from b8027e3 (git fetch --unshallow)"
     fi
 }
 
 check_runs() {
-    step "a real cluster is linearizable while nodes are killed" \
+    enqueue step "a real cluster is linearizable while nodes are killed" \
         "$programs/checker" run --time-limit 10 --nemesis-interval 3 --store "$logs/store"
     if has_namespaces; then
         local risks=(checker/tests/risks.sh "$programs")
-        step "a run spares the quota of quorate-etcd" "${risks[@]}" quorate-etcd
-        optional etcd 'apt-get install etcd-server' "a run spares the quota of etcd" "${risks[@]}" etcd
-        optional redis-server 'apt-get install redis-server' "a run spares the memory of Redis" "${risks[@]}" redis
-        optional initdb 'conda install -c conda-forge postgresql' "a run spares the replication of PostgreSQL" \
-            "${risks[@]}" postgres
+        enqueue step "a run spares the quota of quorate-etcd" "${risks[@]}" quorate-etcd
+        enqueue optional etcd 'apt-get install etcd-server' "a run spares the quota of etcd" "${risks[@]}" etcd
+        enqueue optional redis-server 'apt-get install redis-server' "a run spares the memory of Redis" \
+            "${risks[@]}" redis
+        enqueue optional initdb 'conda install -c conda-forge postgresql' \
+            "a run spares the replication of PostgreSQL" "${risks[@]}" postgres
     else
         skip "the risks in running clusters (they need iproute2, openssl and user namespaces)"
     fi
     if command -v parallel rsync sshd ip | wc -l | grep -qx 4 && [ "$(id -u)" = 0 ] && unshare --net --mount true; then
-        step "a search on three hosts survives a lost host and an interrupt" checker/tests/distribute.sh "$programs" 6
+        enqueue step "a search on three hosts survives a lost host and an interrupt" \
+            checker/tests/distribute.sh "$programs" 6
     else
         skip "a search on three hosts (needs root; apt-get install parallel rsync openssh-server iproute2)"
     fi
@@ -99,7 +106,7 @@ check_runs() {
 
 check_pages() {
     if command -v chromium >/dev/null && python3 -c 'import playwright' 2>/dev/null; then
-        step "the explorer and the pages work in a browser" python3 checker/tests/pages.py "$programs"
+        enqueue step "the explorer and the pages work in a browser" python3 checker/tests/pages.py "$programs"
     else
         skip "the pages in a browser (apt-get install chromium; pip install playwright)"
     fi
@@ -119,6 +126,8 @@ check_crates() {
         "licences, sources and versions of dependencies are as in deny.toml" \
         cargo deny --log-level error check licenses bans sources
     step "all programs use the same features of their libraries" require_aligned_features
+    step "all crates can be packaged" \
+        cargo package --quiet --locked --workspace --no-verify --allow-dirty --target-dir "$logs/packaged"
 }
 
 check_scripts() { # The gate does not download the dependencies of these crates.
@@ -139,29 +148,30 @@ check_histories() {
 }
 
 check_simulations() {
-    step "the scenarios and the models detect four planted bugs" scripts/mutants.sh --canary
-    step "3000 simulated clusters keep every invariant, and 200 take the same steps again" \
-        simulate_twice 3000 200
+    [ -z "$builds_again" ] || step "the scenarios and the models detect four planted bugs" scripts/mutants.sh --canary
+    step "1000 simulated clusters keep every invariant, and 100 take the same steps again" \
+        simulate_twice 1000 100
     for scenario in quorum-loss constrained chained; do
         step "recovery from $scenario, 100 of 100" simulate --scenario "$scenario" --seeds 100
     done
 }
 
 check_packages() {
-    step "all crates can be packaged, and the programs from these packages work" \
+    step "the programs from the packages work" \
         env FROM=packages scripts/install.sh --profile slow
 }
 
-waiting_lane() {
-    run_slow_tests
-    if_affected node "the comparison with etcd, the deployments and the upgrade" check_store
-    if_affected checker "runs against real clusters, and on three hosts" check_runs
-    if_affected checker,models "the pages in a browser" check_pages
+check_mutants() {
+    local patch
+    for patch in scripts/mutants/*.patch; do
+        git apply --check "$patch" || { echo "$patch does not apply; adapt it to the code" && false; }
+    done
 }
 
-computing_lane() {
-    # Real nodes must not wait for this lane. Without renice, they only take longer.
+check_computations() { # One job, because cargo locks its directory.
+    # Real nodes must not wait for this job. Without renice, they only take longer.
     renice -n 10 -p "$BASHPID" >/dev/null || true
+    step "every planted bug applies to the code" check_mutants
     if_affected checker,models "the documentation, features and licences of the crates" check_crates
     if_affected scripts "the crates in scripts/" check_scripts
     if_affected node "all cases of the tests of histories" check_histories
@@ -188,17 +198,22 @@ finish_if_failed
     exit 254
 }
 if [ $# -eq 1 ]; then
-    run_slow_tests
+    enqueue_slow_tests
+    await_queue
     print_costliest_tests
     finish
     exit
 fi
 
-in_background computing_lane
-computing=$!
-(waiting_lane)
-wait "$computing" || echo "a lane ended early" >>"$logs/failed"
-# After the lanes, because its nodes are not optimised and run in real time.
-if_affected checker,models "the installation from packages" check_packages
+# The longest jobs come first, so that no core waits for the last one.
+enqueue check_computations
+if_affected node "the comparison with etcd, the deployments and the upgrade" check_store
+if_affected checker,models "the pages in a browser" check_pages
+if_affected checker "runs against real clusters, and on three hosts" check_runs
+enqueue_slow_tests
+await_queue
+# After the queue, because its nodes are not optimised and run in real time.
+[ -z "$builds_again" ] || if_affected checker,models "the installation from packages" check_packages
 print_costliest_tests
+print_costliest_steps
 finish

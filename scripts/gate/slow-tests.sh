@@ -1,17 +1,32 @@
 # shellcheck shell=bash
-# Builds and runs the tests with #[ignore = "slow"], for slow.sh. Each is a step in a process of its own, so that it has
+# The queue of slow.sh, and the tests with #[ignore = "slow"] in it. Each test is a step in a process of its own, so that it has
 # a time limit and a processor time, and so that no core waits for the last test of a program.
 
 : "${logs:?source steps.sh first}"
 test_limit_s=1800
 
-in_background() { # in_background COMMAND...
+# Most jobs wait for real nodes, so twice as many run at a time as there are cores.
+jobs_max=$((2 * $(nproc)))
+
+# The tests that take longest, as an extended regular expression.
+longest_tests='^manual |calibration::|every_kind_of_fault_repeats|each_shipped_schedule|schedule_of_all_kinds'
+
+enqueue() { # enqueue COMMAND...: starts the command in the background as soon as a job is free
+    while [ "$(jobs -pr | wc -l)" -ge "$jobs_max" ]; do wait -n || true; done
     # Commands in the background would ignore SIGINT, which some tests send to their programs.
     trap 'exit 130' INT
+    echo >>"$logs/started"
     (
         trap - INT
         "$@"
+        echo >>"$logs/ended"
     ) &
+}
+
+await_queue() {
+    wait
+    # A step that was killed is neither proved nor failed.
+    cmp -s "$logs/started" "$logs/ended" || echo "each job of the queue ran to its end" >>"$logs/failed"
 }
 
 build_test_programs() { # prints the directory and the path of each test program
@@ -50,17 +65,11 @@ run_slow_test() { # run_slow_test DIRECTORY PROGRAM NAME
     return "$code"
 }
 
-run_slow_tests() { # Most tests wait for real nodes, so twice as many run at a time as there are cores.
-    local label dir program name jobs_max=$((2 * $(nproc)))
+enqueue_slow_tests() {
+    local label dir program name
     while IFS=$'\t' read -r -u 3 label dir program name; do
-        while [ "$(jobs -pr | wc -l)" -ge "$jobs_max" ]; do wait -n || true; done
-        in_background step "test $label" run_slow_test "$dir" "$program" "$name" 3<&-
-    done 3<"$logs/tests"
-    wait
-
-    # A step that was killed is in neither list.
-    [ -e "$logs/failed" ] || [ "$(grep -c ' CPU s  test ' "$logs/proved")" -eq "$(wc -l <"$logs/tests")" ] ||
-        echo "each slow test ran to its end" >>"$logs/failed"
+        enqueue step "test $label" run_slow_test "$dir" "$program" "$name" 3<&-
+    done 3< <(grep -E "$longest_tests" "$logs/tests" || true; grep -vE "$longest_tests" "$logs/tests" || true)
 }
 
 print_costliest_tests() { # prints the twenty passed tests with the most processor time, and the sum of all
@@ -70,4 +79,11 @@ print_costliest_tests() { # prints the twenty passed tests with the most process
             sum_ms += $1
         }
         END { if (count) printf "%8.1f CPU s  the sum of all passed slow tests (%d)\n", sum_ms / 1000, count }'
+}
+
+print_costliest_steps() { # prints the processor time of each passed step that is not a test, and the sum with the tests
+    sort -rn "$logs/costs" | awk -F '\t' 'BEGIN { print "\nthe other steps:" }
+        $2 !~ /^test / { printf "%8.1f CPU s  %s\n", $1 / 1000, $2 }
+        { sum_ms += $1 }
+        END { printf "%8.1f CPU s  the sum of all passed steps and tests\n", sum_ms / 1000 }'
 }
