@@ -66,7 +66,7 @@ pub use program::main;
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };
-use quorate_harness::internal::{assertions, client, faults, load, nodes, workloads};
+use quorate_harness::internal::{assertions, client, faults, load, nodes, service, workloads};
 pub use quorate_harness::{clients, nemesis, process, recorder, workload};
 use quorate_lab::internal::scratch;
 pub use quorate_lab::{disk, guard, proxy, sandbox};

@@ -22,6 +22,10 @@ pub mod nodes {
     pub use crate::nodes::*;
 }
 
+pub mod service {
+    pub use crate::service::*;
+}
+
 pub mod workloads {
     pub use crate::workloads::*;
 }

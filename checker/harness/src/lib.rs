@@ -3,7 +3,7 @@
 //!
 //! This crate is a part of the program `checker`, not a library for users. The code that runs is
 //! private: `nodes` supervises the nodes, `faults/executor` injects the faults, `workloads`
-//! generates operations, and `load` performs and records them. The public modules come from
+//! generates operations, `load` performs and records them, and `service` measures the outages. The public modules come from
 //! `compat`, and keep released programs compiling:
 //!
 //! - [`cluster`]: starts, stops and observes the processes of nodes;
@@ -19,6 +19,7 @@ mod faults;
 pub mod internal;
 mod load;
 mod nodes;
+mod service;
 mod workloads;
 
 mod compat;

@@ -144,9 +144,13 @@ fn check(schedule: &WrittenSchedule, system: &System) -> Result<(), LineError> {
 
     for directive in schedule.directives() {
         let message = match (&directive.kind, directive.condition()) {
-            (_, Some(Condition::SameLeader { .. })) if !finds_leader => String::from(
-                "the checker cannot find the leader; add the field `leader` to the description or the file of --faults, or expect writes",
-            ),
+            (_, Some(Condition::SameLeader { .. } | Condition::NewLeaderWithin { .. }))
+                if !finds_leader =>
+            {
+                String::from(
+                    "the checker cannot find the leader; add the field `leader` to the description or the file of --faults, or expect writes",
+                )
+            }
             (DirectiveKind::Free { nodes, .. }, _)
                 if nodes.iter().any(|node| ids.iter().all(|id| id.0 != *node)) =>
             {

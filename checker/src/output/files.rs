@@ -8,8 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
-use crate::faults::Condition;
-use crate::storage::{Calls, Expectation, Results, StoredFinding};
+use crate::storage::{Calls, Expectation, Results, ServiceOutage, StoredFinding};
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding};
 
@@ -65,6 +64,14 @@ impl Output<'_> {
                 .collect(),
             narration: record.narration.clone(),
             outages: self.outages(),
+            service_outages: Some(
+                record
+                    .load
+                    .outages
+                    .iter()
+                    .map(|outage| ServiceOutage::of(outage, &record.load))
+                    .collect(),
+            ),
             assertions: record.assertions.clone(),
             commands: record.commands.clone(),
             history: checked
@@ -114,8 +121,8 @@ impl Output<'_> {
             verdict: finding.verdict(),
             time_ns: finding.time_ns,
             since_ns: match &finding.evidence {
-                Evidence::WriteGap(gap) | Evidence::Fact(Fact::ProgressStalled { gap, .. }) => {
-                    Some(gap.time_ns.start)
+                Evidence::Outage(outage) | Evidence::Fact(Fact::ProgressStalled { outage, .. }) => {
+                    Some(outage.time_ns.start)
                 }
                 Evidence::Fact(
                     Fact::NodeSilent { since_ns, .. }
@@ -123,9 +130,14 @@ impl Output<'_> {
                     | Fact::LinksCongested { since_ns, .. },
                 ) => Some(*since_ns),
                 Evidence::Fact(Fact::ExpectationFailed(observation))
-                    if matches!(observation.condition, Condition::WritesWithin { .. }) =>
+                    if observation.condition.expects_service() =>
                 {
-                    Some(observation.from_ns)
+                    Some(
+                        observation
+                            .outage
+                            .as_ref()
+                            .map_or(observation.from_ns, |outage| outage.time_ns.start),
+                    )
                 }
                 _ => None,
             },

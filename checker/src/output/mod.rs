@@ -16,6 +16,7 @@ mod causes;
 mod colour;
 mod direction;
 mod disks;
+mod durability;
 mod excerpts;
 mod files;
 mod introduction;

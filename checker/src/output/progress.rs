@@ -1,34 +1,39 @@
-//! The sentences about gaps between writes.
+//! The sentences about outages.
 
 use std::ops::Range;
 
 use super::{Output, seconds};
-use crate::verdict::record::WriteGap;
+use crate::service::{ClaimedOutage, Function, ListedOutage};
+use crate::verdict::observation::of_keys;
+use crate::verdict::rules::{OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
 
 /// The most faults that a sentence names.
 const LISTED_MAX: usize = 3;
 
 impl Output<'_> {
-    pub(super) fn of_late_writes(&self, gap: &WriteGap) -> String {
-        let remedy = if gap.recovery_ns > 0 {
+    pub(super) fn of_long_outage(&self, outage: &ClaimedOutage, rule: Rule) -> String {
+        let remedy = if rule == OUTAGE_UNPROVEN && outage.recovery_ns > 0 {
             "; if a node was still recovering from the previous fault, wait longer after that"
-        } else if 2 * gap.proven_ns < gap.length_ns() {
-            "; clients tried too seldom to be sure, so raise --rate, or lower `timeout` in a description"
+        } else if rule == OUTAGE_UNPROVEN {
+            "; clients tried too seldom to be sure, so raise --concurrency, or lower `timeout` in a description"
+        } else if rule == OUTAGE_WITHOUT_FAILOVER && self.policy.has_foreign_client {
+            "; state `failover` in its description, to allow such an outage or to make it a failure"
         } else if self.policy.has_foreign_client {
             "; if it needs longer, raise `failover` in its description"
         } else {
             ""
         };
-        let limit = seconds(self.policy.write_gap_max_ns());
-        let gap = self.gap_in_words(&gap.time_ns);
+        let limit = seconds(self.policy.outage_max_ns());
+        let start = if rule == OUTAGE_UNPROVEN { "" } else { "outage too long: " };
         format!(
-            "no write succeeded for {gap}. The system claims to survive that with gaps below {limit}{remedy}"
+            "{start}{}. The system claims to survive that with outages below {limit}{remedy}",
+            self.outage_in_words(outage)
         )
     }
 
-    pub(super) fn of_stalled_progress(&self, gap: &WriteGap, error: &str) -> String {
-        let sentence = format!("no write succeeded for {}", self.gap_in_words(&gap.time_ns));
-        if gap.lost_nodes.is_empty() {
+    pub(super) fn of_stalled_progress(&self, outage: &ClaimedOutage, error: &str) -> String {
+        let sentence = self.outage_in_words(outage);
+        if outage.lost_nodes.is_empty() {
             return format!("{sentence}, although no node was lost: {error}");
         }
         let remedy = if self.plan.has_roles {
@@ -36,7 +41,42 @@ impl Output<'_> {
         } else {
             "a minority of its nodes, add `survives = \"nothing\"` to its description"
         };
-        format!("no failover: {sentence}; if the system need not accept writes without {remedy}")
+        format!(
+            "no failover: {sentence}; if the system need not accept {} without {remedy}",
+            outage.function
+        )
+    }
+
+    /// A line for the longest outage of reads or of single keys that no gap between all writes explains.
+    pub(super) fn longest_partial_outage(&self) -> Option<String> {
+        let all = &self.record.load.outages;
+        let is_of_all_writes =
+            |outage: &&ListedOutage| outage.function == Function::Writes && outage.keys.is_none();
+        let length_ns = |time_ns: &Range<u64>| time_ns.end.saturating_sub(time_ns.start);
+        let is_explained = |outage: &ListedOutage| {
+            all.iter().filter(is_of_all_writes).any(|gap| {
+                let shared = gap.time_ns.start.max(outage.time_ns.start)
+                    ..gap.time_ns.end.min(outage.time_ns.end);
+                2 * length_ns(&shared) > length_ns(&outage.time_ns)
+            })
+        };
+        let partial = all.iter().filter(|outage| !is_explained(outage));
+        let ListedOutage { function, keys, time_ns, .. } =
+            partial.max_by_key(|outage| length_ns(&outage.time_ns))?;
+        Some(format!(
+            "longest gap between {function}{}: {}",
+            of_keys(keys.as_deref()),
+            self.gap_in_words(time_ns)
+        ))
+    }
+
+    fn outage_in_words(&self, outage: &ClaimedOutage) -> String {
+        let keys = of_keys(outage.keys.as_deref());
+        format!(
+            "no {}{keys} succeeded for {}",
+            outage.function.noun(),
+            self.gap_in_words(&outage.time_ns)
+        )
     }
 
     /// As in `8.0 s from 2.1 s on, during line 1 (kill n1: n1)`.

@@ -181,7 +181,7 @@ impl Output<'_> {
     /// A sentence if the machine was overloaded, and timeouts may explain the verdict.
     pub(super) fn overload(&self) -> Option<&str> {
         let may_be_timeout = |finding: &Finding| match &finding.evidence {
-            Evidence::WriteGap(_) => true,
+            Evidence::Outage(_) => true,
             Evidence::Missing(gap) => lacks_successes(gap),
             _ if finding.rule == rules::PROTOCOL_ERROR => false,
             // A server may give up after a timeout of its own, unlike a node for Maelstrom.

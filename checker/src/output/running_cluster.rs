@@ -9,9 +9,10 @@ use super::{Output, seconds};
 use crate::checking::typed;
 use crate::described::Source;
 use crate::faults::Kind;
-use crate::load::{OUTAGE_NS_MIN, Outages};
+use crate::load::StoredOutages;
 use crate::nodes::subject::Serving;
 use crate::plan::Plan;
+use crate::service::OUTAGE_NS_MIN;
 use crate::storage::{Outage, RunDir};
 use crate::verdict::Verdict;
 
@@ -75,7 +76,8 @@ impl Output<'_> {
         let outages = self.outages().unwrap_or_default();
         if outages.is_empty() {
             writeln!(out, "  outages: none of {} or more", seconds(OUTAGE_NS_MIN))?;
-            if !self.plan.nemesis.is_empty() {
+            let is_unwatched = |kind: &Kind| !self.plan.acts_as(*kind).stops_node();
+            if self.plan.nemesis.iter().any(is_unwatched) {
                 writeln!(
                     out,
                     "  note: the checker knows only the exit codes of your commands; check that they had an effect"
@@ -107,14 +109,14 @@ impl Output<'_> {
     }
 }
 
-fn list(node: Option<u16>, outages: &Outages) -> Vec<Outage> {
+fn list(node: Option<u16>, outages: &StoredOutages) -> Vec<Outage> {
     let outage = |time: &Range<u64>, has_ended: bool| Outage {
         node,
         from_ns: time.start,
         to_ns: time.end,
         has_ended,
     };
-    let mut all = Vec::from_iter(outages.ended().iter().map(|time| outage(time, true)));
+    let mut all = Vec::from_iter(outages.ended.iter().map(|time| outage(time, true)));
     all.extend(outages.unended().map(|time| outage(&time, false)));
     all
 }

@@ -27,7 +27,7 @@ impl Output<'_> {
             }
             Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
             Evidence::Fact(fact) => self.of_fact(fact, finding),
-            Evidence::WriteGap(gap) => self.of_late_writes(gap),
+            Evidence::Outage(outage) => self.of_long_outage(outage, finding.rule),
             Evidence::Totals => self.of_unavailability(),
             Evidence::Missing(gap) => self.of_gap(gap),
         }
@@ -94,7 +94,7 @@ impl Output<'_> {
                 "writes stopped {}, and none succeeded for over {timeout_s} s without a fault: {error}",
                 self.start_of_outage(*since_ns)
             ),
-            Fact::ProgressStalled { gap, error } => self.of_stalled_progress(gap, error),
+            Fact::ProgressStalled { outage, error } => self.of_stalled_progress(outage, error),
             Fact::WatchStale { node, since_ns, count } => format!(
                 "the watches at {} stopped {}: it accepted {count} that require a leader, and sent no new event for {}, although writes succeeded",
                 self.name_of(*node),

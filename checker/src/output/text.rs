@@ -271,12 +271,15 @@ impl Output<'_> {
                 printable(&self.gap_in_words(time_ns))
             )?;
         }
+        if let Some(line) = self.longest_partial_outage() {
+            writeln!(out, "  {}", printable(&line))?;
+        }
 
         let mut outages = Vec::new();
-        for (&node, service) in &availability.nodes {
+        for (&node, usage) in &availability.nodes {
             if self.policy.must_serve(node, availability) {
-                if service.calm_outage_max_ns >= OUTAGE_NS_MIN {
-                    outages.push(format!("n{node} {}", seconds(service.calm_outage_max_ns)));
+                if usage.calm_outage_max_ns >= OUTAGE_NS_MIN {
+                    outages.push(format!("n{node} {}", seconds(usage.calm_outage_max_ns)));
                 }
             } else if self.policy.serving == Serving::EveryNode && availability.nodes.len() > 1 {
                 writeln!(
@@ -301,6 +304,9 @@ impl Output<'_> {
                 seconds(waited_ns),
                 self.time_and_fault(since_ns, since_ns)
             )?;
+        }
+        if let Some(sentence) = self.untested_durability() {
+            writeln!(out, "  not tested: {sentence}")?;
         }
         for used in self.waivers() {
             writeln!(out, "  waiver {}: {}", used.waiver, used.text)?;

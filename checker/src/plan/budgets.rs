@@ -126,13 +126,19 @@ fn peak_rate(plan: &Plan) -> u32 {
     }
 }
 
+/// The probes per second that write: one for each key, and a few for the whole function.
+fn probe_rate(plan: &Plan) -> u64 {
+    (plan.keys as u64 + 4).min(crate::service::PROBES_PER_SECOND_MAX / 2)
+}
+
 /// Estimates the space that a run takes in a running cluster.
 pub(crate) fn volume(plan: &Plan) -> Volume {
     const OVERHEAD_BYTES: u64 = 200;
     let entry_bytes =
         OVERHEAD_BYTES + plan.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
     // Every second client only reads, but a transaction has several writes.
-    let writes = u64::from(peak_rate(plan)) * plan.time_limit().as_secs();
+    let probes = if plan.has_probes && !plan.nemesis.is_empty() { probe_rate(plan) } else { 0 };
+    let writes = (u64::from(peak_rate(plan)) + probes) * plan.time_limit().as_secs();
     let written_bytes = writes.saturating_mul(entry_bytes);
     let has_fixed_keys = plan.workload.is_basic && plan.workload.values == Values::Replaced;
     let live_bytes = if has_fixed_keys {

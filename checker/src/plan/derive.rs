@@ -91,6 +91,9 @@ impl Plan {
         self.node_bin = replay.node_bin.clone().or(self.node_bin.take());
         if let Some(cluster) = &mut self.running {
             cluster.accepted_risks.extend(&replay.accepted_risks);
+            if !self.has_probes {
+                cluster.faults.restore_aliases();
+            }
         }
 
         if self.deterministic.is_some() {

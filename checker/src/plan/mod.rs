@@ -52,9 +52,9 @@ pub(crate) use copies::{Crash, FinalCrash};
 pub(crate) use derive::Derived;
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
 pub(crate) use parts::{AsMaelstrom, Determinism, OriginalRun, SearchSeed, is_default};
-pub(crate) use policy::{FinalOperations, Policy};
+pub(crate) use policy::{FinalOperations, Policy, Probes};
 pub use properties::DEFAULT_STORE;
-pub(crate) use properties::is_pinned;
+pub(crate) use properties::{is_pinned, latency_of_operation};
 pub(crate) use purpose::Purpose;
 pub(crate) use replay::{Replay, check_stored, read_finding};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
@@ -184,6 +184,9 @@ pub struct Plan {
     /// Whether the run must also test claims that its schedule lacks. Before 0.7, it had to kill each node at most.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_claims: bool,
+    /// Whether the run asks where its load has not. Probes came with 0.8.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_probes: bool,
     /// The identity of the test, if the run belongs to a campaign.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub campaign: Option<String>,
@@ -210,6 +213,7 @@ pub(crate) fn plan(test: &Test, machine: &Machine, seed: u64) -> Result<Planned,
 /// As [`plan`], without the schedule and the budgets. Its kinds of faults are the same for all seeds.
 pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Planned, Error> {
     let mut plan = test.requested(seed);
+    schedule::check_expectations(&plan)?;
     let mut remarks = if plan.is_new() {
         machine::fit(&mut plan, test, machine)
     } else {

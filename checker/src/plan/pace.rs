@@ -26,6 +26,9 @@ const MONITOR_INTERVAL: Duration = Duration::from_millis(50);
 /// Each poll costs as much as an operation, and a storm has few of those.
 const MONITOR_INTERVAL_IN_STORM: Duration = Duration::from_millis(200);
 
+/// A slow load gets the time for this many operations. About one in ten is a compare-and-set that succeeds.
+const OPERATIONS_FOR_COVERAGE: u64 = 240;
+
 #[derive(Clone, Debug)]
 pub(crate) struct Pace {
     pub call_timeout: Duration,
@@ -33,6 +36,8 @@ pub(crate) struct Pace {
     pub monitor_interval: Duration,
     /// Whether the load continues after its time limit, until it has its coverage.
     pub may_extend: bool,
+    /// How long the load waits for the operations that it lacks.
+    pub coverage_timeout: Duration,
     /// Whether a slow run may leave out the rest of its sweep.
     pub may_shorten_sweep: bool,
     /// See [`Plan::ends_at_violation`].
@@ -62,6 +67,8 @@ impl Pace {
         } else {
             STATUS_INTERVAL
         };
+        let time_for_operations =
+            Duration::from_secs(OPERATIONS_FOR_COVERAGE).checked_div(plan.rate).unwrap_or_default();
         Pace {
             call_timeout,
             status_interval,
@@ -74,6 +81,7 @@ impl Pace {
                 && (plan.search.is_none()
                     || plan.schedule.steps.iter().any(|step| step.awaits_progress))
                 && !plan.purpose.is_auxiliary(),
+            coverage_timeout: time_for_operations.max(plan.profile().recovery_timeout()),
             may_shorten_sweep: plan.is_new(),
             ends_at_violation: plan.ends_at_violation || plan.purpose == Purpose::Try,
             prints_progress: plan.deterministic.is_none(),

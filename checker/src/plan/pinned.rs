@@ -1,6 +1,8 @@
 //! Holds the plans of many command lines and seeds against their hashes in `tests/plans/pinned.tsv`.
 //! After an intended change, `REWRITE=1` writes that file again.
 
+use std::path::Path;
+
 use serde_json::json;
 
 use super::{Derived, Machine, Policy, Replay};
@@ -25,7 +27,7 @@ fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Plan> {
 /// A hash of the stored plan, without what depends on the release or on this machine.
 fn hash_of(plan: &Plan) -> String {
     let mut stored = plan.json();
-    for field in ["has_one_ending", "has_dead_peers", "has_claims"] {
+    for field in ["has_one_ending", "has_dead_peers", "has_claims", "has_probes"] {
         stored.as_object_mut().expect("a map").remove(field);
     }
     if plan.deterministic.is_none() {
@@ -63,6 +65,28 @@ fn plans_are_the_pinned_ones() {
     assert!(rows.is_empty(), "these plans have changed:\n{}", rows.concat());
 }
 
+/// The command line of a run on a running cluster, whose faults have drawn aliases. Its files are in `dir`.
+fn draw_running_line(random: &mut fastrand::Rng, dir: &Path) -> String {
+    let mut aliases = [None, None, Some("kill"), Some("pause"), Some("terminate")];
+    random.shuffle(&mut aliases);
+    let faults = ["crash", "freeze"].iter().zip(aliases).map(|(name, alias)| {
+        let alias = alias.map_or(String::new(), |alias| format!("alias = {alias:?}"));
+        format!("[faults.{name}]\nrun = 'true'\nheal = 'true'\n{alias}\n")
+    });
+    let [file, schedule] = ["toml", "txt"].map(|end| dir.join(format!("{}.{end}", random.u64(..))));
+    std::fs::write(&file, String::from_iter(faults)).expect("ours");
+    let lines = "crash n1\nexpect writes every 1s for 3s\nheal\nexpect reads within 2s\n";
+    std::fs::write(&schedule, lines).expect("ours");
+    let faults = match random.bool() {
+        true => format!("--schedule {}", schedule.display()),
+        false => String::from("--nemesis all"),
+    };
+    format!(
+        "run tests/plans/cluster.toml --endpoints 127.0.0.1:1,127.0.0.1:2,127.0.0.1:3 --faults {} {faults}",
+        file.display()
+    )
+}
+
 #[test]
 fn stored_and_derived_plans_keep_their_rules_and_their_programs() {
     let mut random = crate::verdict::tests::seeded();
@@ -73,10 +97,15 @@ fn stored_and_derived_plans_keep_their_rules_and_their_programs() {
     lines.extend([
         "run --nemesis all --node-bin other",
         "run --nodes 1 --nemesis kill --time-limit 4 --deterministic",
+        "run --schedule ../scripts/schedules/demo.txt",
     ]);
+    let running = Vec::from_iter((0..6).map(|_| draw_running_line(&mut random, dir.path())));
+    assert!(running.iter().all(|line| plan_of("full", line, 1).is_some()));
+    lines.extend(running.iter().map(String::as_str));
 
     let rules = |plan: &Plan| {
-        format!("{:?} {:?} {:?} {:?}", Policy::of(plan), plan.purpose, plan.node_bin, plan.system)
+        let Plan { purpose, node_bin, system, running, .. } = plan;
+        format!("{:?} {purpose:?} {node_bin:?} {system:?} {running:?}", Policy::of(plan))
     };
     let plans =
         Vec::from_iter(lines.iter().filter_map(|line| plan_of("full", line, random.u64(..9_999))));

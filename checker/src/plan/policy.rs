@@ -14,6 +14,7 @@ use crate::faults::{FaultRequest, Kind, Roles, WORKING_MS};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
 use crate::plan::{Claim, Plan};
+use crate::service::Proof;
 use crate::verdict::rules::VIOLATION;
 use crate::workloads::register::REGISTER;
 
@@ -31,6 +32,20 @@ pub(crate) struct Policy {
     pub failover: Duration,
     /// How long the system, or one node, may serve nothing while no fault is active.
     pub recovery_timeout: Duration,
+    /// Whether the description states `failover`, so that a longer outage is a failure of the system.
+    pub states_failover: bool,
+    pub probes: Probes,
+    /// The number of the keys that probes try one by one; 0 if they do not.
+    #[serde(skip)]
+    pub probed_places: usize,
+    /// Whether the workload has a plain read, and the client supports it.
+    #[serde(skip)]
+    pub measures_reads: bool,
+    #[serde(skip)]
+    pub proof: Proof,
+    /// See [`Plan::written_latency`].
+    #[serde(skip)]
+    pub written_latency: Duration,
     /// If writes may show late: how long they may take while no fault is active.
     #[serde(skip)]
     pub lag_max: Option<Duration>,
@@ -73,6 +88,16 @@ pub(crate) struct Policy {
     pub load: LoadRequirements,
     #[serde(skip)]
     pub pace: Pace,
+}
+
+/// The clients that send the probes of a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Probes {
+    None,
+    Reserved,
+    /// A run with one client promises its system that no operations overlap.
+    ThroughOnlyClient,
 }
 
 /// The operations after the load.
@@ -135,6 +160,7 @@ impl Policy {
         let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
         let accepts_violations = accepted.iter().any(|cause| cause.starts_with(VIOLATION.name));
         let recovery_timeout = profile.recovery_timeout();
+        let probes = Probes::of(plan);
         Policy {
             client_nodes: plan.client_nodes(),
             serving,
@@ -142,6 +168,19 @@ impl Policy {
             has_outside_faults: plan.running.is_some(),
             failover: profile.failover,
             recovery_timeout,
+            states_failover: plan.system.as_ref().is_some_and(Source::states_failover),
+            probes,
+            probed_places: if probes != Probes::None && workload.has_probed_keys() {
+                plan.keys
+            } else {
+                0
+            },
+            measures_reads: plan.has_plain_read(),
+            proof: Proof {
+                has_reserved_clients: probes == Probes::Reserved,
+                tries: plan.nodes.clamp(3, 5).into(),
+            },
+            written_latency: plan.written_latency(),
             // A system may first have to recover, then to wait for the lease of a job, and then to notice its end.
             lag_max: plan
                 .promised_model()
@@ -175,8 +214,12 @@ impl Policy {
         }
     }
 
-    /// The longest allowed gap between writes, while the system claims to survive the active faults.
-    pub fn write_gap_max_ns(&self) -> u64 {
+    pub fn recovery_ns(&self) -> u64 {
+        self.recovery_timeout.as_nanos() as u64
+    }
+
+    /// The longest allowed outage, while the system claims to survive the active faults.
+    pub fn outage_max_ns(&self) -> u64 {
         (Duration::from_millis(WORKING_MS) + self.failover * 3 / 2).as_nanos() as u64
     }
 
@@ -214,6 +257,19 @@ impl Plan {
     pub(super) fn awaits_first_write(&self) -> bool {
         let has_writes = self.workload.final_read.is_some() || !self.workload.is_of_maelstrom();
         self.as_maelstrom.is_none() && self.workload.has_clients() && has_writes
+    }
+}
+
+impl Probes {
+    fn of(plan: &Plan) -> Probes {
+        let has_faults = !plan.nemesis.is_empty() || !plan.directives.is_empty();
+        if !plan.has_probes || !has_faults || !plan.workload.has_writes() {
+            Probes::None
+        } else if plan.concurrency == 1 {
+            Probes::ThroughOnlyClient
+        } else {
+            Probes::Reserved
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use super::Purpose;
 use super::System;
 use crate::checking;
 use crate::described::Source;
-use crate::faults::{Kind, Needs, Schedule};
+use crate::faults::{Fault, Kind, Needs, Schedule};
 use crate::history::Keyed;
 use crate::nodes::subject::{Profile, Subject};
 use crate::plan::Plan;
@@ -100,11 +100,15 @@ impl Plan {
 
     /// What the slow links and disks of a written schedule may add to one operation.
     pub(crate) fn written_latency(&self) -> Duration {
-        // A connection, a redirect, the request and its replication each take a round trip.
-        const DELAYS_PER_OPERATION: u64 = 8;
         let written = self.schedule.steps.iter().filter(|step| step.line.is_some());
-        let longest_ms = written.map(|step| step.fault.latency_ms()).max().unwrap_or(0);
-        Duration::from_millis(DELAYS_PER_OPERATION * longest_ms)
+        written.map(|step| latency_of_operation(&step.fault)).max().unwrap_or_default()
+    }
+
+    /// Whether its workload has a read that changes nothing, and its system supports that.
+    pub(crate) fn has_plain_read(&self) -> bool {
+        self.workload
+            .plain_read()
+            .is_some_and(|read| self.functions().contains(&read(0).function.name))
     }
 
     /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.
@@ -357,6 +361,13 @@ impl Plan {
         }
         if self.functions().contains(&"cas") { generator } else { generator.without_cas() }
     }
+}
+
+/// What the slow links or disks of a fault may add to one operation.
+pub(crate) fn latency_of_operation(fault: &Fault) -> Duration {
+    // A connection, a redirect, the request and its replication each take a round trip.
+    const DELAYS_PER_OPERATION: u64 = 8;
+    Duration::from_millis(DELAYS_PER_OPERATION * fault.latency_ms())
 }
 
 pub(super) fn subject_of(system: System, workload: &'static Workload) -> Box<dyn Subject> {

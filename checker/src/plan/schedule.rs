@@ -1,8 +1,13 @@
 //! The schedule of a run, which has a fault for every request.
 
+use crate::error::Error;
 use crate::faults::kinds::partition::PARTITION;
+use crate::faults::written::LineError;
 use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, aim};
+use crate::faults::{Condition, Directive};
 use crate::plan::Plan;
+use crate::service::Function;
+use crate::verdict::BAD_ARGUMENTS;
 
 /// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
 const SWEEP: usize = 8;
@@ -133,6 +138,26 @@ impl Plan {
 
     pub(crate) fn requests(&self) -> impl Iterator<Item = FaultRequest> {
         self.nemesis.iter().flat_map(|kind| self.requests_of(*kind))
+    }
+}
+
+/// Fails if a line expects something of reads that the workload or the client lacks.
+pub(super) fn check_expectations(plan: &Plan) -> Result<(), Error> {
+    let is_of_reads = |directive: &&Directive| {
+        directive.condition().and_then(Condition::function) == Some(Function::Reads)
+    };
+    match plan.directives.iter().find(is_of_reads) {
+        Some(directive) if !plan.has_plain_read() => {
+            let message = format!(
+                "the workload {} has no plain read here; expect writes, or use another --workload",
+                plan.workload.name
+            );
+            Err(Error::WithCode(
+                BAD_ARGUMENTS,
+                LineError { line: directive.line, message }.to_string(),
+            ))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -46,7 +46,7 @@ pub(crate) fn without(plan: &Plan, removed: &[usize]) -> Plan {
             steps.extend(without_effect(step));
             // Without its fault, any system would fail such a line.
             directives.retain(|directive| {
-                directive.condition().is_none_or(Condition::depends_on_speed)
+                !directive.condition().is_some_and(Condition::needs_fault)
                     || !(step.at_ms..step.heal_ms).contains(&directive.at_ms)
             });
         } else {

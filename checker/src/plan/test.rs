@@ -118,6 +118,7 @@ impl Test {
             has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
             has_dead_peers: system.running.is_none(),
             has_claims: true,
+            has_probes: !matches!(self.mode, Mode::Maelstrom(_)),
             has_roles: !system.roles().is_empty(),
             system: system.description,
             running: system.running,

@@ -11,7 +11,7 @@ use super::operations::OperationTexts;
 use super::rates::Rates;
 use crate::load::{
     AUDIT_PROCESSES, BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
-    FaultRecord,
+    FaultRecord, PROBE_PROCESSES, probe_client,
 };
 use crate::output::is_layout_mark;
 use crate::plan::Plan;
@@ -39,9 +39,10 @@ pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
     let Contents { test, results, spans, violations, selection, .. } = contents;
     let operations = Columns::of(contents);
     let offending = violations.first().and_then(|one| invoked_in(one.offending?, spans));
+    let probe_clients = spans.iter().filter_map(|span| probe_client(span.process));
     let run = Run {
         end_us: contents.end_ns.div_ceil(1_000),
-        lanes: lanes(test),
+        lanes: lanes(test, probe_clients.max().map_or(0, |last| last + 1)),
         functions: &contents.functions,
         operations: operations.map_err(|error| Error::io(&contents.history, error))?,
         core: contents.core.iter().filter_map(|&index| selection.place(index)).collect(),
@@ -128,10 +129,11 @@ impl Band<'_> {
 }
 
 /// Returns the names of the lanes: one lane per client, which may consist of several processes, one
-/// per node for the final reads, and those of the user's commands.
-fn lanes(test: &Plan) -> Vec<String> {
+/// per node for the final reads, those of the user's commands, and one per client that has sent probes.
+fn lanes(test: &Plan, probe_lanes: u64) -> Vec<String> {
     let commands = (0..test.command_lanes()).map(|lane| format!("commands {lane}"));
-    lanes_of_clients(test).into_iter().chain(commands).collect()
+    let probes = (0..probe_lanes).map(|lane| format!("probes {lane}"));
+    lanes_of_clients(test).into_iter().chain(commands).chain(probes).collect()
 }
 
 fn lanes_of_clients(test: &Plan) -> Vec<String> {
@@ -157,6 +159,10 @@ fn lane(process: u64, test: &Plan) -> u64 {
         None if process >= AUDIT_PROCESSES => {
             test.concurrency as u64 + (process - AUDIT_PROCESSES) % u64::from(test.nodes.max(1))
         }
+        None if process >= PROBE_PROCESSES => {
+            (lanes_of_clients(test).len() + test.command_lanes()) as u64
+                + probe_client(process).unwrap_or(0)
+        }
         None if process >= BACKGROUND_PROCESSES => test.concurrency as u64 + u64::from(test.nodes),
         None => process % test.concurrency.max(1) as u64,
         Some(reader) => test.concurrency as u64 + reader % u64::from(test.nodes.max(1)),
@@ -177,7 +183,8 @@ mod tests {
     #[test]
     fn lane_follows_from_the_process_number() {
         let test = Plan::default().with(serde_json::json!({"nodes": 3, "concurrency": 6}));
-        assert_eq!(lanes(&test).len(), 9);
+        assert_eq!(lanes(&test, 0).len(), 9);
+        assert_eq!(lanes(&test, 2)[lane(PROBE_PROCESSES + 7, &test) as usize], "probes 1");
         for (process, expected) in
             [(4, 4), (16, 4), (FINAL_READERS + 2, 8), (CONTRADICTION_READERS + 16, 4)]
         {

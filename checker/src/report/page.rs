@@ -79,6 +79,7 @@ impl Contents<'_> {
             finds_leader => test.profile().finds_leader,
             not_tested => crate::output::not_tested(test),
             outages => Serde(&results.outages),
+            service_outages => Serde(&results.service_outages),
             leaders_cut_ns => leaders.cut_us.map(|us| us * 1_000),
             overlapping_claims => overlapping_claims(leaders),
             functions => Serde(rates::by_function(&self.functions, spans)),

@@ -13,7 +13,7 @@ use super::digests;
 use crate::client::Client;
 use crate::load::{AUDIT_PROCESSES, Process};
 use crate::nodes::subject::Serving;
-use crate::workloads::{Completion, Operation, Origin};
+use crate::workloads::{Completion, Operation};
 
 /// The timeout of a read.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -69,10 +69,9 @@ impl<'a> Auditor<'a> {
         if !context.plan.has_audits() {
             return;
         }
-        // The final read of a queue would empty it, and the nodes of Maelstrom may agree only later.
+        // The nodes of Maelstrom may agree only later.
         let workload = context.plan.workload;
-        if let Some(read) = workload.final_read
-            && read(0).function.origin != Origin::Final
+        if let Some(read) = workload.plain_read()
             && workload.hooks.settling.is_none()
         {
             let deadline = Instant::now() + TIME_MIN.max(failover * FAILOVERS_MAX);

@@ -7,21 +7,19 @@ use quorate_client::wire::NodeId;
 use super::cuts;
 use super::damage::Damage;
 use super::narrator::Narrator;
-use super::write_gaps::WriteGaps;
+use super::progress::{self, ActiveFaults};
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
-    Blocked, Effect, Event, EventKind, FaultyState, Idle, Phase, Step, Struck, node_names,
+    Blocked, Effect, Event, EventKind, Fault, FaultyState, Idle, Phase, Step, Struck, node_names,
 };
 use crate::load::{FaultRecord, Recorder, Tally};
-use crate::plan::{Plan, Policy};
+use crate::plan::{Plan, Policy, latency_of_operation};
 use crate::proxy::Triggered;
-use crate::verdict::record::InjectedFault;
+use crate::service::{self, CountId, Function};
+use crate::verdict::record::{InjectedFault, WritesDuringFault};
 
 /// A power loss that undoes nothing reports no effect, but has killed its nodes after this time.
 const POWER_LOSS_NS: u64 = 300_000_000;
-
-/// A fault that awaits progress lasts this long after writes resume, because one write proves little.
-const PROGRESS_NS_MIN: u64 = 1_000_000_000;
 
 /// The faults of a run so far.
 pub(super) struct FaultLog<'a> {
@@ -39,7 +37,12 @@ pub(super) struct FaultLog<'a> {
     active: BTreeMap<usize, Active>,
     /// See [`LoadRecord::steps`](crate::verdict::record::LoadRecord::steps).
     pub steps: Vec<Step>,
-    pub gaps: WriteGaps,
+    /// The writes since each fault has taken effect, by its number.
+    counts: BTreeMap<usize, CountId>,
+    changed_ns: u64,
+    is_claimed: bool,
+    /// Until this time, nodes may still recover from a healed fault.
+    recovering_until_ns: u64,
     /// Whether a fault has blocked a node or a link since the latest wait for a recovery.
     pub has_outage: bool,
     /// Whether a healed fault may still keep some node from working.
@@ -49,7 +52,8 @@ pub(super) struct FaultLog<'a> {
 struct Active {
     number: usize,
     blocked: Blocked,
-    has_effect: bool,
+    is_written: bool,
+    awaits_progress: bool,
     /// Whether writes still count as proof that the system survives it.
     is_held: bool,
     is_healing: bool,
@@ -62,8 +66,6 @@ impl<'a> FaultLog<'a> {
         recorder: &'a Recorder,
         groups: Vec<Vec<NodeId>>,
     ) -> Self {
-        let mut gaps = WriteGaps::default();
-        gaps.tries = plan.nodes.clamp(3, 5).into();
         FaultLog {
             plan,
             policy,
@@ -75,21 +77,66 @@ impl<'a> FaultLog<'a> {
             started: BTreeMap::new(),
             active: BTreeMap::new(),
             steps: Vec::new(),
-            gaps,
+            counts: BTreeMap::new(),
+            changed_ns: 0,
+            is_claimed: false,
+            recovering_until_ns: 0,
             has_outage: false,
             has_lasting_damage: false,
         }
     }
 
     pub fn injected(&self) -> Vec<InjectedFault> {
+        let records = self.recorder.fault_records();
         let complete = |(number, injected): (usize, InjectedFault)| {
-            let mut record = self.recorder.with_fault(number, |record| record.clone());
+            let mut record = records[number].clone();
             record.struck = injected.record.struck;
             record.affected_unit = injected.record.affected_unit;
-            let writes = self.recorder.writes_during(number);
+            let count = self
+                .counts
+                .get(&number)
+                .map(|id| self.recorder.with_service(|service, _| service.count(*id)));
+            let count = count.unwrap_or_default();
+            let writes = WritesDuringFault {
+                first_ok_ns: count.first_ok_ns.map(|first| first.end),
+                failed: count.failed,
+            };
             InjectedFault { ok_during: record.ok.clone(), writes, record, ..injected }
         };
         self.started.clone().into_iter().map(complete).collect()
+    }
+
+    pub fn active(&self) -> ActiveFaults {
+        let fault_of = |active: &Active| &self.started[&active.number].fault;
+        let strong = self
+            .active
+            .values()
+            .filter(|active| active.is_written)
+            .map(fault_of)
+            .filter(|fault| !fault.is_mild());
+        ActiveFaults {
+            count: self.active.values().filter(|active| !active.is_healing).count(),
+            changed_ns: self.changed_ns,
+            are_claimed: self.is_claimed,
+            await_progress: self.active.values().any(|active| active.awaits_progress),
+            latency_ns: strong
+                .clone()
+                .map(|fault| latency_of_operation(fault).as_nanos() as u64)
+                .max()
+                .unwrap_or(0),
+            hide_leader: strong.into_iter().any(Fault::has_clients),
+        }
+    }
+
+    /// The nodes that are down or paused.
+    pub fn stopped_nodes(&self) -> Vec<u16> {
+        let stops =
+            |effect: &Effect| matches!(effect.state, Some(FaultyState::Down | FaultyState::Paused));
+        self.effects()
+            .filter(|(_, effect)| stops(effect))
+            .flat_map(|(nodes, _)| nodes)
+            .copied()
+            .collect()
     }
 
     /// `planned`: the step of the event. `effect`: the first one of a fault that starts.
@@ -143,7 +190,7 @@ impl<'a> FaultLog<'a> {
         let struck = self.fault(step).record.struck.get_or_insert_default();
         let nodes = struck.phases.last().and_then(|phase| phase.nodes.clone());
         struck.phases.push(Phase { from_ns, nodes, effect });
-        self.update_gaps(from_ns);
+        self.update_claim();
 
         let injected = &self.started[&self.active[&step].number];
         if has_new_cut && injected.fault.isolates() {
@@ -173,8 +220,8 @@ impl<'a> FaultLog<'a> {
             effect,
         });
 
-        self.update_gaps(from_ns);
-        self.gaps.recovering_until_ns = from_ns + self.policy.write_gap_max_ns();
+        self.update_claim();
+        self.set_recovery(from_ns + self.policy.outage_max_ns());
         self.recorder.note(&text);
         self.narrate(from_ns, text, had_majority);
     }
@@ -183,21 +230,24 @@ impl<'a> FaultLog<'a> {
     pub fn release(&mut self, step: usize) {
         self.end_hold(step);
         self.active_mut(step).is_healing = true;
-        self.update_gaps(self.recorder.now_ns());
+        self.update_claim();
     }
 
-    /// Whether the fault of a step has an effect, and writes do not yet succeed steadily during it.
+    /// Whether the fault of a step has an effect, and the system does not yet serve steadily during it.
     pub fn lacks_progress(&self, step: usize) -> bool {
-        let Some(active) = self.active.get(&step).filter(|active| active.has_effect) else {
+        let Some(id) = self.active.get(&step).and_then(|active| self.counts.get(&active.number))
+        else {
             return false;
         };
-        let first_ns = self.recorder.writes_during(active.number).first_ok_ns;
-        let now_ns = self.recorder.now_ns();
-        let latest =
-            self.gaps.long(now_ns, self.recorder).pop().filter(|gap| !gap.lost_nodes.is_empty());
-        let resumed_ns = latest.map_or(0, |gap| gap.time_ns.end);
-        first_ns.is_none_or(|first_ns| now_ns < first_ns.max(resumed_ns) + PROGRESS_NS_MIN)
-            || self.gaps.open(self.recorder).is_some()
+        self.recorder.with_service(|service, now_ns| {
+            !progress::has_progress(self.policy, service, &service.count(*id), now_ns)
+        })
+    }
+
+    /// Notes until when nodes may still recover from the healed faults.
+    pub fn set_recovery(&mut self, until_ns: u64) {
+        self.recovering_until_ns = until_ns;
+        self.recorder.record(service::Event::RecoversUntil(until_ns));
     }
 
     /// Until when some fault may have kept a node with a leader from applying its decisions.
@@ -219,8 +269,10 @@ impl<'a> FaultLog<'a> {
     pub fn end_hold(&mut self, step: usize) {
         if self.active.get_mut(&step).is_some_and(|active| std::mem::take(&mut active.is_held)) {
             self.fault(step).held_until_ns = self.recorder.now_ns();
-            self.fault(step).open_gap_ns =
-                self.gaps.open(self.recorder).map_or(0, |gap| gap.length_ns());
+            let proof = self.policy.proof;
+            let lasting =
+                self.recorder.with_service(|service, now_ns| service.claimed_now(proof, now_ns));
+            self.fault(step).open_gap_ns = lasting.map_or(0, |outage| outage.length_ns());
         }
     }
 
@@ -248,26 +300,31 @@ impl<'a> FaultLog<'a> {
         let number = self.recorder.start_fault(kind, what, self.has_quorum(Some(&blocked)));
         let now_ns = self.recorder.with_fault(number, |record| record.started);
         injected.record.struck.get_or_insert_default().phases[0].from_ns = now_ns;
-        injected.write_due_ns = now_ns + self.policy.write_gap_max_ns();
-        let has_effect = kind.idle == Idle::Lossless;
-        if has_effect {
-            self.recorder.fault_took_effect(number, now_ns + POWER_LOSS_NS);
+        injected.write_due_ns = now_ns + self.policy.outage_max_ns();
+        if kind.idle == Idle::Lossless {
+            self.count_writes(number, now_ns + POWER_LOSS_NS);
         }
 
         let text = cuts::short_name(&injected, &self.policy.roles) + remark;
         self.started.insert(number, injected);
-        self.active
-            .insert(step, Active { number, blocked, has_effect, is_held: true, is_healing: false });
-        self.update_gaps(now_ns);
+        let active = Active {
+            number,
+            blocked,
+            is_written: planned.line.is_some(),
+            awaits_progress: planned.awaits_progress,
+            is_held: true,
+            is_healing: false,
+        };
+        self.active.insert(step, active);
+        self.update_claim();
         self.narrate(now_ns, text, had_majority);
     }
 
     fn confirm(&mut self, step: usize) {
-        self.active_mut(step).has_effect = true;
         let number = self.active[&step].number;
+        self.count_writes(number, self.recorder.now_ns());
         let fault = &self.started[&number].fault;
         self.recorder.note(&format!("took effect: {fault}"));
-        self.recorder.fault_took_effect(number, self.recorder.now_ns());
         if !self.policy.has_outside_faults {
             return;
         }
@@ -289,8 +346,9 @@ impl<'a> FaultLog<'a> {
         self.fault(step).ok_at_end = Some(self.recorder.totals().ok);
         let number = self.active.remove(&step).expect("it has started").number;
         self.recorder.fault_healed(number, affected, self.has_quorum(None));
+        self.stop_count(number);
         let now_ns = self.recorder.now_ns();
-        self.update_gaps(now_ns);
+        self.update_claim();
 
         let injected = &self.started[&number];
         if injected.has_missed {
@@ -299,9 +357,10 @@ impl<'a> FaultLog<'a> {
         if !injected.fault.is_mild() {
             // A sync or a packet that already waits keeps its delay.
             let waits_ns = injected.fault.latency_ms() * 1_000_000;
-            let until_ns = now_ns + waits_ns + self.policy.write_gap_max_ns();
-            self.gaps.recovering_until_ns = self.gaps.recovering_until_ns.max(until_ns);
+            let until_ns = now_ns + waits_ns + self.policy.outage_max_ns();
+            self.set_recovery(self.recovering_until_ns.max(until_ns));
         }
+        let injected = &self.started[&number];
         let remark = match (affected, injected.record.kind.idle) {
             (0, Idle::Lossless) => "; it has undone no write",
             (0, _) => "; the step had no effect",
@@ -337,11 +396,30 @@ impl<'a> FaultLog<'a> {
         narrator.add_step(time_ns, text + remark);
     }
 
-    fn update_gaps(&mut self, now_ns: u64) {
-        self.gaps.set_lost_nodes(self.claimed_loss(), now_ns, self.recorder);
+    /// Counts the writes that are invoked during a fault from this time on.
+    fn count_writes(&mut self, number: usize, from_ns: u64) {
+        self.stop_count(number);
+        let id = self
+            .recorder
+            .with_service(|service, _| service.start_count(Function::Writes, from_ns..u64::MAX));
+        self.counts.insert(number, id);
     }
 
-    /// The nodes that the active faults take away, if the system claims to accept writes during these faults.
+    fn stop_count(&self, number: usize) {
+        if let Some(id) = self.counts.get(&number) {
+            self.recorder.with_service(|service, _| service.stop_count(*id));
+        }
+    }
+
+    /// Call it after each change of the faults.
+    fn update_claim(&mut self) {
+        let lost_nodes = self.claimed_loss();
+        self.is_claimed = lost_nodes.is_some();
+        self.changed_ns = self.recorder.now_ns();
+        self.recorder.record(service::Event::ClaimChanged(lost_nodes));
+    }
+
+    /// The nodes that the active faults take away, if the system claims to serve during these faults.
     fn claimed_loss(&self) -> Option<Vec<u16>> {
         let Policy { roles, client_nodes, reaches_any_leader, .. } = self.policy;
         if self.active.values().all(|active| active.is_healing)

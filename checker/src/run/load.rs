@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
+use quorate_client::wire::NodeId;
+
 use super::alarms::Alarms;
 use super::context::RunContext;
 use super::final_crash::DiskWatch;
@@ -13,11 +15,13 @@ use super::pacing::Pacing;
 use crate::client::{Access, Client};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::load::{self, Background, ClientLoad, Shared};
-use crate::plan::is_pinned;
+use crate::load::{self, Background, ClientLoad, Dispatcher, ProbeControl, Reserved, Shared};
+use crate::plan::{Probes, is_pinned};
+use crate::service::Prober;
 use crate::stdio;
 use crate::verdict::coverage;
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord};
+use crate::workloads::Generator;
 
 /// Timeout of an operation: longer than some elections, but shorter than a fault, so that some
 /// client always continues.
@@ -62,8 +66,9 @@ pub(super) fn run(
     let disk_watch = &DiskWatch::start(context);
     let record = thread::scope(|scope| {
         let end_of_load = EndOnDrop(is_over);
+        let (dispatcher, probes) = prepare_probes(context).unzip();
         let clients = clients
-            .spawn(scope, context, &shared, &of_readers)
+            .spawn(scope, context, dispatcher, &shared, &of_readers)
             .map_err(Error::io("a client's thread"))?;
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
             let _end_of_load = EndOnDrop(is_over);
@@ -72,7 +77,7 @@ pub(super) fn run(
         });
         let monitor = monitor.map_err(Error::io("a thread"))?;
 
-        let mut pacing = Pacing::new(context, is_over);
+        let mut pacing = Pacing::new(context, is_over, shared.seen_values, probes);
         let injected = pacing.run();
         drop(end_of_load);
         if let Some(commands) = context.commands {
@@ -161,11 +166,17 @@ impl Clients {
         self,
         scope: &'scope Scope<'scope, '_>,
         context: &'scope RunContext<'_>,
+        mut dispatcher: Option<Dispatcher>,
         shared: &'scope Shared<'_>,
         of_readers: &'scope Shared<'_>,
     ) -> io::Result<Vec<ClientThread<'scope>>> {
         let RunContext { plan, policy, recorder, sizes, .. } = context;
         let mut threads = Vec::new();
+        if let Some(dispatcher) = dispatcher.take_if(|_| policy.probes == Probes::Reserved) {
+            let run = move || run_reserved_clients(context, dispatcher, shared);
+            threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
+        }
+
         for (number, client) in self.regular.into_iter().enumerate() {
             let starts = plan.original.starts.get(number).map_or(&[][..], Vec::as_slice);
             let mut generator =
@@ -178,7 +189,8 @@ impl Clients {
             let load = ClientLoad { number, generator, starts };
             let shared =
                 if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };
-            let run = move || load::run_client(load, client, shared);
+            let probes = dispatcher.take();
+            let run = move || load::run_client_with_probes(load, client, probes, shared);
             threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
         }
 
@@ -204,6 +216,53 @@ impl Clients {
         }
         Ok(threads)
     }
+}
+
+/// `None` if the run has no probes.
+fn prepare_probes(context: &RunContext<'_>) -> Option<(Dispatcher, ProbeControl)> {
+    let RunContext { plan, policy, recorder, .. } = context;
+    if policy.probes == Probes::None {
+        return None;
+    }
+    let timeout_ns = probe_timeout(context).as_nanos() as u64;
+    recorder.with_service(|service, _| service.set_probe_timeout(timeout_ns));
+    let prober = Prober::new(policy.measures_reads, policy.probed_places, timeout_ns);
+    let generator = Generator::of(
+        plan.workload,
+        plan.seed,
+        plan.background_client() as usize,
+        plan.keys,
+        false,
+    );
+    Some(Dispatcher::new(prober, generator))
+}
+
+fn probe_timeout(context: &RunContext<'_>) -> Duration {
+    context.nodes.system().operation_timeout(false).unwrap_or(TIMEOUT)
+}
+
+fn run_reserved_clients(
+    context: &RunContext<'_>,
+    dispatcher: Dispatcher,
+    shared: &Shared<'_>,
+) -> io::Result<()> {
+    let RunContext { plan, policy, .. } = context;
+    let connect = |position: usize, latency| {
+        let access = Access {
+            // They share the links of the background client.
+            client: plan.background_client(),
+            node: NodeId(policy.client_nodes[position % policy.client_nodes.len()]),
+            is_pinned: policy.pins_all_clients,
+            timeout: probe_timeout(context) + latency,
+        };
+        context.client(&access, plan.value_bytes.clone())
+    };
+    let reserved = Reserved {
+        connect: &connect,
+        can_roam: !policy.pins_all_clients,
+        connect_early: !policy.load.observed_lines.is_empty(),
+    };
+    dispatcher.run(&reserved, shared)
 }
 
 fn record_nemesis_error(context: &RunContext<'_>, error: io::Error) {

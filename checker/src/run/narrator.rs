@@ -1,4 +1,4 @@
-//! Describes the course of a run: its steps, the leaders, and the stalls of writes.
+//! Describes the course of a run: its steps, the leaders, and the outages.
 //! Each line has its time in the history. No verdict depends on these lines.
 
 use std::collections::BTreeMap;
@@ -8,14 +8,16 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
-use crate::load::{Recorder, WriteStall};
+use crate::load::Recorder;
 use crate::nodes::Ballot;
 use crate::output::folded_narration;
+use crate::service::{End, Function, Outage, Part, Service};
+use crate::verdict::observation::of_keys;
 
-/// A shorter stall gets lines only if it starts at a step. A busy machine has many.
-const LONG_STALL_NS: u64 = 400_000_000;
+/// A shorter outage gets lines only if it is one of all writes, and starts at a step. A busy machine has many.
+const LONG_OUTAGE_NS: u64 = 400_000_000;
 
-/// Lines are held back for this long, so that they can be sorted: a stall shows only after it has lasted.
+/// Lines are held back for this long, so that they can be sorted: an outage shows only after it has lasted.
 const DELAY_NS: u64 = 500_000_000;
 
 pub(super) struct Narrator {
@@ -33,10 +35,21 @@ struct State {
     lines: Vec<String>,
     /// For each group, all leaders so far with their ballots, the latest last.
     leaders: BTreeMap<u64, Vec<(NodeId, String)>>,
-    steps_ns: Vec<u64>,
-    /// Number of the stalls that have ended, and the start of the next one if that has its event.
-    stalls_ended: usize,
-    stalled_ns: Option<u64>,
+    /// The outages that had ended before this time have their lines.
+    advanced_ns: u64,
+    /// The time of the latest line that was handed out.
+    taken_ns: u64,
+    /// For each function, and for whether only some keys are out: the latest outage with a line.
+    outages: BTreeMap<(Function, bool), Narrated>,
+}
+
+struct Narrated {
+    part: Part,
+    /// The start in the list of outages, and that in the narration.
+    start_ns: u64,
+    dated_ns: u64,
+    /// `None` until the line of the end was added.
+    end_ns: Option<u64>,
 }
 
 struct Event {
@@ -49,9 +62,9 @@ struct Event {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Topic {
     Step,
-    WritesStop,
+    Stop,
     Leader(NodeId),
-    WritesReturn(Option<NodeId>),
+    Return(Option<NodeId>),
     Result,
 }
 
@@ -60,18 +73,12 @@ impl Narrator {
         Narrator { is_printed, has_groups, only_leader_serves, state: Mutex::default() }
     }
 
+    /// Adds a change of the faults, or another line of the schedule.
     pub fn add_step(&self, time_ns: u64, text: String) {
-        let mut state = lock(&self.state);
-        state.steps_ns.push(time_ns);
-        state.pending.push(Event { time_ns, topic: Topic::Step, text });
-    }
-
-    /// Adds a line of the schedule that changes no fault.
-    pub fn add_line(&self, time_ns: u64, text: String) {
         lock(&self.state).pending.push(Event { time_ns, topic: Topic::Step, text });
     }
 
-    /// Adds what such a line has measured.
+    /// Adds what a line has measured.
     pub fn add_result(&self, time_ns: u64, text: String) {
         lock(&self.state).pending.push(Event { time_ns, topic: Topic::Result, text });
     }
@@ -120,11 +127,11 @@ impl Narrator {
     }
 
     fn advance(&self, recorder: &Recorder, delay_ns: u64) -> Vec<String> {
-        let now_ns = recorder.now_ns();
         let mut state = lock(&self.state);
-        for stall in recorder.write_stalls(state.stalls_ended, now_ns) {
-            state.add_stall(stall, now_ns);
-        }
+        let now_ns = recorder.with_service(|service, now_ns| {
+            state.add_outages(service, now_ns);
+            now_ns
+        });
         if self.only_leader_serves && !self.has_groups {
             state.date_leaders_by_their_writes();
         }
@@ -138,27 +145,60 @@ impl Narrator {
 }
 
 impl State {
-    fn add_stall(&mut self, stall: WriteStall, now_ns: u64) {
-        if self.stalled_ns.is_none() {
-            let step_ns = stall.caused_ns(&self.steps_ns);
-            if step_ns.is_some()
-                || stall.until_ns.unwrap_or(now_ns) >= stall.since_ns + LONG_STALL_NS
-            {
-                let time_ns = step_ns.unwrap_or(stall.since_ns).max(stall.written_ns + 1);
-                self.stalled_ns = Some(time_ns);
-                self.pending.push(Event {
-                    time_ns,
-                    topic: Topic::WritesStop,
-                    text: String::from("writes stop"),
-                });
+    fn add_outages(&mut self, service: &Service, now_ns: u64) {
+        let mut outages =
+            service.of_functions(std::mem::replace(&mut self.advanced_ns, now_ns), now_ns);
+        outages.sort_by_key(|outage| outage.time_ns.start);
+        for outage in outages {
+            self.add_outage(&outage, service, now_ns);
+        }
+    }
+
+    fn add_outage(&mut self, outage: &Outage, service: &Service, now_ns: u64) {
+        let Some(function) = outage.part.function() else { return };
+        let class = (function, outage.part.key().is_some());
+        let start_ns = outage.time_ns.start;
+        let is_all_writes = outage.part == Part::AllKeys(Function::Writes);
+
+        // Of keys that are out together, the first stands for all.
+        let latest = self.outages.get(&class);
+        let is_latest =
+            latest.is_some_and(|latest| latest.part == outage.part && latest.start_ns >= start_ns);
+        let follows_latest =
+            latest.is_none_or(|latest| latest.end_ns.is_some_and(|end_ns| end_ns <= start_ns));
+        if !is_latest {
+            if !follows_latest || !is_worth_lines(outage, service, now_ns) {
+                return;
             }
+            let listed = service.listed(outage, now_ns);
+            let dated_ns = listed.time_ns.start;
+            self.outages
+                .insert(class, Narrated { part: outage.part, start_ns, dated_ns, end_ns: None });
+            // Later probes may find further keys.
+            let keys = if listed.keys.is_some() { " of some keys" } else { "" };
+            let time_ns = if is_all_writes { dated_ns } else { dated_ns.max(self.taken_ns) };
+            self.pending.push(Event {
+                time_ns,
+                topic: Topic::Stop,
+                text: format!("{function}{keys} stop"),
+            });
         }
 
-        let Some(time_ns) = stall.until_ns else { return };
-        self.stalls_ended += 1;
-        if let Some(stalled_ns) = self.stalled_ns.take() {
-            let text = format!("writes return after {:.2} s", seconds(time_ns - stalled_ns));
-            self.pending.push(Event { time_ns, topic: Topic::WritesReturn(stall.ended_by), text });
+        let Some(latest) = self.outages.get_mut(&class).filter(|latest| latest.end_ns.is_none())
+        else {
+            return;
+        };
+        let time_ns = outage.time_ns.end;
+        if outage.end != End::Lasts {
+            latest.end_ns = Some(time_ns);
+        }
+        if let End::Served(node) = outage.end {
+            let keys = of_keys(service.listed(outage, now_ns).keys.as_deref());
+            let text = format!(
+                "{function}{keys} return after {:.2} s",
+                seconds(time_ns - latest.dated_ns)
+            );
+            self.pending.push(Event { time_ns, topic: Topic::Return(node.map(NodeId)), text });
         }
     }
 
@@ -170,7 +210,7 @@ impl State {
                 && let Some(earlier) = self.pending[..at]
                     .iter()
                     .rfind(|event| !matches!(event.topic, Topic::Step | Topic::Result))
-                && earlier.topic == Topic::WritesReturn(Some(node))
+                && earlier.topic == Topic::Return(Some(node))
                 && self.pending[at].time_ns < earlier.time_ns + DELAY_NS
             {
                 self.pending[at].time_ns = earlier.time_ns;
@@ -183,6 +223,7 @@ impl State {
         let count = self.pending.partition_point(|event| event.time_ns <= time_ns);
         let mut lines = Vec::new();
         for event in self.pending.drain(..count) {
+            self.taken_ns = self.taken_ns.max(event.time_ns);
             let indent = if event.topic == Topic::Step { "" } else { "  " };
             lines.push(format!(
                 "{:6.2} s  {indent}{}",
@@ -195,6 +236,18 @@ impl State {
     }
 }
 
+fn is_worth_lines(outage: &Outage, service: &Service, now_ns: u64) -> bool {
+    if outage.part == Part::AllKeys(Function::Writes) {
+        return service.cause_ns(outage).is_some() || outage.length_ns() >= LONG_OUTAGE_NS;
+    }
+    let is_long = if outage.part.key().is_some() {
+        service.stands_out(outage, now_ns)
+    } else {
+        outage.known_ns() >= LONG_OUTAGE_NS
+    };
+    is_long && !service.stops_with_writes(outage, now_ns)
+}
+
 fn seconds(time_ns: u64) -> f64 {
     time_ns as f64 / 1e9
 }
@@ -202,8 +255,7 @@ fn seconds(time_ns: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const MS: u64 = 1_000_000;
+    use crate::run::progress::tests::table::{MS, service_of};
 
     #[test]
     fn causes_come_before_their_effects_and_no_line_repeats() {
@@ -215,21 +267,10 @@ mod tests {
         narrator.add_leader(2_000 * MS, NodeId(1), 0, "b1");
 
         let mut state = lock(&narrator.state);
-        let stall = WriteStall {
-            written_ns: 980 * MS,
-            since_ns: 990 * MS,
-            ended_by: Some(NodeId(2)),
-            ..WriteStall::default()
-        };
-        state.add_stall(stall, 1_100 * MS);
-        state.add_stall(WriteStall { until_ns: Some(1_200 * MS), ..stall }, 1_200 * MS);
-        let noise = WriteStall {
-            written_ns: 1_500 * MS,
-            since_ns: 1_500 * MS,
-            until_ns: Some(1_600 * MS),
-            ..stall
-        };
-        state.add_stall(noise, 2_000 * MS);
+        let service =
+            service_of("970-980 write ok; 1000 fault; 990-1200 write n2 ok; 1500-1600 write ok");
+        state.add_outages(&service, 2_000 * MS);
+        state.add_outages(&service, 2_100 * MS);
         state.date_leaders_by_their_writes();
         let expected = [
             "  0.00 s    n1 leads, with ballot b1",
@@ -240,5 +281,30 @@ mod tests {
             "  2.00 s    n1 still claims to lead, with its old ballot b1",
         ];
         assert_eq!(state.take_until(u64::MAX), expected);
+    }
+
+    #[test]
+    fn reads_and_single_keys_get_lines_unless_all_writes_are_out_too() {
+        for (outage, expected) in [
+            (
+                "1000-1001 probe read k1 fail; 1002-3000 probe read k1 ok; 1100-2000 probe read k0 ok",
+                &[
+                    "reads stop",
+                    "reads of some keys stop",
+                    "reads return after 1.00 s",
+                    "reads of k1 return after 2.00 s",
+                ][..],
+            ),
+            (
+                "1000-3000 probe read k1 ok; 1000-3000 probe write k1 ok",
+                &["writes stop", "writes return after 2.00 s"],
+            ),
+        ] {
+            let mut state = State::default();
+            let service = service_of(&format!("0-1 read k1 ok; 0-1 write k1 ok; {outage}"));
+            state.add_outages(&service, 4_000 * MS);
+            let lines = state.take_until(u64::MAX);
+            assert_eq!(Vec::from_iter(lines.iter().map(|line| &line[12..])), expected);
+        }
     }
 }

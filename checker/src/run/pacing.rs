@@ -3,24 +3,28 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 
 use super::audit::Auditor;
-use super::conditions::{self, PendingLine};
 use super::context::RunContext;
+use super::faults::FaultLog;
 use super::recovery::{POLL_INTERVAL, Recovery};
+use super::schedule_lines::ScheduleLines;
+use super::{progress, starvation};
 use crate::faults::{
     self, Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle, Run,
     RunClock, Schedule, Step, Wait,
 };
-use crate::load::Tally;
+use crate::load::{ProbeControl, Tally};
 use crate::plan::Claim;
+use crate::service::Demand;
 use crate::verdict::coverage::{self, Remedy};
-use crate::verdict::observation::Observation;
 use crate::verdict::record::{Fact, LoadRecord, Waits};
+use crate::workloads::SeenValues;
 
 /// How long the first fault waits for a successful write.
 const FIRST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,13 +56,21 @@ pub(super) struct Pacing<'a> {
     /// The waits of triggers so far, by their event.
     waits: BTreeMap<String, Waits>,
     has_left_sweep: bool,
-    pending: Option<PendingLine<'a>>,
-    observations: Vec<Observation>,
+    lines: ScheduleLines<'a>,
+    probes: Option<ProbeControl>,
+    /// The latest arguments of [`ProbeControl::demand`].
+    demand: Option<Demand>,
+    stopped_nodes: Vec<u16>,
     idle_heals: Vec<(u32, u16)>,
 }
 
 impl<'a> Pacing<'a> {
-    pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Pacing<'a> {
+    pub fn new(
+        context: &'a RunContext<'a>,
+        is_over: &'a AtomicBool,
+        seen_values: &'a SeenValues,
+        probes: Option<ProbeControl>,
+    ) -> Pacing<'a> {
         Pacing {
             context,
             started: Instant::now(),
@@ -67,8 +79,10 @@ impl<'a> Pacing<'a> {
             steps: Vec::new(),
             waits: BTreeMap::new(),
             has_left_sweep: false,
-            pending: None,
-            observations: Vec::new(),
+            lines: ScheduleLines::new(context, seen_values),
+            probes,
+            demand: None,
+            stopped_nodes: Vec::new(),
             idle_heals: Vec::new(),
         }
     }
@@ -76,6 +90,12 @@ impl<'a> Pacing<'a> {
     /// Executes the schedule, waits for the time limit, and extends the load. Call it in the main
     /// thread, because restarted nodes end with the thread that starts them.
     pub fn run(&mut self) -> io::Result<()> {
+        let result = self.run_faults();
+        self.probes = None;
+        result
+    }
+
+    fn run_faults(&mut self) -> io::Result<()> {
         let RunContext { plan, policy, recorder, .. } = self.context;
         if policy.awaits_first_write {
             let has_written = || recorder.keys_without_write(plan.keys).len() < plan.keys;
@@ -87,11 +107,11 @@ impl<'a> Pacing<'a> {
             if plan.search.as_ref().is_some_and(|search| search.awaits_writers) {
                 self.recovery.await_writers();
             }
-            self.recovery.probe_unused_nodes();
+            self.recovery.read_unused_nodes();
         }
 
         let is_complete = self.execute(&plan.schedule, &plan.actions())? || self.has_left_sweep;
-        conditions::record_if_starved(self.context, &self.observations);
+        self.lines.record_if_starved();
         let has_reached_limit =
             is_complete && self.wait_until(self.now_ms() + self.end_ms() - plan.time_limit_ms);
         if has_reached_limit && policy.pace.may_extend {
@@ -105,18 +125,28 @@ impl<'a> Pacing<'a> {
             self.recovery.await_end_of_outages();
             self.audit();
         }
+        if let Some((_, outage)) = coverage::too_long_outage(policy, &self.load_record())
+            && let Some(fact) = starvation::find(self.context, None)
+        {
+            self.context.facts.add_at(outage.time_ns.start, fact);
+        }
         self.recovery.result()
     }
 
     /// The record of the load so far.
     pub fn load_record(&self) -> LoadRecord {
-        let RunContext { plan, proxy, recorder, sizes, .. } = self.context;
+        let RunContext { plan, policy, proxy, recorder, sizes, .. } = self.context;
         let faults = self.recovery.faults.borrow();
-        let now_ns = recorder.now_ns();
-        let decided = self.pending.as_ref().and_then(|pending| pending.result.as_ref());
+        let availability = recorder.availability();
+        let measured = recorder.with_service(|service, now_ns| LoadRecord {
+            availability: availability.with_outages(service, now_ns),
+            outages: service.list(now_ns),
+            claimed_outages: service.claimed(policy.proof, 0, now_ns),
+            longest_gap_ns: service.longest_write_gap(now_ns),
+            ..LoadRecord::default()
+        });
         LoadRecord {
             ok: recorder.totals().ok,
-            availability: recorder.availability(),
             unwritten_keys: recorder.keys_to_write(plan.keys),
             are_links_unused: proxy.counters().values().all(|counts| counts.received == 0),
             are_disks_unused: super::disks::are_unused(self.context),
@@ -126,10 +156,9 @@ impl<'a> Pacing<'a> {
             message_events: proxy.collected_events(),
             late_messages: proxy.drawn_late_counts(),
             steps: faults.steps.clone(),
-            observations: self.observations.iter().chain(decided).cloned().collect(),
+            observations: self.lines.results().to_vec(),
             idle_heals: self.idle_heals.clone(),
-            write_gaps: faults.gaps.long(now_ns, recorder),
-            longest_gap_ns: faults.gaps.longest_ns(now_ns, recorder),
+            ..measured
         }
     }
 
@@ -249,9 +278,30 @@ impl<'a> Pacing<'a> {
         faults::execute(schedule, actions, &mut nodes, proxy, self)
     }
 
+    /// Records a change of the faults. The lines that have held are checked again before it.
+    fn change_faults(&mut self, change: impl FnOnce(&mut FaultLog<'_>)) {
+        self.lines.end_watches(self.recovery.faults.get_mut().active());
+        change(self.recovery.faults.get_mut());
+        self.update_demand();
+    }
+
+    fn update_demand(&mut self) {
+        let Some(probes) = &self.probes else { return };
+        let RunContext { policy, recorder, .. } = self.context;
+        let faults = self.recovery.faults.get_mut().active();
+        let demand =
+            progress::demand(policy, faults, self.lines.demand(), self.demand, recorder.now_ns());
+        let stopped = self.recovery.faults.get_mut().stopped_nodes();
+        if (demand, &stopped) != (self.demand, &self.stopped_nodes) {
+            probes.demand(demand, stopped.clone());
+        }
+        self.demand = demand;
+        self.stopped_nodes = stopped;
+    }
+
     /// Waits until a load without faults no longer helps. Returns `false` if that takes too long.
     fn await_operations(&self) -> bool {
-        let timeout = self.context.policy.recovery_timeout;
+        let timeout = self.context.policy.pace.coverage_timeout;
         self.recovery.wait_for(timeout, POLL_INTERVAL, || self.next_remedy() != Some(Remedy::Wait))
     }
 }
@@ -269,39 +319,48 @@ impl RunClock for Pacing<'_> {
 impl Run for Pacing<'_> {
     fn record(&mut self, event: Event, effect: Effect) {
         // Frozen nodes do not recover when the nemesis heals its faults.
-        if !(self.context.nodes.is_frozen() && matches!(event.kind, EventKind::Healed { .. })) {
-            self.recovery.faults.get_mut().has_lasting_damage = self.recovery.has_lasting_damage();
-            let step = &self.steps[event.step];
-            self.recovery.faults.get_mut().record(event, step, effect);
+        if self.context.nodes.is_frozen() && matches!(event.kind, EventKind::Healed { .. }) {
+            return;
+        }
+        self.recovery.faults.get_mut().has_lasting_damage = self.recovery.has_lasting_damage();
+        let step = self.steps[event.step].clone();
+        if matches!(event.kind, EventKind::Started { .. }) {
+            self.lines.note_leader();
+        }
+        if matches!(event.kind, EventKind::Started { .. } | EventKind::Healed { .. }) {
+            self.change_faults(|faults| faults.record(event, &step, effect));
+        } else {
+            self.recovery.faults.get_mut().record(event, &step, effect);
+            self.update_demand();
         }
     }
 
     fn record_effect(&mut self, step: usize, effect: Effect) {
         self.recovery.faults.get_mut().change(step, effect);
+        self.update_demand();
     }
 
     fn record_release(&mut self, step: usize) {
-        self.recovery.faults.get_mut().release(step);
+        self.change_faults(|faults| faults.release(step));
     }
 
     fn record_freed(&mut self, step: usize, nodes: &[u16]) {
-        self.recovery.faults.get_mut().free(step, nodes);
+        self.change_faults(|faults| faults.free(step, nodes));
     }
 
     fn record_idle_heal(&mut self, line: u32, node: u16) {
         let text = format!("heal n{node}; no fault holds it, so the step has no effect");
-        self.context.narrator.add_line(self.context.recorder.now_ns(), text);
+        self.context.narrator.add_step(self.context.recorder.now_ns(), text);
         self.idle_heals.push((line, node));
     }
 
-    fn observe(&mut self, line: u32, condition: Condition, since_ms: u64) -> bool {
-        let since =
-            self.started + Duration::from_millis(since_ms) - self.context.recorder.started();
-        let start = || PendingLine::start(self.context, line, condition, since.as_nanos() as u64);
-        let is_over = self.pending.get_or_insert_with(start).poll();
-        if is_over {
-            self.observations.extend(self.pending.take().and_then(|pending| pending.result));
-        }
+    fn observe(&mut self, line: u32, condition: Condition, start_ms: Range<u64>) -> bool {
+        let origin = self.started - self.context.recorder.started();
+        let in_history = |time_ms| (origin + Duration::from_millis(time_ms)).as_nanos() as u64;
+        let start_ns = in_history(start_ms.start)..in_history(start_ms.end);
+        let is_over =
+            self.lines.observe(line, condition, start_ns, self.recovery.faults.get_mut().active());
+        self.update_demand();
         is_over
     }
 

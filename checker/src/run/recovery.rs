@@ -1,5 +1,7 @@
 //! The waits of the main thread during the load. While it waits, it supervises the nodes, and records
 //! outages that no active fault excuses. A later fault could cure these, and so hide them.
+//!
+//! [`Recovery::sleep_until`] is the one loop that sleeps. The conditions on the service are in [`progress`].
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
@@ -13,12 +15,14 @@ use super::context::RunContext;
 use super::convergence;
 use super::faults::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
+use super::progress::{self, Deadlines, Next};
 use super::settling;
-use crate::load::{self, Outage, StaleWatches};
+use crate::load::{self, StaleWatches};
 use crate::nodes::{self, Health};
+use crate::service::{Event, Function, Outage, Part};
 use crate::verdict::coverage::absent_function;
 use crate::verdict::record::Fact;
-use crate::workloads::{Origin, Values};
+use crate::workloads::Values;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -29,16 +33,17 @@ const SUPERVISION: Duration = Duration::from_secs(1);
 /// The time that a node gets to serve after a failure of its disk, in addition to the failover.
 const DISK_GRACE: Duration = Duration::from_secs(2);
 
-const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval at which a node with an outage is read.
+const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Much longer than the timeouts of the load, so that a slow node does not count as a silent one.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The timeout of a probe before the first fault, which a silent backup delays by this much.
-const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The timeout of a read before the first fault, which a silent backup delays by this much.
+const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Fewer failures do not show an outage, and fewer successes do not show that writes work.
-const OPERATIONS_MIN: u64 = 3;
+/// Fewer successes do not show that writes work.
+const WRITES_MIN: u64 = 3;
 
 /// If the data of a run would need a limited link for longer than this, a stall says nothing about the system.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60);
@@ -57,13 +62,6 @@ pub(super) struct Recovery<'a> {
     /// All nodes have shown the writes until this time.
     converged_ns: Cell<u64>,
     pub faults: RefCell<FaultLog<'a>>,
-}
-
-/// A part of the system that must work while no fault is active.
-#[derive(Clone, Copy)]
-enum Part {
-    Node(NodeId),
-    Writes,
 }
 
 impl<'a> Recovery<'a> {
@@ -109,6 +107,16 @@ impl<'a> Recovery<'a> {
         }
     }
 
+    /// Calls `poll` at each `interval` until it is done. Returns `false` if the load ends first.
+    fn wait(&self, interval: Duration, mut poll: impl FnMut() -> Next) -> bool {
+        while poll() == Next::Wait {
+            if !self.sleep_until(Instant::now() + interval) {
+                return false;
+            }
+        }
+        true
+    }
+
     /// Checks a condition at each `interval`. Returns whether it held within `timeout` and the load.
     pub fn wait_for(
         &self,
@@ -117,34 +125,34 @@ impl<'a> Recovery<'a> {
         mut holds: impl FnMut() -> bool,
     ) -> bool {
         let deadline = Instant::now() + timeout;
-        while !holds() {
-            if Instant::now() >= deadline || !self.sleep_until(Instant::now() + interval) {
-                return false;
-            }
-        }
-        !self.is_over()
+        let mut has_held = false;
+        self.wait(interval, || {
+            has_held = holds();
+            if has_held || Instant::now() >= deadline { Next::Done } else { Next::Wait }
+        });
+        has_held && !self.is_over()
     }
 
     /// Waits until the load has shown whether several nodes accept writes. Only then must each accept the final ones.
     pub fn await_writers(&self) {
         const TIMEOUT: Duration = Duration::from_secs(2);
-        let writes_max = OPERATIONS_MIN * u64::from(self.context.plan.nodes);
+        let writes_max = WRITES_MIN * u64::from(self.context.plan.nodes);
         self.wait_for(TIMEOUT, POLL_INTERVAL, || {
             let seen = self.context.recorder.availability();
             seen.had_several_writers || seen.had_refused_write || seen.writes.served >= writes_max
         });
     }
 
-    /// Probes the nodes that the load has not reached yet. Only its behaviour before the first fault
+    /// Reads at the nodes that the load has not reached yet. Only its behaviour before the first fault
     /// distinguishes a backup from a node that a fault has silenced.
-    pub fn probe_unused_nodes(&self) {
+    pub fn read_unused_nodes(&self) {
         let RunContext { policy, recorder, .. } = self.context;
         for &node in &policy.client_nodes {
             let availability = recorder.availability();
             let is_unused = !availability.nodes.contains_key(&node);
             if is_unused
                 && policy.must_serve(node, &availability)
-                && !self.probe(NodeId(node), FIRST_PROBE_TIMEOUT)
+                && !self.answers(NodeId(node), FIRST_READ_TIMEOUT)
             {
                 recorder.fail_before_faults(NodeId(node));
             }
@@ -191,7 +199,7 @@ impl<'a> Recovery<'a> {
         let pause = |time| self.sleep_until(Instant::now() + time);
         settling::await_stable_nodes(self.context, &pause);
         self.await_service();
-        self.faults.borrow_mut().gaps.recovering_until_ns = 0;
+        self.faults.borrow_mut().set_recovery(0);
         settling::await_late_elements(self.context, &pause);
         if self.context.policy.awaits_convergence && !self.context.policy.has_outside_faults {
             let since_ns = self.converged_ns.replace(self.context.recorder.now_ns());
@@ -201,28 +209,26 @@ impl<'a> Recovery<'a> {
 
     fn await_service(&self) {
         let started_ns = self.context.recorder.now_ns();
-        let mut probed = Instant::now();
-        loop {
+        let mut read = Instant::now();
+        self.wait(POLL_INTERVAL, || {
             let mut outages = self.outages();
-            outages.retain(|(_, outage)| outage.since_ns <= started_ns);
+            outages.retain(|(outage, _)| outage.time_ns.start <= started_ns);
             if outages.is_empty() {
-                return;
+                return Next::Done;
             }
 
             // The clients of the load may have left a node, so they would not see it recover.
-            let is_late = self.is_overdue(started_ns);
-            if is_late || probed.elapsed() >= PROBE_INTERVAL {
-                outages.retain(|(part, outage)| self.is_confirmed(*part, outage));
-                probed = Instant::now();
+            let is_late = self.deadlines().is_overdue(started_ns);
+            if is_late || read.elapsed() >= READ_INTERVAL {
+                outages.retain(|(outage, is_shown)| self.is_confirmed(outage.part, *is_shown));
+                read = Instant::now();
             }
             if is_late {
-                let Some((part, outage)) = outages.into_iter().next() else { return };
-                self.report(part, outage.since_ns, outage.last_error);
+                let Some((outage, _)) = outages.into_iter().next() else { return Next::Done };
+                self.report(outage.part, outage.time_ns.start, outage.last_error);
             }
-            if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
-                return;
-            }
-        }
+            Next::Wait
+        });
     }
 
     /// Waits until writes succeed during the fault of a step. If they keep failing, the supervision ends the load.
@@ -251,65 +257,65 @@ impl<'a> Recovery<'a> {
         // Reads that return many large values could fill the links, and their sizes are not counted.
         let has_large_reads =
             plan.value_bytes.is_some() && plan.workload.values == Values::Collected;
-        let works = recorder.availability().writes.served >= OPERATIONS_MIN;
+        let works = recorder.availability().writes.served >= WRITES_MIN;
         if !works || has_large_reads || !policy.reaches_any_leader || policy.has_fixed_length {
             return;
         }
 
         let started_ns = recorder.now_ns();
         let mut note_at = Some(Instant::now() + LIMIT_NOTE_DELAY);
-        while self.sleep_until(Instant::now() + POLL_INTERVAL) {
-            let writes = recorder.availability().writes;
+        self.wait(POLL_INTERVAL, || {
             let moved_bytes = self.moved_bytes();
             let transfer_time = bottleneck.time_for(COPIES_PER_LINK_MAX * moved_bytes);
-
-            if writes.served_ns > Some(started_ns)
+            if recorder.availability().writes.served_ns > Some(started_ns)
                 || transfer_time > TRANSFER_TIME_MAX
                 || self.has_lasting_damage()
             {
-                return;
+                return Next::Done;
             }
 
             if note_at.take_if(|note_at| *note_at <= Instant::now()).is_some() {
                 recorder.note("the links stay limited until a write succeeds");
             }
-            let due_ns = started_ns + transfer_time.as_nanos() as u64;
-            if due_ns <= recorder.now_ns() && self.is_overdue(due_ns) {
-                if let Some(Outage { since_ns, last_error: error, .. }) = writes.outage
-                    && !nodes.is_frozen()
-                {
-                    let waited_ns = recorder.now_ns() - started_ns;
-                    let fact = Fact::LinksCongested {
-                        since_ns,
-                        waited_ns,
-                        bottleneck,
-                        moved_bytes,
-                        error,
-                    };
-                    self.context.add_failure(fact);
-                }
-                return;
+            if !self.deadlines().is_overdue(started_ns + transfer_time.as_nanos() as u64) {
+                return Next::Wait;
             }
-        }
+            if let Some(outage) = self.failing(Part::AllKeys(Function::Writes))
+                && !nodes.is_frozen()
+            {
+                self.context.add_failure(Fact::LinksCongested {
+                    since_ns: outage.time_ns.start,
+                    waited_ns: recorder.now_ns() - started_ns,
+                    bottleneck,
+                    moved_bytes,
+                    error: outage.last_error,
+                });
+            }
+            Next::Done
+        });
     }
 
     fn await_readiness(&self) {
         let RunContext { nodes, recorder, .. } = self.context;
         let started_ns = recorder.now_ns();
         for id in nodes.ids() {
-            while let Some(error) = nodes.why_not_ready(id) {
-                if self.is_overdue(started_ns) {
-                    let service = recorder.availability().nodes.remove(&id.0).unwrap_or_default();
-                    if service.served_ns > Some(started_ns) {
+            let continues = self.wait(POLL_INTERVAL, || {
+                let Some(error) = nodes.why_not_ready(id) else { return Next::Done };
+                if self.deadlines().is_overdue(started_ns) {
+                    let usage = recorder.availability().nodes.remove(&id.0).unwrap_or_default();
+                    if usage.served_ns > Some(started_ns) {
                         self.trusts_readiness.set(false);
-                        return;
+                        return Next::Done;
                     }
-                    let since_ns = service.outage.map_or(started_ns, |outage| outage.since_ns);
-                    self.report(Part::Node(id), since_ns, error);
+                    let part = Part::Node(id.0);
+                    let since_ns =
+                        self.failing(part).map_or(started_ns, |outage| outage.time_ns.start);
+                    self.report(part, since_ns, error);
                 }
-                if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
-                    return;
-                }
+                Next::Wait
+            });
+            if !continues || !self.trusts_readiness.get() {
+                return;
             }
         }
     }
@@ -318,7 +324,7 @@ impl<'a> Recovery<'a> {
         let RunContext { policy, recorder, facts, .. } = self.context;
         let before = recorder.totals().ok;
         let absent = || absent_function(policy, &before, &recorder.totals().ok);
-        self.wait_for(policy.recovery_timeout, POLL_INTERVAL, || absent().is_none());
+        self.wait_for(policy.pace.coverage_timeout, POLL_INTERVAL, || absent().is_none());
         if self.is_over() {
             return false;
         }
@@ -334,7 +340,7 @@ impl<'a> Recovery<'a> {
         for StaleWatches { node, count, first_ns, last_ns } in recorder.stale_watches() {
             // A node first waits for a new leader, and then for a few more election timeouts.
             let has_lasted =
-                |since_ns| last_ns.saturating_sub(since_ns) > 2 * policy.write_gap_max_ns();
+                |since_ns| last_ns.saturating_sub(since_ns) > 2 * policy.outage_max_ns();
             if count >= WATCHES_MIN
                 && has_lasted(first_ns)
                 && has_lasted(self.faults.borrow().may_lag_until_ns())
@@ -367,27 +373,30 @@ impl<'a> Recovery<'a> {
             return;
         }
         self.check_watches();
-        if let Some(gap) = self.faults.borrow().gaps.open(recorder)
-            && Duration::from_nanos(gap.proven_ns) >= policy.recovery_timeout
-            && self.is_overdue(gap.time_ns.start)
+        let deadlines = self.deadlines();
+        if let Some(outage) = recorder
+            .with_service(|service, _| progress::stalled_progress(policy, service, deadlines))
             && !self.is_over()
             && !nodes.is_frozen()
         {
-            let outage = recorder.availability().writes.outage;
-            let error = outage
-                .map(|outage| outage.last_error)
-                .or(recorder.last_error())
-                .unwrap_or_default();
-            self.context.add_failure(Fact::ProgressStalled { gap, error });
+            let key = outage.keys.iter().flatten().next();
+            let part =
+                key.map_or(Part::AllKeys(outage.function), |key| Part::Key(outage.function, *key));
+            let error =
+                self.failing(part).map(|failing| failing.last_error).or(recorder.last_error());
+            self.context
+                .add_failure(Fact::ProgressStalled { outage, error: error.unwrap_or_default() });
         }
         let (_, Some(calm_since)) = recorder.latest() else { return };
         let calm_ns = (calm_since - recorder.started()).as_nanos() as u64;
-        if self.is_over() || !self.is_overdue(calm_ns) {
+        if self.is_over() || !deadlines.is_overdue(calm_ns) {
             return;
         }
-        for (part, outage) in self.outages() {
-            if self.is_overdue(outage.since_ns) && self.is_confirmed(part, &outage) {
-                return self.report(part, outage.since_ns, outage.last_error);
+        for (outage, is_shown) in self.outages() {
+            if deadlines.is_overdue(outage.time_ns.start)
+                && self.is_confirmed(outage.part, is_shown)
+            {
+                return self.report(outage.part, outage.time_ns.start, outage.last_error);
             }
         }
     }
@@ -395,8 +404,8 @@ impl<'a> Recovery<'a> {
     fn health(&self) -> Health {
         let RunContext { policy, recorder, .. } = self.context;
         let (written, calm_since) = recorder.latest();
-        let served = recorder.availability().nodes.into_iter().filter_map(|(node, service)| {
-            Some((NodeId(node), recorder.started() + Duration::from_nanos(service.served_ns?)))
+        let served = recorder.availability().nodes.into_iter().filter_map(|(node, usage)| {
+            Some((NodeId(node), recorder.started() + Duration::from_nanos(usage.served_ns?)))
         });
         Health {
             calm_since,
@@ -407,62 +416,54 @@ impl<'a> Recovery<'a> {
         }
     }
 
-    /// The parts that should work, but whose latest operation has failed.
-    fn outages(&self) -> Vec<(Part, Outage)> {
+    /// See [`progress::failing_parts`].
+    fn outages(&self) -> Vec<(Outage, bool)> {
         let RunContext { policy, nodes, recorder, .. } = self.context;
         let availability = recorder.availability();
-        let mut outages = Vec::new();
-        for (&node, service) in &availability.nodes {
-            if let Some(outage) = &service.outage
-                && policy.must_serve(node, &availability)
-                && nodes.changing() != Some(NodeId(node))
-            {
-                outages.push((Part::Node(NodeId(node)), outage.clone()));
-            }
-        }
-        if let Some(outage) = availability.writes.outage
-            && availability.writes.served >= OPERATIONS_MIN
-            && policy.reaches_any_leader
-        {
-            outages.push((Part::Writes, outage));
-        }
-        outages
+        let changing = nodes.changing().map(|id| id.0);
+        recorder.with_service(|service, now_ns| {
+            progress::failing_parts(policy, &availability, changing, service, now_ns)
+        })
     }
 
-    /// Whether the recovery timeout has passed since `since_ns`, and since the supervisor last
-    /// restarted a node.
-    fn is_overdue(&self, since_ns: u64) -> bool {
+    fn failing(&self, part: Part) -> Option<Outage> {
+        self.context.recorder.with_service(|service, now_ns| service.failing(part, now_ns))
+    }
+
+    fn deadlines(&self) -> Deadlines {
         let RunContext { policy, recorder, facts, .. } = self.context;
         let restarted_ns = facts.latest_ns(|fact| {
             matches!(fact, Fact::NodeExited { .. } | Fact::NodeUnresponsive { .. })
         });
-        let waited_ns = recorder.now_ns() - since_ns.max(restarted_ns.unwrap_or(0));
-        Duration::from_nanos(waited_ns) >= policy.recovery_timeout
+        Deadlines {
+            timeout_ns: policy.recovery_ns(),
+            restarted_ns: restarted_ns.unwrap_or(0),
+            now_ns: recorder.now_ns(),
+        }
     }
 
-    /// Whether an outage still lasts. Ends that of a node which answers a probe.
-    fn is_confirmed(&self, part: Part, outage: &Outage) -> bool {
+    /// Whether the outage of a part still lasts. Ends that of a node which answers a read. `is_shown`: whether the
+    /// load alone shows the outage.
+    fn is_confirmed(&self, part: Part, is_shown: bool) -> bool {
         match part {
-            Part::Node(id) if !self.context.policy.pins_all_clients => {
-                let serves = self.probe(id, PROBE_TIMEOUT);
+            Part::Node(node) if !self.context.policy.pins_all_clients => {
+                let serves = self.answers(NodeId(node), READ_TIMEOUT);
                 if serves {
-                    self.context.recorder.end_outage(id);
+                    self.context.recorder.record(Event::NodeServed(node));
                 }
                 !serves
             }
-            Part::Node(_) | Part::Writes => outage.calm_failures >= OPERATIONS_MIN,
+            _ => is_shown,
         }
     }
 
     /// Whether a node answers a read of a key of the load. The read is not recorded.
-    fn probe(&self, id: NodeId, timeout: Duration) -> bool {
-        let read = self.context.plan.workload.final_read.map(|read| read(0));
-        // The final read of a queue would empty it.
-        let Some(read) = read.filter(|read| read.function.origin != Origin::Final) else {
+    fn answers(&self, id: NodeId, timeout: Duration) -> bool {
+        let Some(read) = self.context.plan.workload.plain_read() else {
             return self.context.nodes.is_ready(id);
         };
         match self.context.extra_client(id, true, timeout) {
-            Ok(mut client) => client.perform(0, &read).is_ok(),
+            Ok(mut client) => client.perform(0, &read(0)).is_ok(),
             Err(_) => self.context.nodes.is_ready(id),
         }
     }
@@ -477,21 +478,18 @@ impl<'a> Recovery<'a> {
         if let Some(id) = nodes.ids().into_iter().find(|id| nodes.has_met_disk_failure(*id)) {
             return self.end_load_on_error(nodes.restart_after_disk_failure(id).map(drop));
         }
-        let error = self.with_flood(part, error);
-        self.context.add_failure(match part {
-            Part::Node(id) => {
+        let node = if let Part::Node(node) = part { Some(NodeId(node)) } else { None };
+        let error = self.with_flood(node, error);
+        self.context.add_failure(match node {
+            Some(id) => {
                 Fact::NodeSilent { node: id.0, since_ns, error, log_tail: nodes.log_tail(id) }
             }
-            Part::Writes => Fact::WritesStalled { since_ns, error },
+            None => Fact::WritesStalled { since_ns, error },
         });
     }
 
     /// Extends the error of an outage by the flood that may have caused it.
-    fn with_flood(&self, part: Part, error: String) -> String {
-        let node = match part {
-            Part::Node(id) => Some(id),
-            Part::Writes => None,
-        };
+    fn with_flood(&self, node: Option<NodeId>, error: String) -> String {
         match self.floods.borrow().sentence(node, self.moved_bytes()) {
             Some(flood) => format!("{error}. {flood}"),
             None => error,

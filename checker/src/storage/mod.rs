@@ -47,7 +47,7 @@ pub(crate) use error::FULL_STORE_REMEDY;
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
 pub(crate) use results::{Cause, Expectation};
-pub(crate) use results::{Outage, RESULTS, Results, StoredFinding, UsedWaiver};
+pub(crate) use results::{Outage, RESULTS, Results, ServiceOutage, StoredFinding, UsedWaiver};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";

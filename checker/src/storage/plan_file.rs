@@ -5,8 +5,8 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use super::error::{Error, read};
-use crate::faults::Aim;
 use crate::faults::kinds::cpu::CPU;
+use crate::faults::{Aim, Condition, Directive};
 use crate::plan::Plan;
 
 pub const TEST: &str = "test.json";
@@ -17,8 +17,9 @@ pub const TEST: &str = "test.json";
 /// clusters; format 5 is for the seeds of a search, and for runs without a client; format 6 is for seeds
 /// that have a style, and for shrunk storms; format 7 is for written schedules, roles, named nodes and copies of
 /// disks; format 8 is for faults that await progress, for heals that follow a line, directives,
-/// aims with sides and written shares of a processor; other runs are written in format 1.
-const FORMAT: u64 = 8;
+/// aims with sides and written shares of a processor; format 9 is for expectations of reads, of a new leader and of steady service, and for
+/// `clients` as a side; other runs are written in format 1.
+const FORMAT: u64 = 9;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -62,11 +63,23 @@ impl Plan {
             .steps
             .iter()
             .any(|step| step.trigger.is_some_and(|trigger| trigger.stays));
+        let names_clients = self.schedule.steps.iter().any(|step| step.fault.has_clients());
+        let mut conditions = self.directives.iter().filter_map(Directive::condition);
+        let has_later_condition = conditions.any(|condition| {
+            !matches!(
+                condition,
+                Condition::Writes { .. }
+                    | Condition::WritesWithin { .. }
+                    | Condition::NoWrites { .. }
+                    | Condition::SameLeader { .. }
+            )
+        });
         json["format"] = match self.workload {
-            _ if !self.heal_lines.is_empty() || !self.directives.is_empty() => FORMAT.into(),
-            _ if self.schedule.steps.iter().any(|step| step.fault.has_sides()) => FORMAT.into(),
-            _ if self.has_written_schedule && self.nemesis.contains(&CPU) => FORMAT.into(),
-            _ if self.schedule.steps.iter().any(|step| step.awaits_progress) => FORMAT.into(),
+            _ if names_clients || has_later_condition => 9.into(),
+            _ if !self.heal_lines.is_empty() || !self.directives.is_empty() => 8.into(),
+            _ if self.schedule.steps.iter().any(|step| step.fault.has_sides()) => 8.into(),
+            _ if self.has_written_schedule && self.nemesis.contains(&CPU) => 8.into(),
+            _ if self.schedule.steps.iter().any(|step| step.awaits_progress) => 8.into(),
             _ if self.has_written_schedule || names_node || self.has_roles => 7.into(),
             _ if stays || !self.copied_crashes().is_empty() => 7.into(),
             _ if self.has_audits() || (self.purpose.is_auxiliary() && self.has_storm()) => 6.into(),

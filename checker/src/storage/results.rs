@@ -8,9 +8,12 @@ use serde_json::Value as Json;
 
 use super::error::{Error, read};
 use crate::load::{FaultRecord, Tally, Totals};
+use crate::service::{Function, ListedOutage};
 use crate::verdict::Verdict;
 use crate::verdict::observation::{LineResult, Observation};
+use crate::verdict::record::LoadRecord;
 use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart};
+use crate::workloads::key_name;
 
 pub const RESULTS: &str = "results.json";
 
@@ -59,6 +62,9 @@ pub struct Results {
     /// In a running cluster: the outages that clients saw.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<Outage>>,
+    /// The long outages of reads and writes. Releases before 0.8 did not store them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) service_outages: Option<Vec<ServiceOutage>>,
     /// How often each node has exited, and was restarted by its supervisor.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) supervised_exits: BTreeMap<String, u64>,
@@ -88,11 +94,40 @@ pub(crate) struct Expectation {
     pub from_ns: u64,
     pub to_ns: u64,
     pub first_write_ns: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_read_ns: Option<u64>,
+}
+
+/// A long outage of reads or writes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ServiceOutage {
+    pub function: Function,
+    /// The keys that were seen to be out; `None` if no key was served.
+    pub keys: Option<Vec<String>>,
+    pub from_ns: u64,
+    pub to_ns: u64,
+    pub has_ended: bool,
+    /// The positions of the faults that were active in that time.
+    pub faults: Vec<usize>,
+}
+
+impl ServiceOutage {
+    pub fn of(outage: &ListedOutage, load: &LoadRecord) -> ServiceOutage {
+        ServiceOutage {
+            function: outage.function,
+            keys: outage.keys.as_ref().map(|keys| keys.iter().copied().map(key_name).collect()),
+            from_ns: outage.time_ns.start,
+            to_ns: outage.time_ns.end,
+            has_ended: outage.has_ended,
+            faults: load.faults_during(&outage.time_ns),
+        }
+    }
 }
 
 impl Expectation {
     pub fn of(observation: &Observation) -> Expectation {
-        let &Observation { line, outcome, from_ns, to_ns, first_write_ns, .. } = observation;
+        let &Observation { line, outcome, from_ns, to_ns, first_write_ns, first_read_ns, .. } =
+            observation;
         let expected = observation.condition.subject();
         Expectation {
             line,
@@ -102,6 +137,7 @@ impl Expectation {
             from_ns,
             to_ns,
             first_write_ns,
+            first_read_ns,
         }
     }
 }

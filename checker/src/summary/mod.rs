@@ -364,6 +364,7 @@ mod tests {
             causes: Vec::new(),
             findings: Vec::new(),
             outages: None,
+            service_outages: None,
             expectations: Vec::new(),
             narration: Vec::new(),
             commands: Vec::new(),

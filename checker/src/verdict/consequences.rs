@@ -4,7 +4,7 @@
 use super::decide::{Evidence, Finding};
 use super::record::Fact;
 use super::rules::{
-    BUDGET_EXCEEDED, CLIENT_FAILED, FEW_SUCCESSES, FINAL_CHECK_MISSING, INCOMPLETE,
+    AIM_UNTESTED, BUDGET_EXCEEDED, CLIENT_FAILED, FEW_SUCCESSES, FINAL_CHECK_MISSING, INCOMPLETE,
     NODE_STAYED_DOWN, UNPROVEN,
 };
 
@@ -14,10 +14,11 @@ struct Consequence {
     effect: fn(&Finding) -> bool,
 }
 
-const ALL: [Consequence; 8] = [
+const ALL: [Consequence; 9] = [
     Consequence { cause: is_accusation, effect: is_of_other_checkout },
     Consequence { cause: is_accusation, effect: is_missing_coverage },
     Consequence { cause: is_accusation, effect: is_final_failure_of_client },
+    Consequence { cause: is_outage, effect: is_untested_claim },
     Consequence { cause: is_over_budget, effect: is_missing_coverage },
     Consequence { cause: is_over_budget, effect: may_come_from_abort },
     Consequence { cause: has_ended_run, effect: is_missing_coverage },
@@ -67,7 +68,15 @@ fn has_ended_final_checks(finding: &Finding) -> bool {
 }
 
 fn is_missing_coverage(finding: &Finding) -> bool {
-    matches!(finding.evidence, Evidence::Missing(_) | Evidence::WriteGap(_))
+    matches!(finding.evidence, Evidence::Missing(_) | Evidence::Outage(_))
+}
+
+fn is_outage(finding: &Finding) -> bool {
+    matches!(finding.evidence, Evidence::Outage(_))
+}
+
+fn is_untested_claim(finding: &Finding) -> bool {
+    finding.rule == AIM_UNTESTED
 }
 
 fn is_missing_final_check(finding: &Finding) -> bool {

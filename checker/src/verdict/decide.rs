@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 
 use super::coverage::{self, Gap};
-use super::record::{Fact, RunRecord, WriteGap};
+use super::record::{Fact, RunRecord};
 use super::rules::{self, Rule};
 use super::waivers::{self, UsedWaiver};
 use super::{Verdict, consequences};
 use crate::plan::Policy;
+use crate::service::ClaimedOutage;
 
 /// The result of checking the history of a run.
 #[derive(Clone, Copy, Debug)]
@@ -41,7 +42,7 @@ pub(crate) struct Finding {
 pub(crate) enum Evidence {
     History,
     Fact(Fact),
-    WriteGap(WriteGap),
+    Outage(ClaimedOutage),
     /// The numbers of all operations.
     Totals,
     Missing(Gap),
@@ -79,12 +80,11 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
         findings.push(finding(rules::UNAVAILABLE, record.ended_ns, Evidence::Totals));
     }
 
-    if let Some(gap) = coverage::too_long_gap(policy, &record.load) {
-        findings.push(finding(
-            rules::WRITES_LATE,
-            gap.time_ns.end,
-            Evidence::WriteGap(gap.clone()),
-        ));
+    if let Some((mut rule, outage)) = coverage::too_long_outage(policy, &record.load) {
+        if rule == rules::OUTAGE && record.has_client_lost_most() {
+            rule = rules::CLIENT_FAILED;
+        }
+        findings.push(finding(rule, outage.time_ns.end, Evidence::Outage(outage.clone())));
     }
 
     for gap in coverage::gaps(policy, record) {
@@ -131,7 +131,7 @@ impl Outcome {
         self.findings.iter().any(|finding| match &finding.waiver {
             None => {
                 finding.rule.verdict.is_accusation()
-                    || finding.rule == rules::WRITES_LATE
+                    || matches!(finding.evidence, Evidence::Outage(_))
                     || matches!(finding.fact(), Some(Fact::CommandFailed { .. }))
             }
             // After an interrupt, the scheduler ends slow nodes as it does at a budget.

@@ -16,8 +16,9 @@ use crate::client::Mistake;
 use crate::error::Error;
 use crate::faults::Idle;
 use crate::faults::{Effect, Fault, Kind, Step, Struck};
-use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
+use crate::load::{Availability, FaultRecord, Tally, Totals};
 use crate::nodes::{CommandKind, Exit, Messages, error_in_tail};
+use crate::service::{ClaimedOutage, ListedOutage};
 use crate::storage::Disks;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -155,9 +156,10 @@ pub(crate) enum Fact {
         since_ns: u64,
         error: String,
     },
-    /// The same, while the system claimed to survive the active faults.
+    /// Reads or writes were out for the recovery timeout, while the system claimed to survive the active faults.
     ProgressStalled {
-        gap: WriteGap,
+        #[serde(rename = "gap")]
+        outage: ClaimedOutage,
         error: String,
     },
     /// The checker has waited for long until all nodes showed the acknowledged elements.
@@ -442,39 +444,21 @@ pub(crate) struct LoadRecord {
     /// Each line that should free a node, with that node, if no fault held it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub idle_heals: Vec<(u32, u16)>,
-    /// The long gaps while the system claimed to survive the active faults.
+    /// The long outages, whatever the faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub write_gaps: Vec<WriteGap>,
+    pub outages: Vec<ListedOutage>,
+    /// Their parts in which the system claimed to survive the active faults.
+    #[serde(rename = "write_gaps", default, skip_serializing_if = "Vec::is_empty")]
+    pub claimed_outages: Vec<ClaimedOutage>,
     /// The longest gap between writes, whatever the faults.
     #[serde(default)]
     pub longest_gap_ns: Option<Range<u64>>,
 }
 
-/// A time in which clients tried to write without success, and the same nodes were lost.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct WriteGap {
-    pub time_ns: Range<u64>,
-    /// The part of its length that neither a low rate nor the timeouts of clients explain.
-    pub proven_ns: u64,
-    /// The part that a low rate hardly explains.
-    pub suspect_ns: u64,
-    /// Whether a write has ended it, and not a change of the faults.
-    pub ends_with_write: bool,
-    pub lost_nodes: Vec<u16>,
-    /// The part in which other nodes may still have been recovering from an earlier fault.
-    pub recovery_ns: u64,
-}
-
-impl WriteGap {
-    pub fn length_ns(&self) -> u64 {
-        self.time_ns.end - self.time_ns.start
-    }
-}
-
 impl LoadRecord {
     /// The positions of the faults that were active at some moment of this time.
     pub fn faults_during(&self, time_ns: &Range<u64>) -> Vec<usize> {
-        let overlaps = |at: &usize| self.faults[*at].overlaps(time_ns);
+        let overlaps = |at: &usize| self.faults[*at].record.overlaps(time_ns);
         (0..self.faults.len()).filter(overlaps).collect()
     }
 
@@ -523,9 +507,18 @@ pub(crate) struct InjectedFault {
     pub write_due_ns: u64,
     /// The time until which it held its nodes. They may work again before it counts as healed.
     pub held_until_ns: u64,
-    /// The length of the [`WriteGap`] that still lasted then.
+    /// The length of the [`ClaimedOutage`] that still lasted then.
     #[serde(default)]
     pub open_gap_ns: u64,
+}
+
+/// The writes that were invoked after a fault took effect, and completed before it was healed.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct WritesDuringFault {
+    /// When the first one succeeded.
+    pub first_ok_ns: Option<u64>,
+    /// Number of those that did not succeed.
+    pub failed: u64,
 }
 
 impl InjectedFault {
@@ -556,11 +549,6 @@ impl InjectedFault {
         let struck = self.record.struck.as_ref()?;
         let phase = struck.phases.last()?;
         Some((phase.nodes.as_ref().unwrap_or(&struck.nodes), &phase.effect))
-    }
-
-    pub fn overlaps(&self, time_ns: &Range<u64>) -> bool {
-        self.record.started < time_ns.end
-            && self.record.healed.is_none_or(|healed| healed > time_ns.start)
     }
 
     /// Whether it had an effect, or has at least ended its nodes.

@@ -4,7 +4,6 @@
 use super::Verdict;
 use super::observation::Observation;
 use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
-use crate::faults::Condition;
 use crate::plan::{FinalOperations, Policy};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,10 +49,12 @@ rules! {
     NODE_SILENT, "node-silent", Crashed,
         "a node did not serve, or was not ready, for the recovery time without a fault";
     WRITES_STALLED, "writes-stalled", Crashed,
-        "writes had worked, but none succeeded for the recovery time while no node was lost, or a late element did not show in three times that time";
+        "writes, or during a fault the reads or writes of some key, were out for the recovery time while no node was lost, or a late element did not show in three times that time";
     NO_FAILOVER, "no-failover", Crashed,
-        "no write succeeded for the recovery time while a minority was down, which the system \
+        "reads or writes of some key were out for the recovery time while a minority was down, which the system \
          claims to survive";
+    OUTAGE, "long-outage", Crashed,
+        "reads or writes of some key were out for longer than the description's `failover` allows, while the system claimed to survive the active faults";
     CONGESTION_COLLAPSE, "congestion-collapse", Crashed,
         "no write succeeded for the recovery time during `bandwidth`, although its links had time for \
          all data of the run";
@@ -89,9 +90,11 @@ rules! {
     COMMAND_MISSPELT, "command-misspelt", Vacuous,
         "a program among the description's `commands` has nearly the name of a command";
     LINE_UNTESTED, "line-untested", Vacuous,
-        "no write was tried during an `expect` line, a wait for writes reached its limit, or the load ended before such a line";
-    WRITES_LATE, "aim-untested", Vacuous,
-        "a gap between writes was too long, while the system claimed to survive the active faults";
+        "too few operations were tried during an `expect` line, a wait for writes reached its limit, or the load ended before such a line";
+    OUTAGE_WITHOUT_FAILOVER, "long-outage", Vacuous,
+        "an outage was too long for the claim of a system that does not state its `failover`";
+    OUTAGE_UNPROVEN, "aim-untested", Vacuous,
+        "a schedule has an outage that may be too long, but clients tried too seldom to be sure, or nodes were still recovering";
 
     // The minimum coverage.
     NODE_STAYED_DOWN, "incomplete", Vacuous, is_coverage: true,
@@ -143,9 +146,11 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::TestCommandMisspelt { .. } => COMMAND_MISSPELT,
         Fact::TestCommandFailed { .. } => COMMAND,
         Fact::TestCommandTimedOut { .. } => COMMAND_TIMEOUT,
-        Fact::ExpectationFailed(Observation {
-            condition: Condition::WritesWithin { .. }, ..
-        }) if record.has_client_lost_most() => CLIENT_FAILED,
+        Fact::ExpectationFailed(Observation { condition, .. })
+            if condition.expects_service() && record.has_client_lost_most() =>
+        {
+            CLIENT_FAILED
+        }
         Fact::ExpectationFailed(_) => EXPECTATION,
         Fact::NodeExited { .. } => NODE_EXITED,
 
@@ -175,7 +180,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeSilent { .. } | Fact::NodeUnresponsive { .. } | Fact::NodeNotReady { .. } => {
             NODE_SILENT
         }
-        Fact::ProgressStalled { gap, .. } if !gap.lost_nodes.is_empty() => NO_FAILOVER,
+        Fact::ProgressStalled { outage, .. } if !outage.lost_nodes.is_empty() => NO_FAILOVER,
         Fact::WritesStalled { .. } | Fact::ProgressStalled { .. } | Fact::ElementLate { .. } => {
             WRITES_STALLED
         }

@@ -6,7 +6,7 @@ use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
 use super::rules::{
     COMMAND, CONGESTION_COLLAPSE, EXPECTATION, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER,
-    NODE_EXITED, NODE_SILENT, REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
+    NODE_EXITED, NODE_SILENT, OUTAGE, REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
 };
 
 #[derive(Debug)]
@@ -100,6 +100,7 @@ pub(super) static ALL: [Waiver; 10] = [
             NODE_SILENT,
             WRITES_STALLED,
             NO_FAILOVER,
+            OUTAGE,
             CONGESTION_COLLAPSE,
             FINAL_READ_FAILED,
             FINAL_WRITE_FAILED,
@@ -124,6 +125,7 @@ pub(super) static ALL: [Waiver; 10] = [
         rules: Some(&[
             NODE_SILENT,
             WRITES_STALLED,
+            OUTAGE,
             FINAL_READ_FAILED,
             FINAL_WRITE_FAILED,
             REPLICA_BEHIND,

@@ -11,24 +11,20 @@ const VIRTUAL: &str = "--deterministic --rate 50 --keys 2";
 #[ignore = "slow"]
 fn each_expectation_holds_fails_or_stays_untested() {
     let Some(shell) = Shell::in_virtual_time() else { return };
+    // `run/progress` has the variants of each line, as tables of events.
     for (lines, code, words) in [
         (
-            "wait 9 writes/kill leader/expect writes within 1s/kill follower/expect no writes for 2s",
+            "wait 9 writes/kill leader/expect writes within 1s/expect new leader within 1s/expect reads within 1s/\
+             expect writes every 1s for 2s/kill follower/expect no writes for 2s/expect no reads for 1s",
             0,
-            "2 of 2 held",
+            "6 of 6 held",
         ),
         ("kill n1 n2 for 2s/expect writes within 1s", 1, "the first write succeeded after 2."),
-        (
-            "kill n1 n2/expect writes within 1s",
-            1,
-            "line 2 failed: expect writes within 1s; no new write",
-        ),
         ("pause n1 n2 for 2s/expect no writes for 2s", 0, "held: 0 of "),
+        ("terminate n1 n2 for 2s/expect no writes for 2s", 0, "held: 0 of "),
         ("pause n1 n2 for 1s/expect no writes for 2s", 1, "succeeded, the first after 1."),
-        ("kill all/wait 2s/expect no writes for 1ms", 3, "no write was tried"),
         ("pause n3/expect same leader for 1s", 0, "kept the lead"),
         ("partition leader/expect same leader for 1s", 1, " replaced n"),
-        ("kill all/expect same leader for 1s", 1, "no node led"),
         ("kill n1 n2/wait 5 writes", 3, "line 2 untested: wait 5 writes; 0 writes succeeded in 3"),
         ("kill n1 n2 for 1s/wait 5 writes/heal", 0, " writes succeeded in 1."),
         ("pause n3 for 1h/wait 5 writes/heal", 0, "heal pause n3"),
@@ -38,6 +34,32 @@ fn each_expectation_holds_fails_or_stays_untested() {
     ] {
         shell.run(lines, VIRTUAL, code, &[words]);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn clients_are_a_side_of_a_link_also_in_the_printed_schedule() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    let lines = "partition clients | leader/expect no reads for 1s/expect same leader for 1s/heal/\
+                 loss n1 n2 n3 to clients 100%/expect no writes for 1s";
+    shell.run(lines, VIRTUAL, 0, &["3 of 3 held"]);
+    let printed = shell.read("store/latest/schedule.txt");
+    assert!(
+        printed.contains("partition clients | n")
+            && printed.contains("loss n1 n2 n3 to clients 100%"),
+        "{printed}"
+    );
+    assert_eq!(read_json(&shell.path().join("store/latest/test.json"))["format"], 9);
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_client_sends_the_probes_and_none_overlaps_another_operation() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    let options = "--deterministic --rate 10 --keys 4 --concurrency 1";
+    shell.run("kill leader/expect writes within 2s", options, 0, &["1 of 1 held"]);
+    assert!(shell.read("store/latest/history.jsonl").contains("\"process\":920000"));
+    assert_eq!(read_json(&shell.path().join("store/latest/results.json"))["overlapping"], 0);
 }
 
 #[test]

@@ -26,7 +26,12 @@ fn writes_are_due_whenever_only_a_minority_is_lost() {
         "pause n1/wait 2s/delay n2 for 2s/wait 4s",
         "kill n1/kill n2 for 1s/wait 7s",
     ] {
-        shell.run(lines, &options, 3, &["no write succeeded for ", "during line "]);
+        shell.run(
+            lines,
+            &options,
+            4,
+            &["outage too long: no write succeeded for ", "during line "],
+        );
     }
     let flapping = format!("kill n1{}", "/pause n5 for 10ms/wait 2s".repeat(5));
     shell.run(&flapping, &format!("{options} --nodes 5"), 3, &["during line 1"]);

@@ -561,16 +561,20 @@ fn failed_expectation_of_b8027e3_fails_in_its_replay() {
     }
 }
 
+/// The checker plans all schedules before its first run, and so reaches the mistake in the last one.
 #[test]
 #[ignore = "slow"]
-fn shipped_schedules_of_b8027e3_are_accepted_and_valid() {
+fn shipped_schedules_of_b8027e3_are_accepted() {
     let Some(store) = crate::search::store() else { return };
     let files = Vec::from_iter(fs::read_dir(pinned("b8027e3", "schedules")).expect("it is there"));
     assert_eq!(files.len(), 10);
+    let last = store.path().join("last.txt");
+    fs::write(&last, "kill n1\nexpect reads within 1s").expect("ours");
+
+    let mut command = run(store.path());
     for file in files {
-        let mut command = run(store.path());
-        command.args("--deterministic --seed 1 --concurrency 6 --rate 12 --keys 1".split(' '));
         command.arg("--schedule").arg(file.expect("an entry").path());
-        assert_says(&mut command, 0, &["expectations: "]);
     }
+    command.args(["--deterministic", "quorate-etcd", "--workload", "lock", "--schedule"]).arg(last);
+    assert_says(&mut command, 254, &["last.txt, line 2: the workload lock has no plain read"]);
 }

@@ -51,7 +51,7 @@ pub struct Fault {
     /// before the fault took effect: see `write_outage_ns`.
     #[serde(rename = "written_ns")]
     pub written: Option<u64>,
-    /// The longest time without a successful write that began while the fault was active.
+    /// The longest time in which clients tried to write without success that began while the fault was active.
     #[serde(rename = "unwritten_ns")]
     pub write_outage_ns: u64,
 }

@@ -1,15 +1,15 @@
-//! Measures how well a system serves its load: at each node, during each fault, and with how much
-//! concurrency. Totals alone would hide a node that never works. Times are nanoseconds since the
-//! start of the run.
+//! Counts how a system serves its load: at each node, for each function, and with how much concurrency. Totals alone
+//! would hide a node that never works. Times are nanoseconds since the start of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::Outages;
-use super::stalls::WriteStalls;
+use super::stored_outages::{StoredFailures, StoredOutages};
 use crate::client::Refusal;
+use crate::service::Outcome;
 use crate::workloads::{Completion, Function};
 
 /// The error of a `cas` whose client does not know the value that it found. This text is part of the
@@ -26,9 +26,9 @@ const REFUSALS_MAX: u64 = 20;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Availability {
     /// The operations of the load at each node, by its id.
-    pub nodes: BTreeMap<u16, Service>,
+    pub nodes: BTreeMap<u16, Usage>,
     /// The writes of the load at all nodes together.
-    pub writes: Service,
+    pub writes: Usage,
     /// The nodes that have accepted a write of the load.
     pub writers: BTreeSet<u16>,
     /// Whether nodes took turns at accepting writes before the first fault.
@@ -41,10 +41,10 @@ pub struct Availability {
     pub overlapping: u64,
     /// The operations that did not succeed, by the name of their function.
     pub failures: BTreeMap<String, Failures>,
-    /// The times without a write.
-    pub write_outages: Outages,
+    /// The times without a write. Only [`Availability::with_outages`] fills this and the next field.
+    pub write_outages: StoredOutages,
     /// The times in which a node did not answer, by its id.
-    pub node_outages: BTreeMap<u16, Outages>,
+    pub node_outages: BTreeMap<u16, StoredOutages>,
 }
 
 /// The operations of one function that did not succeed.
@@ -61,9 +61,9 @@ pub struct Failures {
     pub last_error: String,
 }
 
-/// The successes and the outages of one class of operations.
+/// The successes and the failures of one class of operations.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Service {
+pub struct Usage {
     /// Number of operations that were served.
     pub served: u64,
     /// When the latest of them was invoked.
@@ -72,33 +72,13 @@ pub struct Service {
     pub failed_before_faults: bool,
     /// Of a node: whether it has served while other nodes did.
     pub served_beside_others: bool,
-    /// The failures since the latest success.
-    pub outage: Option<Outage>,
-    /// The longest time with only failures while no fault was active.
+    #[serde(rename = "outage")]
+    pub(super) failures: Option<StoredFailures>,
+    /// From [`Availability::with_outages`]: the longest time with only failures while no fault was active.
     pub calm_outage_max_ns: u64,
     /// Of a node: how often it has served just after another node, since its latest failure.
     #[serde(skip)]
     turns: u32,
-}
-
-/// Failures without a success between them.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Outage {
-    /// When the first one was invoked, or the latest success if that came later.
-    pub since_ns: u64,
-    /// Number of failures since the latest fault was healed.
-    pub calm_failures: u64,
-    /// The reason of the latest one.
-    pub last_error: String,
-}
-
-/// The writes that were invoked after a fault took effect, and completed before it was healed.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct WritesDuringFault {
-    /// When the first one succeeded.
-    pub first_ok_ns: Option<u64>,
-    /// Number of those that did not succeed.
-    pub failed: u64,
 }
 
 /// A completed operation.
@@ -107,6 +87,7 @@ pub(super) struct Reply<'a> {
     pub is_write: bool,
     /// Whether it takes a lock, which may stay taken for long.
     pub is_lock: bool,
+    pub is_probe: bool,
     pub node: Option<NodeId>,
     pub completion: &'a Completion,
     pub refusal: Option<Refusal>,
@@ -116,8 +97,6 @@ pub(super) struct Reply<'a> {
 #[derive(Default)]
 pub(super) struct Tracker {
     availability: Availability,
-    /// When the pending operation of each process of the load was invoked.
-    pending: BTreeMap<u64, u64>,
     /// The time of the latest definite outcome, and whether its operation counts as overlapping.
     latest_answer: Option<(u64, bool)>,
     /// The node of the latest success.
@@ -127,12 +106,6 @@ pub(super) struct Tracker {
     /// Number of the writes since then that may have been refused because of their keys.
     refusals: u64,
     first_fault_ns: Option<u64>,
-    healed_ns: u64,
-    active_faults: usize,
-    /// When each active fault took effect, by its number.
-    effective_since: BTreeMap<usize, u64>,
-    writes_during: BTreeMap<usize, WritesDuringFault>,
-    pub stalls: WriteStalls,
 }
 
 impl Availability {
@@ -152,102 +125,50 @@ impl Tracker {
         &self.availability
     }
 
-    pub fn writes_during(&self, fault: usize) -> WritesDuringFault {
-        self.writes_during.get(&fault).copied().unwrap_or_default()
-    }
-
     pub fn start_fault(&mut self, now_ns: u64) {
         self.first_fault_ns.get_or_insert(now_ns);
-        self.active_faults += 1;
-    }
-
-    pub fn confirm_fault(&mut self, fault: usize, now_ns: u64) {
-        self.effective_since.insert(fault, now_ns);
-    }
-
-    pub fn heal_fault(&mut self, fault: usize, now_ns: u64) {
-        self.effective_since.remove(&fault);
-        self.active_faults = self.active_faults.saturating_sub(1);
-        self.healed_ns = now_ns;
-
-        let Availability { nodes, writes, .. } = &mut self.availability;
-        for service in nodes.values_mut().chain([writes]) {
-            if let Some(outage) = &mut service.outage {
-                outage.calm_failures = 0;
-            }
-        }
-    }
-
-    pub fn end_outage(&mut self, node: NodeId) {
-        self.availability.nodes.entry(node.0).or_default().outage = None;
     }
 
     pub fn fail_before_faults(&mut self, node: NodeId) {
         self.availability.nodes.entry(node.0).or_default().failed_before_faults = true;
     }
 
-    pub fn invoke(&mut self, process: u64, now_ns: u64) {
-        self.pending.insert(process, now_ns);
+    /// Counts an operation outside the load.
+    pub fn complete_other(&mut self, reply: &Reply<'_>) {
+        self.count_failure(reply);
     }
 
-    /// When the pending operation of a process of the load was invoked.
-    pub fn invoked_ns(&self, process: u64) -> Option<u64> {
-        self.pending.get(&process).copied()
-    }
-
-    pub fn complete(&mut self, process: u64, now_ns: u64, reply: &Reply<'_>) {
-        let error = match reply.completion {
-            Completion::NotExecuted(_) if reply.refusal == Some(Refusal::Mismatch) => None,
-            Completion::NotExecuted(error) | Completion::Indeterminate(error) => {
-                Some(error.as_str())
-            }
-            Completion::Ok(_) | Completion::Mismatch(_) => None,
-        };
-        if !reply.completion.is_ok() {
-            self.count_failure(reply, error);
-        }
-
-        let Some(invoked_ns) = self.pending.remove(&process) else { return };
+    /// Counts an operation of the load or a probe. Returns what it shows about the service.
+    pub fn complete<'a>(&mut self, time_ns: Range<u64>, reply: &Reply<'a>) -> Outcome<'a> {
+        self.count_failure(reply);
         let is_answered = !matches!(reply.completion, Completion::Indeterminate(_));
         if is_answered {
-            self.count_overlap(invoked_ns, now_ns);
-        }
-        if reply.is_write {
-            self.count_write_during_faults(invoked_ns, now_ns, reply.completion.is_ok());
-        }
-        if reply.is_write && reply.completion.is_ok() {
-            self.stalls.serve_write(reply.node, invoked_ns..now_ns);
-            self.refusals = 0;
-        } else {
-            let is_refused = error.is_some() && is_answered && reply.function.may_be_refused;
-            self.refusals += u64::from(is_refused && !reply.is_lock);
-            let has_failed = error.is_some() && (!is_refused || self.refusals > REFUSALS_MAX);
-            self.stalls.complete(process, has_failed, now_ns);
-        }
-        match error {
-            None => self.count_served(invoked_ns, reply),
-            // The key may be the cause, as a lock that is taken.
-            Some(_) if is_answered && reply.function.may_be_refused => return,
-            Some(error) => self.count_unserved(invoked_ns, now_ns, reply, error),
+            self.count_overlap(time_ns.start, time_ns.end);
         }
 
-        if reply.is_write {
-            self.availability.write_outages.add(invoked_ns..now_ns, error.is_none());
+        let Some(error) = reply.error() else {
+            self.count_served(time_ns.start, reply);
+            return if reply.completion.is_ok() { Outcome::Served } else { Outcome::Answered };
+        };
+        // The key may be the cause, as a lock that is taken.
+        if is_answered && reply.function.may_be_refused {
+            self.refusals += u64::from(!reply.is_lock);
+            let is_unexplained = !reply.is_lock && (reply.is_probe || self.refusals > REFUSALS_MAX);
+            return if is_unexplained { Outcome::Failed(error) } else { Outcome::Unclear };
         }
-        if let Some(node) = reply.node {
-            let outages = self.availability.node_outages.entry(node.0).or_default();
-            outages.add(invoked_ns..now_ns, error.is_none() || reply.refusal.is_some());
-        }
+        self.count_unserved(time_ns.start, reply);
+        if reply.is_redirect() { Outcome::Answered } else { Outcome::Failed(error) }
     }
 
-    fn count_failure(&mut self, reply: &Reply<'_>, error: Option<&str>) {
+    fn count_failure(&mut self, reply: &Reply<'_>) {
+        if reply.completion.is_ok() {
+            return;
+        }
         let failures =
             self.availability.failures.entry(reply.function.name.to_string()).or_default();
-        if let Some(error) = error.filter(|error| *error != MISMATCH_ERROR) {
+        if let Some(error) = reply.error().filter(|error| *error != MISMATCH_ERROR) {
             failures.errors += 1;
-            let is_refused = matches!(reply.completion, Completion::NotExecuted(_));
-            failures.redirects +=
-                u64::from(is_refused && reply.refusal == Some(Refusal::NotLeader));
+            failures.redirects += u64::from(reply.is_redirect());
             failures.last_error = error.to_string();
         } else {
             failures.mismatches += 1;
@@ -263,33 +184,20 @@ impl Tracker {
         self.latest_answer = Some((now_ns, overlapped.is_some()));
     }
 
-    fn count_write_during_faults(&mut self, invoked_ns: u64, now_ns: u64, is_ok: bool) {
-        for (&fault, &since_ns) in &self.effective_since {
-            if invoked_ns < since_ns {
-                continue;
-            }
-            let writes = self.writes_during.entry(fault).or_default();
-            if is_ok {
-                writes.first_ok_ns.get_or_insert(now_ns);
-            } else {
-                writes.failed += 1;
-            }
-        }
-    }
-
     fn count_served(&mut self, invoked_ns: u64, reply: &Reply<'_>) {
         if reply.is_write && reply.completion.is_ok() {
             self.availability.writes.serve(invoked_ns);
+            self.refusals = 0;
             if let Some(node) = reply.node {
                 self.count_writer(node);
             }
         }
         let Some(node) = reply.node else { return };
-        let service = self.availability.nodes.entry(node.0).or_default();
-        service.serve(invoked_ns);
+        let usage = self.availability.nodes.entry(node.0).or_default();
+        usage.serve(invoked_ns);
         if self.latest_node.replace(node) != Some(node) {
-            service.turns = service.turns.saturating_add(1);
-            service.served_beside_others |= service.turns >= TURNS_MIN;
+            usage.turns = usage.turns.saturating_add(1);
+            usage.served_beside_others |= usage.turns >= TURNS_MIN;
         }
     }
 
@@ -302,7 +210,7 @@ impl Tracker {
         }
     }
 
-    fn count_unserved(&mut self, invoked_ns: u64, now_ns: u64, reply: &Reply<'_>, error: &str) {
+    fn count_unserved(&mut self, invoked_ns: u64, reply: &Reply<'_>) {
         let is_refused = matches!(reply.completion, Completion::NotExecuted(_));
         if reply.is_write && is_refused && self.first_fault_ns.is_none() {
             self.availability.had_refused_write = true;
@@ -310,30 +218,34 @@ impl Tracker {
 
         let Availability { nodes, writes, .. } = &mut self.availability;
         let of_node = reply.node.map(|node| nodes.entry(node.0).or_default());
-        for service in of_node.into_iter().chain(reply.is_write.then_some(writes)) {
-            service.turns = 0;
-            service.failed_before_faults |=
+        for usage in of_node.into_iter().chain(reply.is_write.then_some(writes)) {
+            usage.turns = 0;
+            usage.failed_before_faults |=
                 self.first_fault_ns.is_none_or(|first| invoked_ns < first);
-            let outage = service.outage.get_or_insert(Outage {
-                since_ns: invoked_ns.max(service.served_ns.unwrap_or(0)),
-                calm_failures: 0,
-                last_error: String::new(),
-            });
-            outage.last_error = error.to_string();
-            if self.active_faults == 0 {
-                outage.calm_failures += 1;
-                let lasted_ns = now_ns - outage.since_ns.max(self.healed_ns);
-                service.calm_outage_max_ns = service.calm_outage_max_ns.max(lasted_ns);
-            }
         }
     }
 }
 
-impl Service {
+impl<'a> Reply<'a> {
+    /// `None` after a success and after a mismatch.
+    fn error(&self) -> Option<&'a str> {
+        match self.completion {
+            Completion::NotExecuted(_) if self.refusal == Some(Refusal::Mismatch) => None,
+            Completion::NotExecuted(error) | Completion::Indeterminate(error) => Some(error),
+            Completion::Ok(_) | Completion::Mismatch(_) => None,
+        }
+    }
+
+    fn is_redirect(&self) -> bool {
+        matches!(self.completion, Completion::NotExecuted(_))
+            && self.refusal == Some(Refusal::NotLeader)
+    }
+}
+
+impl Usage {
     fn serve(&mut self, invoked_ns: u64) {
         self.served += 1;
         self.served_ns = self.served_ns.max(Some(invoked_ns));
-        self.outage = None;
     }
 }
 
@@ -354,12 +266,16 @@ mod tests {
     ) {
         let function = register::write(0, String::new()).function;
         let node = Some(NodeId(node));
-        tracker.invoke(0, times.start);
-        tracker.complete(
-            0,
-            times.end,
-            &Reply { function, is_write: true, is_lock: false, node, completion, refusal: None },
-        );
+        let reply = Reply {
+            function,
+            is_write: true,
+            is_lock: false,
+            is_probe: false,
+            node,
+            completion,
+            refusal: None,
+        };
+        tracker.complete(times, &reply);
     }
 
     #[test]
@@ -372,29 +288,6 @@ mod tests {
         write(&mut tracker, 1, 4..6, &OK);
         write(&mut tracker, 1, 4..7, &OK);
         assert_eq!((tracker.availability.overlapping, tracker.availability.answered), (3, 4));
-    }
-
-    #[test]
-    fn write_that_was_in_flight_does_not_count_for_a_fault() {
-        let mut tracker = Tracker::default();
-        tracker.start_fault(10);
-        tracker.confirm_fault(0, 12);
-        write(&mut tracker, 1, 11..13, &OK);
-        assert_eq!(tracker.writes_during(0).first_ok_ns, None);
-        write(&mut tracker, 1, 14..15, &OK);
-        assert_eq!(tracker.writes_during(0).first_ok_ns, Some(15));
-    }
-
-    #[test]
-    fn outage_counts_only_while_no_fault_is_active() {
-        let mut tracker = Tracker::default();
-        tracker.start_fault(10);
-        write(&mut tracker, 2, 11..90, &TIMEOUT);
-        tracker.heal_fault(0, 100);
-        write(&mut tracker, 1, 101..102, &OK);
-        write(&mut tracker, 2, 110..130, &TIMEOUT);
-        assert_eq!(tracker.availability.nodes[&2].calm_outage_max_ns, 30);
-        assert_eq!(tracker.availability.writes.calm_outage_max_ns, 20);
     }
 
     #[test]

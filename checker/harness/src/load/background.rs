@@ -9,7 +9,7 @@ use fastrand::Rng;
 use super::values::{Sizes, draw_size};
 use super::{Process, Shared, wait_until};
 use crate::client::Client;
-use crate::workloads::{Completion, Origin, Values, Workload};
+use crate::workloads::{Completion, Values, Workload};
 
 /// The processes of the background client have numbers from here on, above those of the other clients.
 pub const BACKGROUND_PROCESSES: u64 = 900_000_000;
@@ -71,11 +71,8 @@ impl Background<'_> {
                 let pause = Duration::from_secs_f64(size_bytes as f64 / most as f64 / per_second);
                 (Some((workload.final_write)(BACKGROUND_KEYS + key, value)), pause)
             } else {
-                let read = self
-                    .old_key(random, shared)
-                    .zip(workload.final_read)
-                    .map(|(key, read)| read(key));
-                let read = read.filter(|read| read.function.origin != Origin::Final);
+                let key = self.old_key(random, shared);
+                let read = key.zip(workload.plain_read()).map(|(key, read)| read(key));
                 (read, if is_writing { Duration::ZERO } else { READ_PAUSE })
             };
             due = Instant::now() + pause;

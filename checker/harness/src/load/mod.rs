@@ -13,7 +13,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::client::{Client, Refusal};
+use self::session::{Processes, Session};
+use crate::client::Client;
 use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 
 mod additions;
@@ -22,34 +23,29 @@ mod background;
 mod earlier_data;
 mod fault_record;
 mod last_writes;
-mod outages;
+mod probes;
 mod recorder;
+mod session;
 mod stale_watches;
-mod stalls;
+mod stored_outages;
 mod tally;
 mod values;
-mod write_count;
 
 pub use additions::{Addition, Additions};
-pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
+pub use availability::{Availability, Failures, Usage};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use earlier_data::is_value_of_checker;
 pub use fault_record::FaultRecord;
 pub use last_writes::{LastWrite, LastWrites};
-pub use stale_watches::StaleWatches;
-pub use stalls::{IN_FLIGHT_NS, WriteStall};
-pub use tally::{Tally, Totals};
-pub use values::{Padded, Sizes, without_padding};
-pub use write_count::WriteCount;
-
-pub use outages::{OUTAGE_NS_MIN, Outages};
+pub use probes::{Dispatcher, PROBE_PROCESSES, ProbeControl, Reserved, probe_client};
 pub use recorder::{
     AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FINAL_VALUE_PREFIX,
     Recorder,
 };
-
-/// The pause of a client whose only node does not lead. Its refusals would use up the rate.
-const NOT_LEADER_PAUSE: Duration = Duration::from_millis(200);
+pub use stale_watches::StaleWatches;
+pub use stored_outages::StoredOutages;
+pub use tally::{Tally, Totals};
+pub use values::{Padded, Sizes, without_padding};
 
 const PAUSE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -85,12 +81,6 @@ impl<'a> Process<'a> {
     /// Ends the process, and returns its client for another one.
     pub fn into_client(self) -> Box<dyn Client> {
         self.client
-    }
-
-    /// Returns the next process of the same client. Fails if no socket can be opened.
-    fn followed_by(mut self, number: u64) -> io::Result<Process<'a>> {
-        self.client.reconnect()?;
-        Ok(Process { number, ..self })
     }
 }
 
@@ -128,47 +118,38 @@ pub fn run_client(
     client: Box<dyn Client>,
     shared: &Shared<'_>,
 ) -> io::Result<()> {
+    run_client_with_probes(load, client, None, shared)
+}
+
+/// As [`run_client`]. Between its operations, the client sends the `probes`.
+pub fn run_client_with_probes(
+    load: ClientLoad<'_>,
+    client: Box<dyn Client>,
+    mut probes: Option<Dispatcher>,
+    shared: &Shared<'_>,
+) -> io::Result<()> {
     let Shared { recorder, rate_limit, seen_values, clients, started, is_over } = *shared;
     let ClientLoad { number, mut generator, starts } = load;
     recorder.set_clients(clients);
-    let mut numbers = (number as u64..).step_by(clients);
-    let mut next_number = || numbers.next().expect("the range has no end");
     let mut starts = starts.iter().map(|after_ns| started + Duration::from_nanos(*after_ns));
-    let mut process = Process::of(next_number(), client, recorder);
-    // The node at which this process last succeeded.
-    let mut session = None;
-    while wait_until(starts.next().unwrap_or_else(|| rate_limit.next()), is_over) {
+    let mut session = Session::new(client, recorder);
+    let mut processes = Processes::new(number as u64, clients as u64);
+    let mut processes_of_probes = probes::processes_of(0);
+    loop {
+        let start = starts.next().unwrap_or_else(|| rate_limit.next());
+        if let Some(probes) = &mut probes {
+            probes.borrow(&mut session, &mut processes_of_probes, start, shared)?;
+        }
+        if !wait_until(start, is_over) {
+            return Ok(());
+        }
         while recorder.is_load_paused() {
             if !wait_until(Instant::now() + PAUSE_POLL_INTERVAL, is_over) {
                 return Ok(());
             }
         }
-        let operation = generator.draw(seen_values);
-        let (hooks, mut completion) = (&operation.workload.hooks, process.run(&operation));
-        (hooks.observe)(&operation, &completion, seen_values);
-        if let Some((pause, follow_up)) =
-            (hooks.follow_up)(&operation).filter(|_| completion.is_ok())
-        {
-            // The end of the load cuts only the pause short: a lock must not stay held.
-            wait_until(Instant::now() + pause, is_over);
-            completion = process.run(&follow_up);
-        }
-        if process.client.refusal() == Some(Refusal::NotLeader) {
-            wait_until(Instant::now() + NOT_LEADER_PAUSE, is_over);
-        }
-        let node = process.client.current_node();
-        match completion {
-            Completion::Indeterminate(_) => {
-                (process, session) = (process.followed_by(next_number())?, None)
-            }
-            completion if completion.is_ok() => session = node,
-            _ if session.is_some() && session != node => {
-                (process.number, session) = (next_number(), None)
-            }
-            _ => {}
-        }
+        session.perform(&mut processes, &generator.draw(seen_values), shared)?;
     }
-    Ok(())
 }
 
 /// Waits until `time` or until the load is over. Returns whether the time was reached.

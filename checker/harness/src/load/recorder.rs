@@ -16,10 +16,11 @@ use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
 use super::earlier_data::EarlierData;
 use super::stale_watches::{StaleWatches, WatchProgress};
-use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, Totals, WriteCount};
+use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, PROBE_PROCESSES, Totals};
 use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
+use crate::service::{Attempt, Event, Function, Sender, Service};
 use crate::workloads::register::REGISTER;
 use crate::workloads::watch::WATCH;
 use crate::workloads::{Completion, Operation, WRITE_ONCE_KEYS};
@@ -88,7 +89,9 @@ struct Records {
     last_error: Option<String>,
     tracker: Tracker,
     watches: WatchProgress,
-    write_count: WriteCount,
+    service: Service,
+    /// Process `p` of the load belongs to the client `p % clients`; with 0, to the client `p`.
+    clients: u64,
     /// The first error of writing the file. It makes the history unusable.
     failed: Option<io::Error>,
 }
@@ -117,7 +120,8 @@ impl Recorder {
             last_error: None,
             tracker: Tracker::default(),
             watches: WatchProgress::default(),
-            write_count: WriteCount { from_ns: u64::MAX, ..WriteCount::default() },
+            service: Service::default(),
+            clients: 0,
             failed: None,
         };
         let (started, started_at) = (Instant::now(), SystemTime::now());
@@ -157,7 +161,7 @@ impl Recorder {
         records.set_quorum(time, has_quorum);
         let fault = &mut records.faults[number];
         (fault.healed, fault.affected) = (Some(time), affected);
-        records.tracker.heal_fault(number, time);
+        records.service.record(time, Event::FaultHealed);
     }
 
     fn write_fault(&self, records: &mut Records, kind: Kind, what: &str) -> u64 {
@@ -207,8 +211,7 @@ impl Recorder {
 
     /// Notes that the load is over. An outage that lasts until now counts up to now.
     pub fn load_ended(&self) {
-        let now = self.started.elapsed().as_nanos() as u64;
-        self.records().end_outages(now);
+        self.record(Event::LoadEnded);
     }
 
     /// Whether writing the file has failed. The history is then unusable.
@@ -276,17 +279,15 @@ impl Recorder {
         self.records().watches.stale.values().copied().collect()
     }
 
-    /// Starts a new count of writes.
-    pub fn count_writes(&self, deadline_ns: u64) {
+    /// Lets `act` query or change the measure of the service. It also gets the time, until which that has all events.
+    pub fn with_service<T>(&self, act: impl FnOnce(&mut Service, u64) -> T) -> T {
         let mut records = self.records();
-        // A virtual clock may not have moved since the latest invocation.
-        let from_ns = self.now_ns() + 1;
-        records.write_count = WriteCount { from_ns, deadline_ns, ..WriteCount::default() };
+        act(&mut records.service, self.now_ns())
     }
 
-    /// The result of [`Recorder::count_writes`] so far.
-    pub fn write_count(&self) -> WriteCount {
-        self.records().write_count
+    /// Notes an event that bears on the service, and that the history lacks.
+    pub fn record(&self, event: Event<'_>) {
+        self.with_service(|service, now_ns| service.record(now_ns, event));
     }
 
     /// Prepares for a system whose writes may show late: marks the final operations, and keeps the additions.
@@ -321,7 +322,7 @@ impl Recorder {
     }
 
     pub(super) fn set_clients(&self, count: usize) {
-        self.records().tracker.stalls.clients = count as u64;
+        self.records().clients = count as u64;
     }
 
     pub(super) fn is_load_paused(&self) -> bool {
@@ -348,13 +349,9 @@ impl Recorder {
         {
             writes.invoke(process, operation, time);
         }
-        if process < BACKGROUND_PROCESSES {
-            records.tracker.invoke(process, time);
-            let is_write = !operation.written_keys().is_empty();
-            records.tracker.stalls.invoke(process, is_write, time);
-            if is_write {
-                records.write_count.invoke(time);
-            }
+        if let Some(sender) = records.sender_of(process) {
+            let node = records.nodes.get(&process).map(|node| node.0);
+            records.service.record(time, Event::Invoked(process, attempt(operation, sender, node)));
         }
     }
 
@@ -384,17 +381,28 @@ impl Recorder {
         let error = error.as_ref().map(|error| ("error", error));
         let time = self.write(&mut records, process.into(), what, function, &value, error);
         let node = records.nodes.get(&process).copied();
-        let invoked_ns = records.tracker.invoked_ns(process).unwrap_or(0);
+        let sender = records.sender_of(process);
+        let invoked_ns = records.service.invoked_ns(process);
         let is_write = !written_keys.is_empty();
-        let is_lock = (operation.workload.hooks.follow_up)(operation).is_some();
-        let reply =
-            Reply { function: operation.function, is_write, is_lock, node, completion, refusal };
-        records.tracker.complete(process, time, &reply);
+        let reply = Reply {
+            function: operation.function,
+            is_write,
+            is_lock: (operation.workload.hooks.follow_up)(operation).is_some(),
+            is_probe: sender == Some(Sender::Probe),
+            node,
+            completion,
+            refusal,
+        };
+        if let Some(invoked_ns) = invoked_ns {
+            let outcome = records.tracker.complete(invoked_ns..time, &reply);
+            records
+                .service
+                .record(time, Event::Completed(process, node.map(|node| node.0), outcome));
+        } else {
+            records.tracker.complete_other(&reply);
+        }
         if let Some(writes) = &mut records.last_writes {
             writes.complete(process, operation, completion, time);
-        }
-        if is_write {
-            records.write_count.complete(invoked_ns, time, completion);
         }
         if let Some(node) = node
             && operation.workload.name == WATCH.name
@@ -406,13 +414,17 @@ impl Recorder {
         }
 
         let Completion::Ok(result) = completion else { return };
-        if process < BACKGROUND_PROCESSES {
+        if sender.is_some() {
             records.earlier_data.succeed(operation, result);
         }
         if is_write {
             records.write_succeeded(time);
             records.written_bytes += operation.argument.to_string().len() as u64;
-            if records.awaited_from_ns.take_if(|from_ns| invoked_ns >= *from_ns).is_some() {
+            if records
+                .awaited_from_ns
+                .take_if(|from_ns| invoked_ns.unwrap_or(0) >= *from_ns)
+                .is_some()
+            {
                 self.write_succeeded.notify_all();
             }
             records.written_keys.extend(written_keys);
@@ -436,6 +448,7 @@ impl Recorder {
         let started = self.write_fault(&mut records, kind, &what);
         records.set_quorum(started, has_quorum);
         records.tracker.start_fault(started);
+        records.service.record(started, Event::FaultStarted);
         records.add_fault(FaultRecord::new(kind, what, started))
     }
 
@@ -471,9 +484,12 @@ impl Recorder {
         change(&mut self.records().faults[number])
     }
 
-    /// All faults so far.
+    /// All faults so far, with their outages.
     pub fn fault_records(&self) -> Vec<FaultRecord> {
-        self.records().faults.clone()
+        let Records { faults, service, .. } = &*self.records();
+        let now_ns = self.now_ns();
+        let outages = service.write_outages(now_ns);
+        faults.iter().map(|fault| fault.with_outage(faults, &outages)).collect()
     }
 
     /// As [`Recorder::keys_without_write`], but none if that number of keys has a write: a workload may
@@ -488,16 +504,6 @@ impl Recorder {
         self.started.elapsed().as_nanos() as u64
     }
 
-    /// Notes that the fault `number` has its effect from this time on.
-    pub fn fault_took_effect(&self, number: usize, time_ns: u64) {
-        self.records().tracker.confirm_fault(number, time_ns);
-    }
-
-    /// Notes that a node has served a request outside the load.
-    pub fn end_outage(&self, node: NodeId) {
-        self.records().tracker.end_outage(node);
-    }
-
     /// Notes that a node has failed a request outside the load, before the first fault.
     pub fn fail_before_faults(&self, node: NodeId) {
         self.records().tracker.fail_before_faults(node);
@@ -507,19 +513,31 @@ impl Recorder {
     pub fn availability(&self) -> Availability {
         self.records().tracker.availability().clone()
     }
+}
 
-    /// The stalls of writes until `now_ns`, from the one with the number `first` on.
-    pub fn write_stalls(&self, first: usize, now_ns: u64) -> Vec<super::WriteStall> {
-        self.records().tracker.stalls.since(first, now_ns)
+/// What an operation of the load or a probe tries.
+fn attempt(operation: &Operation, sender: Sender, node: Option<u16>) -> Attempt {
+    let mut keys = operation.written_keys();
+    let function = if keys.is_empty() { Function::Reads } else { Function::Writes };
+    if keys.is_empty() {
+        keys.push(operation.key);
     }
-
-    /// The writes during the fault `number`.
-    pub fn writes_during(&self, number: usize) -> super::WritesDuringFault {
-        self.records().tracker.writes_during(number)
-    }
+    keys.retain(|key| *key < BACKGROUND_KEYS && operation.workload.has_probed_keys());
+    Attempt { function, keys, sender, node }
 }
 
 impl Records {
+    /// `None` for a process that does not belong to the load or to the probes.
+    fn sender_of(&self, process: u64) -> Option<Sender> {
+        match process {
+            ..BACKGROUND_PROCESSES => {
+                Some(Sender::Load(process.checked_rem(self.clients).unwrap_or(process)))
+            }
+            PROBE_PROCESSES..AUDIT_PROCESSES => Some(Sender::Probe),
+            _ => None,
+        }
+    }
+
     fn add_fault(&mut self, fault: FaultRecord) -> usize {
         self.open.push(self.faults.len());
         self.faults.push(fault);
@@ -545,21 +563,6 @@ impl Records {
     fn write_succeeded(&mut self, now: u64) {
         for &number in &self.open {
             self.faults[number].written.get_or_insert(now);
-        }
-        self.end_outages(now);
-    }
-
-    /// Ends the time without a successful write.
-    fn end_outages(&mut self, now: u64) {
-        for &number in &self.open {
-            let fault = &mut self.faults[number];
-            let since = self.written.max(fault.started);
-            if fault.healed.is_none_or(|healed| since < healed)
-                && now - since > fault.write_outage_ns
-            {
-                fault.write_outage_ns = now - since;
-                fault.is_outage_shared = Some(self.open.len() > 1);
-            }
         }
         self.open.retain(|&number| self.faults[number].healed.is_none());
         self.written = now;
@@ -588,10 +591,6 @@ impl Records {
 mod tests {
     use super::*;
 
-    fn fault(started: u64) -> FaultRecord {
-        FaultRecord::new(crate::faults::kinds::kill::KILL, String::new(), started)
-    }
-
     #[test]
     fn later_key_makes_up_for_one_that_was_left_without_a_write() {
         let dir = tempfile::tempdir().expect("a directory");
@@ -602,69 +601,5 @@ mod tests {
             recorder.complete(0, &add, &Completion::DONE);
             assert_eq!(recorder.keys_to_write(3), to_write);
         }
-    }
-
-    #[test]
-    fn write_outage_may_end_after_the_fault_is_healed() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
-        let mut records = recorder.records();
-        records.write_succeeded(5);
-        records.add_fault(fault(10));
-        for now in [12, 20] {
-            records.write_succeeded(now);
-        }
-        records.add_fault(fault(40));
-        records.faults[0].healed = Some(50);
-        for now in [120, 500] {
-            records.write_succeeded(now);
-        }
-        let writes = |fault: &FaultRecord| (fault.written, fault.write_outage_ns);
-        assert_eq!(writes(&records.faults[0]), (Some(12), 100), "from 20 to 120");
-        assert_eq!(writes(&records.faults[1]), (Some(120), 380), "the fault is still active");
-        assert_eq!(records.open, [1]);
-    }
-
-    #[test]
-    fn write_outage_ends_with_the_load() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
-        let mut records = recorder.records();
-        records.write_succeeded(5);
-        records.add_fault(FaultRecord { healed: Some(50), ..fault(10) });
-        records.end_outages(120);
-        records.write_succeeded(900);
-        let fault = &records.faults[0];
-        assert_eq!((fault.written, fault.write_outage_ns), (None, 110), "no write during the load");
-    }
-
-    #[test]
-    fn outage_beside_another_fault_is_not_charged() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
-        let mut records = recorder.records();
-        for (started, healed, written) in
-            [(10, 20, Some(25)), (100, 120, None), (121, 130, Some(140))]
-        {
-            let kind = crate::faults::kinds::kill::KILL;
-            records.add_fault(FaultRecord {
-                healed: Some(healed),
-                ..FaultRecord::new(kind, String::new(), started)
-            });
-            if let Some(now) = written {
-                records.write_succeeded(now);
-            }
-        }
-        let alone = |all: &[FaultRecord]| {
-            Vec::from_iter(all.iter().map(|fault| fault.caused_outage_alone(all)))
-        };
-        assert_eq!(alone(&records.faults), [true, false, false]);
-
-        records.faults.iter_mut().for_each(|fault| fault.is_outage_shared = None);
-        assert_eq!(
-            alone(&records.faults),
-            [true, false, false],
-            "as an earlier release has stored them"
-        );
     }
 }

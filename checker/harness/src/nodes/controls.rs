@@ -9,7 +9,7 @@ use quorate_lab::internal::disk::{Effect, stall_syncs};
 use super::state::Until;
 use super::{NodeEvent, Nodes, System};
 use crate::faults::kinds::disk::{CORRUPT, ERROR};
-use crate::faults::{Command, Controls, CrashRequest, Kind, Target};
+use crate::faults::{Command, CommandEffect, Controls, CrashRequest, Kind, Target};
 use crate::lock::lock;
 use crate::stdio;
 
@@ -120,6 +120,10 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
             stdio::print_error(format_args!("checker: {why}"));
         }
         Ok(false)
+    }
+
+    fn command_effect(&self, kind: Kind, node: NodeId) -> CommandEffect {
+        self.system.command_effect(kind, node)
     }
 
     fn serves(&self, node: NodeId) -> bool {

@@ -77,6 +77,12 @@ pub trait System: Send + Sync {
         Err(format!("the system has no fault {kind}"))
     }
 
+    /// The effect so far of the command that has started a fault.
+    #[doc(hidden)]
+    fn command_effect(&self, _kind: Kind, _id: NodeId) -> faults::CommandEffect {
+        faults::CommandEffect::Seen
+    }
+
     /// The user's own commands, if there are any.
     #[doc(hidden)]
     fn test_commands(&self) -> Option<&TestCommands> {

@@ -11,6 +11,7 @@ use super::rotation::Rotation;
 use super::write_once::WriteOnce;
 use super::{Operation, Workload};
 use crate::lock::lock;
+use crate::service::{Function, Probe};
 
 /// The latest two values of each key that any client saw. Compare-and-sets expect one of them: they
 /// mostly succeed with the latest value, and mostly fail with the one before. Both cases need
@@ -200,6 +201,25 @@ impl Generator {
     /// Returns the same generator with only plain writes, as far as its workload has them.
     pub fn with_only_writes(self) -> Generator {
         Generator { only_writes: true, deletes: None, ..self.without_cas() }
+    }
+
+    /// The key that clients use at a place.
+    pub(crate) fn key_in_use(&self, place: usize, seen_values: &SeenValues) -> usize {
+        self.workload.key_in_use(place, self.draws.keys, seen_values)
+    }
+
+    /// Returns the operation of a probe. Panics at a read in a workload without a plain one.
+    pub(crate) fn probe(&mut self, probe: Probe, seen_values: &SeenValues) -> Operation {
+        let workload = self.workload;
+        match (probe.function, probe.key.zip(workload.hooks.probed_keys)) {
+            (Function::Reads, _) => {
+                workload.plain_read().expect("only plain reads are probed")(probe.key.unwrap_or(0))
+            }
+            (Function::Writes, Some((key, keys))) => {
+                (keys.write)(workload, key, &mut self.draws, seen_values)
+            }
+            (Function::Writes, None) => self.draw(seen_values),
+        }
     }
 
     /// Returns the next operation. Each written value is unique among all clients.

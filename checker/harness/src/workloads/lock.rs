@@ -50,6 +50,7 @@ pub static LOCK: Workload = Workload {
             let release = || (Duration::from_millis(it.memo), LOCK.call("release", it.key, ()));
             (it.function.name == "acquire").then(release)
         },
+        probed_keys: None,
         ..Hooks::PLAIN
     },
 };

@@ -5,8 +5,8 @@ use serde_json::{Value as Json, json};
 
 use super::operation::TXN;
 use super::{
-    Completion, Draws, Function, Hooks, Operation, PEAK_RATE, SeenValues, Settling, Values,
-    Workload,
+    Completion, Draws, Function, Hooks, Operation, PEAK_RATE, ProbedKeys, SeenValues, Settling,
+    Values, Workload,
 };
 
 mod final_polls;
@@ -42,6 +42,7 @@ const READ: Function = with_result("read");
 const HOOKS: Hooks = Hooks {
     erase_unseeded: |value| *value = Json::Null,
     with_key: |_, value| value.clone(),
+    probed_keys: None,
     ..Hooks::PLAIN
 };
 
@@ -143,7 +144,15 @@ static LIN_KV: Workload = Workload {
     next: next_on_registers,
     final_read: Some(|key| LIN_KV.call("read", key, ())),
     final_write: |key, text| LIN_KV.call("write", key, final_value(&text)),
-    hooks: Hooks { observe, with_key: |key, value| json!([key, value]), ..HOOKS },
+    hooks: Hooks {
+        observe,
+        with_key: |key, value| json!([key, value]),
+        probed_keys: Some(ProbedKeys {
+            write: |workload, key, _, seen| workload.call("write", key, register_value(seen)),
+            ..ProbedKeys::FIXED
+        }),
+        ..HOOKS
+    },
     ..plain()
 };
 
@@ -208,13 +217,17 @@ fn element(_: &mut Draws, seen: &SeenValues) -> Json {
     seen.numbers().next_value().into()
 }
 
+/// Zero is left out: it is what a node in Go returns for a missing key.
+fn register_value(seen: &SeenValues) -> u64 {
+    seen.numbers().next_value() + 1
+}
+
 fn next_on_registers(draws: &mut Draws, seen: &SeenValues) -> Operation {
     let (key, choice, is_stale) = (draws.key(), draws.random.u8(..10), draws.random.u8(..4) == 0);
     if choice < 4 {
         return LIN_KV.call("read", key, ());
     }
-    // Zero is left out: it is what a node in Go returns for a missing key.
-    let new = seen.numbers().next_value() + 1;
+    let new = register_value(seen);
     if choice < 7 {
         return LIN_KV.call("write", key, new);
     }

@@ -16,6 +16,7 @@ pub mod lock;
 pub mod maelstrom;
 mod operation;
 mod phases;
+mod probes;
 pub mod queue;
 mod rate;
 pub mod register;
@@ -29,6 +30,7 @@ use generator::Draws;
 pub use generator::{Generator, SeenValues};
 pub use operation::{Completion, Function, Operation, Origin, Step, key_name, key_number, number};
 pub use phases::Phases;
+use probes::ProbedKeys;
 pub use rate::RateLimit;
 pub use write_once::WRITE_ONCE_KEYS;
 
@@ -110,6 +112,8 @@ pub struct Hooks {
     pub settling: Option<Settling>,
     /// Without them, a search has the workload only if it is the default of its system.
     pub search_weights: Option<SearchWeights>,
+    /// Without it, a probe is any write that the workload draws.
+    probed_keys: Option<ProbedKeys>,
 }
 
 /// How often a search draws a workload, relative to the others.
@@ -141,6 +145,7 @@ impl Hooks {
         with_key: |key, value| serde_json::json!([key_name(key), value]),
         settling: None,
         search_weights: None,
+        probed_keys: Some(ProbedKeys::FIXED),
     };
 }
 

@@ -30,7 +30,7 @@ pub static QUEUE: Workload = Workload {
             [("dequeue", json!("1")), ("drain", json!(["2", "3"])), ("dequeue", json!(null))];
         [enqueues, takes.map(|(name, result)| (QUEUE.call(name, key, ()), Some(result)))].concat()
     },
-    hooks: Hooks::PLAIN,
+    hooks: Hooks { probed_keys: Some(super::ProbedKeys::OF_ROUND), ..Hooks::PLAIN },
 };
 
 /// A client that stays at one node only enqueues. It has many timeouts, and each dequeue with an

@@ -24,6 +24,7 @@ pub static SET: Workload = Workload {
         // A set shows a lost write for the rest of the run. But it hides a write that is applied twice,
         // for which storms by the clock have many copies.
         search_weights: Some(super::SearchWeights { after_events: 3.5, otherwise: 0.15 }),
+        probed_keys: Some(super::ProbedKeys::OF_ROUND),
         ..Hooks::PLAIN
     },
 };

@@ -4,7 +4,8 @@ use serde_json::{Value as Json, json};
 
 use super::operation::{TXN, list, text};
 use super::{
-    Completion, Draws, Function, Hooks, Operation, PEAK_RATE, SeenValues, Workload, key_name,
+    Completion, Draws, Function, Hooks, Operation, PEAK_RATE, ProbedKeys, SeenValues, Workload,
+    key_name,
 };
 
 /// Each read returns a list.
@@ -29,6 +30,7 @@ pub static APPEND: Workload = Workload {
     hooks: Hooks {
         search_weights: Some(super::SearchWeights { after_events: 2.0, otherwise: 2.0 }),
         erase_unseeded,
+        probed_keys: Some(ProbedKeys::OF_ROUND),
         ..Hooks::PLAIN
     },
 };
@@ -49,7 +51,17 @@ pub static RW_REGISTER: Workload = Workload {
         let name = key_name(key);
         vec![(txn, Some(json!([["r", name, null], ["w", name, "1"], ["r", name, "1"]])))]
     },
-    hooks: Hooks { erase_unseeded, observe: count_writes, ..Hooks::PLAIN },
+    hooks: Hooks {
+        erase_unseeded,
+        observe: count_writes,
+        probed_keys: Some(ProbedKeys {
+            at: |place, _, seen_values| seen_values.rotation().key_at(place),
+            write: |workload, key, draws, _| {
+                of(workload, &[(key, None), (key, Some(draws.new_value()))])
+            },
+        }),
+        ..Hooks::PLAIN
+    },
 };
 
 /// The maximum number of steps. It is enough for every anomaly that has a name.

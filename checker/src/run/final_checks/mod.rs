@@ -14,6 +14,7 @@ use super::settling;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::FinalOperations;
+use crate::service::Part;
 use crate::verdict::record::{CheckerPart, Fact};
 use crate::workloads::counter::COUNTER;
 use crate::{nodes, stdio};
@@ -214,9 +215,9 @@ impl FinalChecks<'_> {
                 && let Some(error) = nodes.why_not_ready(id)
             {
                 let Some(left) = policy.recovery_timeout.checked_sub(started.elapsed()) else {
-                    let outages =
-                        recorder.availability().node_outages.remove(&id.0).unwrap_or_default();
-                    let since_ns = outages.present_since_ns().unwrap_or(load_end_ns);
+                    let outage = recorder
+                        .with_service(|service, now_ns| service.failing(Part::Node(id.0), now_ns));
+                    let since_ns = outage.map_or(load_end_ns, |outage| outage.time_ns.start);
                     self.add_failure(Fact::NodeSilent {
                         node: id.0,
                         since_ns,

@@ -58,6 +58,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         if misses_the_data(injected, load) {
             reason += UNUSED_DISKS;
         }
+        reason += kept_answering(injected, policy);
         gaps.push(Gap {
             rule: FAULT_MISSING,
             reason,
@@ -68,6 +69,15 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         gaps.extend(missed_leader(policy, load));
     }
     gaps
+}
+
+/// The end of the reason for a fault without an effect, if that is a user's command which has succeeded.
+pub(super) fn kept_answering(injected: &InjectedFault, policy: &Policy) -> &'static str {
+    if policy.has_outside_faults && !injected.has_missed {
+        "; the node kept answering, so correct the command, or remove its `alias`"
+    } else {
+        ""
+    }
 }
 
 /// Whether a power loss has undone nothing because the data is not on the simulated disks.

@@ -18,7 +18,7 @@ pub(super) mod search;
 mod written;
 
 pub(crate) use kinds::{absent_function, left_out};
-pub(crate) use progress::{proven_claims, remedy_of_seed, too_long_gap};
+pub(crate) use progress::{proven_claims, remedy_of_seed, too_long_outage};
 use search::{Covered, Requirements};
 
 /// The least number of successes of each function, and of operations that overlap.

@@ -1,29 +1,53 @@
-//! The one rule for progress: while the active faults are among those that the system claims to survive, no gap
-//! between successful writes may be too long. Each claim also needs a fault that has lasted long enough to show that.
+//! The one rule for progress: while the active faults are among those that the system claims to survive, no outage of
+//! reads or writes may be too long, on any key. Each claim also needs a fault that has lasted long enough to show that.
 
 use super::{Gap, QUORUM_NS_MIN, Remedy, left_out};
 use crate::faults::FaultRequest;
-use crate::load::IN_FLIGHT_NS;
 use crate::plan::{Claim, Policy};
-use crate::verdict::record::{InjectedFault, LoadRecord, WriteGap};
-use crate::verdict::rules::AIM_UNTESTED;
+use crate::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
+use crate::verdict::record::{InjectedFault, LoadRecord};
+use crate::verdict::rules::{AIM_UNTESTED, OUTAGE, OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
 
-/// The longest gap that breaks the rule. If drawn faults have overlapped, or left no time to recover, their claims
-/// only count as untested.
-pub(crate) fn too_long_gap<'a>(policy: &Policy, load: &'a LoadRecord) -> Option<&'a WriteGap> {
-    let limit_ns = policy.write_gap_max_ns();
-    let is_too_long = |gap: &&WriteGap| {
-        let allowed_ns = limit_ns + gap.recovery_ns;
-        if policy.load.written_lines.is_some() {
-            // No further fault can settle a doubt. A fault in the last line lasts just as long as the limit.
-            return gap.suspect_ns > allowed_ns
-                || (gap.length_ns() + IN_FLIGHT_NS > limit_ns && !gap.ends_with_write);
-        }
-        gap.proven_ns > allowed_ns
-            && load.faults_during(&gap.time_ns).len() == 1
-            && !policy.has_fixed_length
-    };
-    load.write_gaps.iter().filter(is_too_long).max_by_key(|gap| gap.length_ns())
+/// The outage that breaks the rule most, with the rule for its verdict.
+pub(crate) fn too_long_outage<'a>(
+    policy: &Policy,
+    load: &'a LoadRecord,
+) -> Option<(Rule, &'a ClaimedOutage)> {
+    let broken = load
+        .claimed_outages
+        .iter()
+        .filter_map(|outage| Some((rule_of(outage, policy, load)?, outage)));
+    // Outages that start together differ only by the order of their probes.
+    broken.max_by_key(|(rule, outage)| {
+        (
+            *rule != OUTAGE_UNPROVEN,
+            outage.keys.is_none(),
+            outage.function == Function::Writes,
+            outage.length_ns(),
+        )
+    })
+}
+
+fn rule_of(outage: &ClaimedOutage, policy: &Policy, load: &LoadRecord) -> Option<Rule> {
+    let limit_ns = policy.outage_max_ns();
+    let allowed_ns = limit_ns + outage.recovery_ns;
+    let rule = if policy.states_failover { OUTAGE } else { OUTAGE_WITHOUT_FAILOVER };
+    if policy.load.written_lines.is_none() {
+        // If drawn faults have overlapped, or left no time to recover, their claims only count as untested.
+        let is_alone = load.faults_during(&outage.time_ns).len() == 1;
+        return (outage.proven_ns > allowed_ns && is_alone && !policy.has_fixed_length)
+            .then_some(rule);
+    }
+
+    // A fault in the last line lasts just as long as the limit.
+    let outlasts =
+        |time_ns: u64| outage.length_ns() + IN_FLIGHT_NS > time_ns && !outage.ends_with_success;
+    let is_mostly_proven = 4 * outage.proven_ns > 3 * outage.length_ns();
+    if outage.proven_ns > allowed_ns || (outlasts(allowed_ns) && is_mostly_proven) {
+        return Some(rule);
+    }
+    // No further fault can settle a doubt.
+    (outage.suspect_ns > allowed_ns || outlasts(limit_ns)).then_some(OUTAGE_UNPROVEN)
 }
 
 /// The claims that a run has not tested: those of its faults, and those of its plan. In a sum over a kind, the kill
@@ -43,8 +67,8 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     };
     for (at, fault) in load.faults.iter().enumerate().filter(|(_, fault)| is_claimed(fault, policy))
     {
-        // A system may fail over only once, so no earlier fault makes up for a long gap.
-        let is_suspect = fault.open_gap_ns >= QUORUM_NS_MIN || has_long_gap(fault, policy, load);
+        // A system may fail over only once, so no earlier fault makes up for a long outage.
+        let is_suspect = fault.open_gap_ns >= QUORUM_NS_MIN || has_long_outage(fault, policy, load);
         let faults = &load.faults[if is_suspect { at } else { 0 }..];
         require(claim_of(fault, policy), faults, "no write succeeded in time");
     }
@@ -105,12 +129,13 @@ fn proves(fault: &InjectedFault, claim: Claim, policy: &Policy, load: &LoadRecor
         && is_claimed(fault, policy)
         && fault.writes.first_ok_ns.is_some_and(|time_ns| time_ns <= fault.held_until_ns)
         && fault.open_gap_ns == 0
-        && !has_long_gap(fault, policy, load)
+        && !has_long_outage(fault, policy, load)
 }
 
-fn has_long_gap(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
-    let mut gaps = load.write_gaps.iter().filter(|gap| fault.overlaps(&gap.time_ns));
-    gaps.any(|gap| gap.suspect_ns > policy.write_gap_max_ns())
+fn has_long_outage(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
+    let mut outages =
+        load.claimed_outages.iter().filter(|outage| fault.record.overlaps(&outage.time_ns));
+    outages.any(|outage| outage.suspect_ns > policy.outage_max_ns())
 }
 
 /// Whether a fault has hit its aim, and the system claims to accept writes during it.

@@ -1,7 +1,7 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
-use super::kinds::{UNUSED_DISKS, misses_the_data};
+use super::kinds::{UNUSED_DISKS, kept_answering, misses_the_data};
 use super::{Gap, Remedy, absent_function, has_successes, left_out};
 use crate::faults::{Condition, Idle};
 use crate::plan::Policy;
@@ -32,6 +32,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
             {
                 reason += &format!("; let such faults last longer, because {why}");
             }
+            reason += kept_answering(fault, policy);
             add(FAULT_MISSING, reason);
         } else if misses_the_data(fault, load) {
             add(FAULT_MISSING, format!("line {line} could undo no write: {what}{UNUSED_DISKS}"));
@@ -53,7 +54,8 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     for observation in load.observations.iter().filter(|one| one.outcome == LineResult::Untested) {
         let remedy = match observation.condition {
             Condition::Writes { .. } => "heal a fault before this line, or wait for a time",
-            _ => "state a longer time, or raise --rate or --concurrency",
+            _ if observation.is_leader_hidden => "heal the fault of the clients before this line",
+            _ => "state a longer time, raise --concurrency, or lower `timeout` in a description",
         };
         add(LINE_UNTESTED, format!("{observation}; {remedy}"));
     }

@@ -4,8 +4,8 @@ use super::*;
 use crate::load::Availability;
 use crate::nodes::subject::Serving;
 use crate::plan::Claim;
+use crate::service::ClaimedOutage;
 use crate::verdict::coverage::{Remedy, load_gaps};
-use crate::verdict::record::WriteGap;
 
 fn without_writes(aim: &str) -> InjectedFault {
     changed(fault("kill", aim), |kill| kill.writes.first_ok_ns = None)
@@ -49,7 +49,7 @@ fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
     let mut policies = [(); 3].map(|()| policy("kill"));
     policies[1].load.written_lines = Some(vec![7]);
     policies[2].is_search_seed = true;
-    for (length_s, proven_s, ends_with_write, recovery_ns, expected) in [
+    for (length_s, proven_s, ends_with_success, recovery_ns, expected) in [
         (3, 3, true, 0, [0, 0, 0]),
         (20, 20, true, 0, [3, 3, 3]),
         (29, 29, false, 0, [3, 3, 3]),
@@ -60,23 +60,36 @@ fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
     ] {
         let time_ns = 0..length_s * SECOND;
         let proven_ns = proven_s * SECOND;
-        let gap = WriteGap {
+        let gap = ClaimedOutage {
             time_ns,
             proven_ns,
-            ends_with_write,
+            ends_with_success,
             recovery_ns,
             suspect_ns: proven_ns,
             lost_nodes: vec![1],
+            ..ClaimedOutage::default()
         };
         let mut run = record(&[]);
-        run.load.write_gaps.push(gap.clone());
+        run.load.claimed_outages.push(gap.clone());
         assert_eq!(
             policies.each_ref().map(|policy| judged(policy, &run).0.code()),
             expected,
             "{gap:?}"
         );
 
-        run.add_at_end(Fact::ProgressStalled { gap, error: String::new() });
+        // A stated failover turns each outage that is proven into a failure.
+        for (policy, code) in policies.iter().zip(expected) {
+            let stated = Policy { states_failover: true, ..policy.clone() };
+            let is_proven = proven_ns > 3 * SECOND + recovery_ns;
+            let (verdict, rules) = judged(&stated, &run);
+            assert_eq!(
+                (verdict.code(), rules.contains(&"long-outage")),
+                (if is_proven { 4 } else { code }, is_proven),
+                "{gap:?}"
+            );
+        }
+
+        run.add_at_end(Fact::ProgressStalled { outage: gap, error: String::new() });
         assert_eq!(judged(&policies[0], &run).1[0], "no-failover");
         run.add_at_end(Fact::NodeStarved { node: None, what: String::new() });
         assert_eq!(judged(&policies[0], &run).0, Verdict::Unknown);

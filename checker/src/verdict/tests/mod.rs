@@ -7,8 +7,9 @@ use super::{HistoryVerdict, Outcome, Verdict, decide};
 use crate::command_line::tests::plan_of;
 use crate::faults::kinds::kill::POWER_LOSS;
 use crate::faults::{Fault, FaultRequest};
-use crate::load::{FaultRecord, Tally, WritesDuringFault};
+use crate::load::{FaultRecord, Tally};
 use crate::plan::Policy;
+use crate::verdict::record::WritesDuringFault;
 
 mod aims;
 mod examples;

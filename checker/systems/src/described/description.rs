@@ -119,8 +119,7 @@ pub(super) struct Description {
     pub ignores_leader: bool,
     /// A command that prints the position of a replica and a hash of its data, or `built-in`.
     pub digest: Option<Spanned<String>>,
-    #[serde(default = "five")]
-    failover: f64,
+    failover: Option<f64>,
     pub survives: Option<Survives>,
     pub restart: Option<Restart>,
     pub version: Option<Spanned<String>>,
@@ -194,10 +193,6 @@ fn no_client() -> ClientName {
     ClientName::Program(Vec::new())
 }
 
-fn five() -> f64 {
-    5.0
-}
-
 impl Source {
     /// Reads and checks a description. `name`: that of a built-in description, or the path of a
     /// file. `set`: settings, each as `NAME=VALUE`. Errors are one line.
@@ -267,7 +262,14 @@ impl Source {
 
     /// How long the system may take to replace a leader.
     pub fn failover(&self) -> Duration {
-        Duration::from_secs_f64(self.checked().failover)
+        const DEFAULT_S: f64 = 5.0;
+        Duration::from_secs_f64(self.checked().failover.unwrap_or(DEFAULT_S))
+    }
+
+    /// Whether the description has the field `failover`.
+    #[doc(hidden)]
+    pub fn states_failover(&self) -> bool {
+        self.checked().failover.is_some()
     }
 
     /// Whether the checker can find the leader: by a command of the description, or by a built-in
@@ -533,8 +535,8 @@ impl Description {
         if !(1..=32).contains(&self.nodes) {
             return Err(format!("nodes is {}; expected a number from 1 to 32", self.nodes));
         }
-        if !(0.0..=60.0).contains(&self.failover) {
-            return Err(format!("failover is {}; expected seconds up to 60", self.failover));
+        if let Some(failover) = self.failover.filter(|failover| !(0.0..=60.0).contains(failover)) {
+            return Err(format!("failover is {failover}; expected seconds up to 60"));
         }
         for (field, seconds) in [
             ("timeout", self.timeout),

@@ -54,8 +54,8 @@ pub(super) struct Commands {
     /// The time after which a command is killed.
     #[serde(rename = "timeout", default = "whole::<30>", deserialize_with = "seconds")]
     pub timeout_s: f64,
-    /// A built-in kind, whose name selects this fault in a written schedule.
-    #[serde(default, skip_serializing)]
+    /// The built-in kind that this fault stands for. Releases before 0.8 did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     alias: Option<String>,
 }
 
@@ -88,6 +88,17 @@ impl FaultFile {
     /// The present contents of its file, if that can be read.
     pub fn read_again(&self) -> Option<FaultFile> {
         FaultFile::read(self.file.as_ref().filter(|file| file.is_file())?).ok()
+    }
+
+    /// Takes the aliases that an earlier release has not stored from its file, for the commands that are unchanged.
+    #[doc(hidden)]
+    pub fn restore_aliases(&mut self) {
+        let Some(mut present) = self.read_again() else { return };
+        for (name, commands) in &mut self.faults {
+            if let Some(now) = present.faults.remove(name).filter(|now| now.run == commands.run) {
+                commands.alias = commands.alias.take().or(now.alias);
+            }
+        }
     }
 
     /// Whether other users may not read its file.

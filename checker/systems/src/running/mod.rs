@@ -14,6 +14,7 @@ mod commands;
 mod connector;
 mod fault_file;
 pub(crate) mod risks;
+mod silence;
 mod space_guard;
 mod subject;
 mod system;

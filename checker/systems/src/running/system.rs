@@ -11,12 +11,13 @@ use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::{Mistake, Prefixed};
 
 use super::commands::{self, ActiveFault};
+use super::silence::SilenceWatch;
 use super::space_guard::SpaceGuard;
 use super::{Connector, RunningCluster};
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
 use crate::described::{COMMAND_PAUSE, replica};
-use crate::faults::{self, Kind};
+use crate::faults::{self, CommandEffect, Kind};
 use crate::lock::lock;
 use crate::nodes::{NotReady, Status, StatusReader, System};
 use crate::proxy::Proxy;
@@ -28,7 +29,14 @@ pub(super) struct RunningSystem {
     mistakes: Arc<Mistakes>,
     /// The file for the output of the commands of faults.
     log: PathBuf,
-    active: Mutex<BTreeMap<(Kind, NodeId), ActiveFault>>,
+    active: Mutex<BTreeMap<(Kind, NodeId), Running>>,
+}
+
+/// A fault whose first command has run.
+struct Running {
+    fault: ActiveFault,
+    /// Present if its node is to stop.
+    watch: Option<SilenceWatch>,
 }
 
 impl RunningSystem {
@@ -85,10 +93,25 @@ impl System for RunningSystem {
     fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
         let mut active = lock(&self.active);
         if command == faults::Command::Heal {
-            return active.remove(&(kind, id)).map_or(Ok(()), ActiveFault::heal);
+            return active.remove(&(kind, id)).map_or(Ok(()), |running| running.fault.heal());
         }
-        active.insert((kind, id), ActiveFault::start(&self.cluster, kind, id, &self.log)?);
+        let mut watch = None;
+        if self.cluster.faults.alias_of(kind).is_some_and(Kind::stops_node) {
+            let started = SilenceWatch::start(self.connector.clone(), id, self.cluster.prefix());
+            watch = Some(started.map_err(|error| format!("cannot watch {id}: {error}"))?);
+        }
+        let fault = ActiveFault::start(&self.cluster, kind, id, &self.log)?;
+        if let Some(watch) = &watch {
+            watch.note_end_of_command();
+        }
+        active.insert((kind, id), Running { fault, watch });
         Ok(())
+    }
+
+    fn command_effect(&self, kind: Kind, id: NodeId) -> CommandEffect {
+        let active = lock(&self.active);
+        let watch = active.get(&(kind, id)).and_then(|running| running.watch.as_ref());
+        watch.map_or(CommandEffect::Seen, SilenceWatch::effect)
     }
 
     /// A node that is too far away to report its status in time may still serve.

@@ -26,6 +26,8 @@ pub(crate) struct ActiveFault {
     pub injection: Box<dyn Injection>,
     pub extent: Extent,
     pub took_effect: bool,
+    /// The end of its start, by the clock of the run.
+    pub started_ms: u64,
     /// Whether it lasts until a line heals it, whatever the planned time.
     pub awaits_line: bool,
     /// Whether its time is over. It may still linger.

@@ -27,6 +27,17 @@ pub enum Command {
     Heal,
 }
 
+/// What is known about the effect of a command that has succeeded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CommandEffect {
+    /// The command had its effect, or only its exit code can show that.
+    Seen,
+    /// The node was to stop, and has neither answered nor failed to since.
+    Unknown,
+    /// The node was to stop, but has answered all the time.
+    Absent,
+}
+
 /// Control over the disks and the starts of real nodes.
 pub trait Controls {
     /// Whether a node takes long to start, and has not had time to serve yet.
@@ -65,6 +76,8 @@ pub trait Controls {
     /// Runs a command of a fault on the host of a node. Returns whether it has succeeded. Fails if the system
     /// may be left broken.
     fn run_command(&self, kind: Kind, command: Command, node: NodeId) -> io::Result<bool>;
+    /// The effect so far of the first command of an active fault.
+    fn command_effect(&self, kind: Kind, node: NodeId) -> CommandEffect;
     /// Whether a node serves clients. May take some seconds.
     fn serves(&self, node: NodeId) -> bool;
 }

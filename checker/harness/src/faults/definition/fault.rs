@@ -155,6 +155,11 @@ impl Fault {
         matches!(self.aim, Some(Aim::Named(named)) if named.has_sides())
     }
 
+    /// Whether one of its sides is `clients`.
+    pub fn has_clients(&self) -> bool {
+        matches!(self.aim, Some(Aim::Named(named)) if named.has_clients())
+    }
+
     /// Its kind and its aim.
     pub fn request(&self) -> FaultRequest {
         FaultRequest { kind: self.kind, aim: self.aim }

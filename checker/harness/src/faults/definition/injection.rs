@@ -111,6 +111,11 @@ pub(crate) trait Injection: Any {
         &[]
     }
 
+    /// Present while the fault has yet to take effect: the time from its start for which an expectation waits for that.
+    fn effect_timeout_ms(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether the fault stays active although its time is over. Called until it returns `false`, or
     /// until the load ends.
     fn lingers(&mut self, _scene: &mut Scene<'_>) -> io::Result<bool> {

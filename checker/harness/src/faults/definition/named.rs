@@ -1,5 +1,5 @@
 //! Nodes that a user names as the aim of a fault: `n3`, `leader follower`, the sides `n1 n2 | n3 n4`, or
-//! the direction `n1 to all`.
+//! the direction `n1 to all`. One side may be `clients`.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use quorate_client::wire::NodeId;
 
 use crate::lock::lock;
-use crate::proxy::Link;
+use crate::proxy::{Endpoint, Link};
 
 /// The most names in one aim. No cluster of the checker has more nodes.
 const NAMES_MAX: usize = 32;
@@ -25,6 +25,8 @@ pub enum NodeName {
     Follower,
     /// As a whole side: all nodes that the other side does not name.
     All,
+    /// As a whole side: all clients.
+    Clients,
 }
 
 /// The nodes of a fault. Invariant: `0 < first_side <= count`; each side ascends; only `follower` and `all` repeat.
@@ -61,6 +63,11 @@ impl NamedNodes {
         self.first_side < self.count
     }
 
+    /// Whether one side is `clients`.
+    pub fn has_clients(&self) -> bool {
+        self.all().contains(&NodeName::Clients)
+    }
+
     /// Whether the nodes depend on who leads.
     pub fn needs_leader(&self) -> bool {
         self.all().iter().any(|name| matches!(name, NodeName::Leader | NodeName::Follower))
@@ -68,7 +75,7 @@ impl NamedNodes {
 
     /// Whether a majority of `nodes` nodes stays connected and unaffected.
     pub(crate) fn spares_majority(&self, nodes: usize, is_partition: bool) -> bool {
-        if self.is_one_way || self.all().contains(&NodeName::All) {
+        if self.is_one_way || self.has_clients() || self.all().contains(&NodeName::All) {
             return false;
         }
         if self.has_sides() && self.all().len() < nodes {
@@ -92,7 +99,7 @@ impl NamedNodes {
                 NodeName::Leader => leader,
                 NodeName::Id(node) => Some(*node),
                 NodeName::Follower => followers.next(),
-                NodeName::All => None,
+                NodeName::All | NodeName::Clients => None,
             };
             if let Some(node) = node
                 && !sides.iter().any(|side| side.contains(&node))
@@ -108,6 +115,31 @@ impl NamedNodes {
             }
         }
         sides
+    }
+
+    /// The text of the same aim, with these nodes on the side opposite the clients.
+    pub(crate) fn with_clients_and(&self, nodes: &str) -> String {
+        let link = if self.is_one_way { "to" } else { "|" };
+        if self.all()[0] == NodeName::Clients {
+            format!("clients {link} {nodes}")
+        } else {
+            format!("{nodes} {link} clients")
+        }
+    }
+
+    /// The links among `all` between the clients and the resolved `nodes` of the other side.
+    pub(crate) fn links_of_clients(&self, nodes: &[NodeId], mut all: Vec<Link>) -> Vec<Link> {
+        let are_clients_first = self.all()[0] == NodeName::Clients;
+        all.retain(|link| match (link.from, link.to) {
+            (Endpoint::Client(_), Endpoint::Node(node)) => {
+                nodes.contains(&node) && (are_clients_first || !self.is_one_way)
+            }
+            (Endpoint::Node(node), Endpoint::Client(_)) => {
+                nodes.contains(&node) && !(are_clients_first && self.is_one_way)
+            }
+            _ => false,
+        });
+        all
     }
 
     /// The links between two resolved sides.
@@ -132,6 +164,9 @@ impl FromStr for NodeName {
         match word {
             "leader" => Ok(NodeName::Leader),
             "follower" => Ok(NodeName::Follower),
+            "clients" | "client" => Err(String::from(
+                "`clients` is a whole side, as in clients | n1 or leader to clients",
+            )),
             "to" => {
                 Err(String::from("`to` needs nodes on both sides, as in n1 to n2 or all to n2"))
             }
@@ -162,6 +197,10 @@ impl FromStr for NamedNodes {
         for side in text.split('|') {
             if side.trim() == "all" && text.contains('|') {
                 sides.push(vec![NodeName::All]);
+                continue;
+            }
+            if side.trim() == "clients" && text.contains('|') {
+                sides.push(vec![NodeName::Clients]);
                 continue;
             }
             let mut names: Vec<NodeName> =
@@ -217,6 +256,7 @@ impl Display for NodeName {
             NodeName::Id(node) => write!(f, "{node}"),
             NodeName::Follower => f.write_str("follower"),
             NodeName::All => f.write_str("all"),
+            NodeName::Clients => f.write_str("clients"),
         }
     }
 }
@@ -260,6 +300,24 @@ mod tests {
         };
         assert_eq!(resolve("follower leader | n2 follower"), [vec![1, 3], vec![2, 4]]);
         assert_eq!(resolve("leader | n1"), [vec![1], vec![]]);
+    }
+
+    #[test]
+    fn side_of_clients_selects_their_links_in_its_direction() {
+        let to_node = |node| Link { from: Endpoint::Client(0), to: Endpoint::Node(NodeId(node)) };
+        let all =
+            vec![to_node(1), to_node(1).back(), to_node(2), Link::between(NodeId(1), NodeId(2))];
+        for (text, expected) in [
+            ("clients | n1", &all[..2]),
+            ("clients to n1", &all[..1]),
+            ("n1 to clients", &all[1..2]),
+        ] {
+            assert_eq!(named(text).links_of_clients(&[NodeId(1)], all.clone()), expected, "{text}");
+            assert_eq!(named(text).to_string(), text);
+        }
+        for wrong in ["clients", "clients n1 | n2", "clients | clients"] {
+            assert!(wrong.parse::<NamedNodes>().is_err(), "{wrong}");
+        }
     }
 
     #[test]

@@ -79,7 +79,8 @@ impl FaultRequest {
 
         let followers = names.iter().filter(|name| **name == NodeName::Follower).count();
         let needs_rest = matches!(self.kind.aims, Aims::Links) && !named.has_sides();
-        let least = (names.len() + usize::from(needs_rest)).max(followers + 1);
+        let least = (names.len() + usize::from(needs_rest) - usize::from(named.has_clients()))
+            .max(followers + 1);
         if nodes.len() < least {
             return Err(format!("needs at least {least} nodes; name fewer, or use more nodes"));
         }
@@ -135,7 +136,7 @@ impl FaultRequest {
 
         let named: NamedNodes = match text.parse() {
             Ok(named) => named,
-            Err(why) if text.contains([' ', '|']) => return Err(why),
+            Err(why) if text.contains([' ', '|']) || text == "clients" => return Err(why),
             Err(_) => {
                 let aims = Vec::from_iter(aims.iter().map(Aim::to_string)).join(", ");
                 return Err(format!(

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::ops::Range;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
 use crate::faults::definition::{
-    ActiveFault, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
+    ActiveFault, Aim, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
     RunClock, Scene, Target,
 };
 use crate::faults::schedule::{Action, Condition, Schedule, Step, Wait};
@@ -36,9 +37,9 @@ pub trait Run: RunClock {
     fn record_freed(&mut self, _step: usize, _nodes: &[u16]) {}
     /// Records that a line which should free this node has found no fault there.
     fn record_idle_heal(&mut self, _line: u32, _node: u16) {}
-    /// Returns whether the condition of a line is decided; if not, it is called again soon. `since_ms`: the time of
-    /// the line.
-    fn observe(&mut self, _line: u32, _condition: Condition, _since_ms: u64) -> bool {
+    /// Returns whether the condition of a line is decided; if not, it is called again soon. `start_ms`: from the moment
+    /// at which the schedule has reached the line, to that at which the faults before it had taken effect.
+    fn observe(&mut self, _line: u32, _condition: Condition, _start_ms: Range<u64>) -> bool {
         true
     }
     /// As [`Cluster::leader`].
@@ -74,6 +75,8 @@ pub fn execute(
         active: Vec::new(),
         lag_ms: 0,
         since_ms: 0,
+        reached_ms: None,
+        line_start_ms: None,
         leader: None,
         spared: None,
         preferred: None,
@@ -94,6 +97,9 @@ struct Nemesis<'a> {
     lag_ms: i64,
     /// The time from which the present action has waited.
     since_ms: u64,
+    /// Of the line that is observed, by the clock of the run: when the schedule has reached it, and its whole start.
+    reached_ms: Option<u64>,
+    line_start_ms: Option<Range<u64>>,
     /// The result of the latest search for the leader. It holds until the list lets time pass.
     leader: Option<Option<NodeId>>,
     /// The node that the next fault should spare.
@@ -176,18 +182,7 @@ impl Nemesis<'_> {
                 self.heal_due(now_ms)?;
             }
             Action::Free { line, ref steps, ref nodes } => self.free(line, steps, nodes, now_ms)?,
-            Action::Observe { line, condition } => {
-                self.leader = None;
-                if !self.run.observe(
-                    line,
-                    condition,
-                    self.since_ms.saturating_add_signed(self.lag_ms),
-                ) {
-                    return Ok(Status::Waits(now_ms + OBSERVE_MS));
-                }
-                *time_ms = self.now_ms();
-                self.heal_due(*time_ms)?;
-            }
+            Action::Observe { line, condition } => return self.observe(line, condition, time_ms),
             Action::AwaitHeals { timeout_ms } => {
                 if waited_ms < timeout_ms && self.is_healing() {
                     return Ok(Status::Waits(now_ms + CHECK_MS));
@@ -219,6 +214,43 @@ impl Nemesis<'_> {
             }
         }
         Ok(Status::Done)
+    }
+
+    /// Starts a line when the active faults have taken effect, and waits until the run has decided it.
+    fn observe(
+        &mut self,
+        line: u32,
+        condition: Condition,
+        time_ms: &mut u64,
+    ) -> io::Result<Status> {
+        self.leader = None;
+        let since_ms = self.since_ms.saturating_add_signed(self.lag_ms);
+        let reached_ms = *self.reached_ms.get_or_insert(since_ms);
+        if self.line_start_ms.is_none() && condition.is_expectation() && self.awaits_effect() {
+            // The durations of the faults stand still meanwhile.
+            self.set_clock(self.since_ms);
+            *time_ms = self.since_ms;
+            return Ok(Status::Waits(self.since_ms + CHECK_MS));
+        }
+
+        let start_ms = self.line_start_ms.get_or_insert(reached_ms..since_ms).clone();
+        if !self.run.observe(line, condition, start_ms) {
+            return Ok(Status::Waits(*time_ms + OBSERVE_MS));
+        }
+        self.reached_ms = None;
+        self.line_start_ms = None;
+        *time_ms = self.now_ms();
+        self.heal_due(*time_ms)?;
+        Ok(Status::Done)
+    }
+
+    fn awaits_effect(&self) -> bool {
+        let now_ms = self.run.now_ms();
+        self.active.iter().any(|active| {
+            let timeout_ms = active.injection.effect_timeout_ms();
+            !active.is_healing
+                && timeout_ms.is_some_and(|timeout_ms| now_ms - active.started_ms < timeout_ms)
+        })
     }
 
     /// The time of the schedule.
@@ -304,7 +336,13 @@ impl Nemesis<'_> {
         }
         let preferred = step.trigger.and(self.preferred);
         let others = Others(&self.active, &[]);
-        let targets = targets::select(&step, leader, preferred, others, self.cluster.controls());
+        let mut targets =
+            targets::select(&step, leader, preferred, others, self.cluster.controls());
+        if let Some(Aim::Named(named)) = step.fault.aim()
+            && named.has_clients()
+        {
+            targets.named_links = Some(named.links_of_clients(&targets.nodes, self.proxy.links()));
+        }
         self.inject(targets::activate(number, &step, targets, now_ms), leader, now_ms)?;
 
         // Waiting for a sync or for a command must not shorten the fault.
@@ -351,10 +389,12 @@ impl Nemesis<'_> {
         );
         let at = self.active.len();
         self.active.push(active);
-        self.call(at, now_ms, |fault, scene| {
+        let started = self.call(at, now_ms, |fault, scene| {
             scene.set_links(first);
             fault.start(scene)
-        })
+        });
+        self.active[at].started_ms = self.run.now_ms();
+        started
     }
 
     /// Heals the faults whose time is over, unless they linger.

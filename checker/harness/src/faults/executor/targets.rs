@@ -39,6 +39,7 @@ pub(super) fn activate(number: usize, step: &Step, targets: Extent, now_ms: u64)
             ..targets
         },
         took_effect: false,
+        started_ms: 0,
         awaits_line: !is_missed && step.line.is_some_and(|line| !line.has_duration),
         is_healing: false,
         reported: Effect::default(),
@@ -110,7 +111,9 @@ fn of_names(
     let [mut nodes, mut opposite] = named.resolve(leader, &order);
 
     let mut named_links = None;
-    if matches!(step.fault.kind().aims, Aims::Links) || named.has_sides() {
+    if named.has_clients() {
+        nodes.append(&mut opposite);
+    } else if matches!(step.fault.kind().aims, Aims::Links) || named.has_sides() {
         if !named.has_sides() {
             opposite.extend(order.iter().filter(|node| !nodes.contains(node)));
         }

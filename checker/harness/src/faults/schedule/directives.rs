@@ -6,6 +6,7 @@ use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
 use crate::faults::definition::Milliseconds;
+use crate::service::Function;
 
 /// Such a line, with its place among the steps.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -41,6 +42,10 @@ pub enum Condition {
     WritesWithin { ms: u64 },
     NoWrites { ms: u64 },
     SameLeader { ms: u64 },
+    ReadsWithin { ms: u64 },
+    NoReads { ms: u64 },
+    NewLeaderWithin { ms: u64 },
+    Every { function: Function, ms: u64, for_ms: u64 },
 }
 
 impl Directive {
@@ -61,12 +66,55 @@ impl Condition {
         self.duration_ms().unwrap_or(1)
     }
 
-    /// `None` if it waits for writes.
+    /// `None` if it waits for an event.
     pub fn duration_ms(self) -> Option<u64> {
         match self {
-            Condition::NoWrites { ms } | Condition::SameLeader { ms } => Some(ms),
-            Condition::Writes { .. } | Condition::WritesWithin { .. } => None,
+            Condition::NoWrites { ms }
+            | Condition::NoReads { ms }
+            | Condition::SameLeader { ms } => Some(ms),
+            Condition::Every { for_ms, .. } => Some(for_ms),
+            Condition::Writes { .. }
+            | Condition::WritesWithin { .. }
+            | Condition::ReadsWithin { .. }
+            | Condition::NewLeaderWithin { .. } => None,
         }
+    }
+
+    /// The time in which its event must come, if it expects one.
+    pub fn within_ms(self) -> Option<u64> {
+        match self {
+            Condition::WritesWithin { ms }
+            | Condition::ReadsWithin { ms }
+            | Condition::NewLeaderWithin { ms } => Some(ms),
+            _ => None,
+        }
+    }
+
+    /// The operations that it is about; `None` if it is about the leader.
+    pub fn function(self) -> Option<Function> {
+        match self {
+            Condition::Writes { .. }
+            | Condition::WritesWithin { .. }
+            | Condition::NoWrites { .. } => Some(Function::Writes),
+            Condition::ReadsWithin { .. } | Condition::NoReads { .. } => Some(Function::Reads),
+            Condition::Every { function, .. } => Some(function),
+            Condition::SameLeader { .. } | Condition::NewLeaderWithin { .. } => None,
+        }
+    }
+
+    /// Whether it fails if its function is out for too long.
+    pub fn expects_service(self) -> bool {
+        matches!(
+            self,
+            Condition::WritesWithin { .. }
+                | Condition::ReadsWithin { .. }
+                | Condition::Every { .. }
+        )
+    }
+
+    /// Whether any sound system fails it without a fault.
+    pub fn needs_fault(self) -> bool {
+        !self.depends_on_speed() || matches!(self, Condition::NewLeaderWithin { .. })
     }
 
     /// Its line without the first word.
@@ -76,6 +124,12 @@ impl Condition {
             Condition::WritesWithin { ms } => format!("writes within {}", Milliseconds(ms)),
             Condition::NoWrites { ms } => format!("no writes for {}", Milliseconds(ms)),
             Condition::SameLeader { ms } => format!("same leader for {}", Milliseconds(ms)),
+            Condition::ReadsWithin { ms } => format!("reads within {}", Milliseconds(ms)),
+            Condition::NoReads { ms } => format!("no reads for {}", Milliseconds(ms)),
+            Condition::NewLeaderWithin { ms } => format!("new leader within {}", Milliseconds(ms)),
+            Condition::Every { function, ms, for_ms } => {
+                format!("{function} every {} for {}", Milliseconds(ms), Milliseconds(for_ms))
+            }
         }
     }
 
@@ -86,7 +140,7 @@ impl Condition {
 
     /// Whether a correct but slow system, or a slow machine, can fail it.
     pub fn depends_on_speed(self) -> bool {
-        !matches!(self, Condition::NoWrites { .. })
+        !matches!(self, Condition::NoWrites { .. } | Condition::NoReads { .. })
     }
 }
 

@@ -84,6 +84,9 @@ struct FaultyDisk {
     /// Number of the affected calls of nodes that a line has freed.
     #[serde(skip)]
     affected_at_freed: u64,
+    /// Whether it has affected a call of each of its nodes.
+    #[serde(skip)]
+    has_reached_all: bool,
 }
 
 impl FaultyDisk {
@@ -92,6 +95,7 @@ impl FaultyDisk {
             fault: if kind == FULL { DiskFault::Full } else { DiskFault::Slow },
             stall_ms: None,
             affected_at_freed: 0,
+            has_reached_all: false,
         }
     }
 }
@@ -139,9 +143,16 @@ impl Injection for FaultyDisk {
     }
 
     fn observe(&mut self, scene: &mut Scene<'_>) {
-        let affected = |node: &NodeId| scene.cluster.disk_affected(*node, self.fault);
+        let mut affected = |node: &NodeId| scene.cluster.disk_affected(*node, self.fault);
+        self.has_reached_all = scene.own.nodes.iter().all(|node| affected(node) > 0);
         scene.own.affected =
             self.affected_at_freed + scene.own.nodes.iter().map(affected).sum::<u64>();
+    }
+
+    /// A full disk changes nothing until its node needs more space, which it may never do.
+    fn effect_timeout_ms(&self) -> Option<u64> {
+        const TIMEOUT_MS: u64 = 5_000;
+        (self.fault == DiskFault::Full && !self.has_reached_all).then_some(TIMEOUT_MS)
     }
 
     fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

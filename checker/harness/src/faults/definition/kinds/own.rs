@@ -8,7 +8,7 @@ use quorate_client::wire::NodeId;
 use super::Target::{Leader, One};
 use super::{ALL, RESERVED_COUNT, Traits, in_turn, reached};
 use super::{Aims, Command, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene};
-use crate::faults::definition::for_all;
+use crate::faults::definition::{CommandEffect, for_all};
 use crate::lock::lock;
 
 /// The name under which all such faults are stored. Their parameter `name` is their kind.
@@ -16,6 +16,9 @@ pub(in crate::faults) const VARIANT: &str = "command";
 
 /// How long a node may take to serve again after its restart, while no other fault starts.
 const RECOVERY_MS: u64 = 30_000;
+
+/// How long an expectation waits for a node to stop after its command.
+const STOP_TIMEOUT_MS: u64 = 15_000;
 
 /// Returns the kind with this name. Fails if no description can have it.
 pub fn kind(name: &str) -> Result<Kind, String> {
@@ -45,6 +48,7 @@ pub fn kind(name: &str) -> Result<Kind, String> {
                 kind: fault.kind(),
                 is_down: false,
                 affected: Vec::new(),
+                unconfirmed: Vec::new(),
                 healed_ms: None,
             }))
         })
@@ -58,16 +62,32 @@ struct Own {
     is_down: bool,
     /// The nodes at which the first command has succeeded.
     affected: Vec<NodeId>,
+    /// The nodes among `affected` whose effect is not counted yet.
+    unconfirmed: Vec<NodeId>,
     /// The time at which the node was started again, and the last command ran.
     healed_ms: Option<u64>,
 }
 
 impl Own {
+    /// Counts the effects on the nodes that are healed now. Only a node that has kept answering had none.
+    fn confirm_before_heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        for node in self
+            .unconfirmed
+            .extract_if(.., |node| scene.own.nodes.contains(node))
+            .collect::<Vec<_>>()
+        {
+            let effect = scene.controls()?.command_effect(self.kind, node);
+            scene.own.affected += u64::from(effect != CommandEffect::Absent);
+        }
+        Ok(())
+    }
+
     fn end(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         if self.healed_ms.is_some() {
             return Ok(());
         }
         self.healed_ms = Some(scene.now_ms);
+        self.confirm_before_heal(scene)?;
         if std::mem::take(&mut self.is_down) {
             scene.restart()?;
         }
@@ -100,10 +120,27 @@ impl Injection for Own {
         for node in scene.own.nodes.clone() {
             if scene.controls()?.run_command(self.kind, Command::Run, node)? {
                 self.affected.push(node);
-                scene.own.affected += 1;
+                self.unconfirmed.push(node);
+                self.observe(scene);
             }
         }
         Ok(())
+    }
+
+    fn observe(&mut self, scene: &mut Scene<'_>) {
+        let Ok(controls) = scene.controls() else { return };
+        let before = self.unconfirmed.len();
+        self.unconfirmed
+            .retain(|node| controls.command_effect(self.kind, *node) != CommandEffect::Seen);
+        scene.own.affected += (before - self.unconfirmed.len()) as u64;
+    }
+
+    fn unconfirmed(&self) -> &[NodeId] {
+        &self.unconfirmed
+    }
+
+    fn effect_timeout_ms(&self) -> Option<u64> {
+        (!self.unconfirmed.is_empty()).then_some(STOP_TIMEOUT_MS)
     }
 
     fn hold(&self) -> Option<Hold> {
@@ -118,6 +155,7 @@ impl Injection for Own {
     }
 
     fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.confirm_before_heal(scene)?;
         let controls = scene.controls()?;
         let freed = self.affected.extract_if(.., |node| scene.own.nodes.contains(node));
         for_all(freed.collect(), |node| {

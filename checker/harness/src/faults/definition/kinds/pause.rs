@@ -45,6 +45,13 @@ struct Pause {
     resume_ms: Option<u64>,
 }
 
+impl Kind {
+    /// Whether its nodes answer no request while it lasts.
+    pub fn stops_node(self) -> bool {
+        self.restart.is_some() || self == PAUSE
+    }
+}
+
 impl Injection for Pause {
     fn units(&self) -> &'static [&'static str] {
         if self.suspends { &["nodes", "packets"] } else { &["nodes"] }

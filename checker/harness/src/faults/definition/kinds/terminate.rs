@@ -78,6 +78,11 @@ impl Injection for Terminate {
         Ok(())
     }
 
+    fn effect_timeout_ms(&self) -> Option<u64> {
+        // The grace period ends the wait.
+        (!self.stopping.is_empty()).then_some(u64::MAX)
+    }
+
     fn lingers(&mut self, _scene: &mut Scene<'_>) -> io::Result<bool> {
         Ok(!self.stopping.is_empty())
     }

@@ -10,9 +10,13 @@ use crate::faults::definition::{
 };
 use crate::faults::kinds::ALL;
 use crate::faults::schedule::Condition;
+use crate::service::Function;
 
 const DIRECTIONS: &str = "unclear direction; write `n1 to n2` for one, or `n1 | n2` for both";
 const WRITES_MAX: u64 = 1_000_000;
+
+/// Shorter outages look like latency.
+const INTERVAL_MS_MIN: u64 = 100;
 
 /// A line without its comment. [`Vocabulary::parse`] is the inverse of `Display`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -114,8 +118,32 @@ impl Vocabulary {
             }
             _ => self.roles.aim(kind, &aim_text(&aim.join(" ")))?,
         };
+        if let [_, duration @ ..] = time
+            && let Some((duration, strength)) = self.split_off_strength(kind, duration)
+            && strength_words.is_empty()
+        {
+            let line = [&[kind.name], aim, strength, &["for"], duration].concat().join(" ");
+            return Err(format!("a strength comes before the duration; write `{line}`"));
+        }
         let duration_ms = time.get(1..).map(|time| parse_ms(&time.join(" "))).transpose()?;
         Ok(Instruction::Start { request, strength, duration_ms })
+    }
+
+    /// Splits the words after `for` into a duration and a strength of this kind. In a time such as `1m 30s`, the
+    /// second part only looks like a strength.
+    fn split_off_strength<'a>(
+        &self,
+        kind: Kind,
+        words: &'a [&'a str],
+    ) -> Option<(&'a [&'a str], &'a [&'a str])> {
+        (1..words.len()).map(|at| words.split_at(at)).find(|(duration, strength)| {
+            let Ok(duration_ms) = parse_ms(&duration.join(" ")) else { return false };
+            let is_rest_of_minutes = duration_ms.is_multiple_of(60_000)
+                && !duration.concat().ends_with('s')
+                && !strength.concat().ends_with("ms")
+                && parse_ms(&words.join(" ")).is_ok();
+            !is_rest_of_minutes && self.fault(kind, strength.concat().parse().ok()).is_ok()
+        })
     }
 
     fn kind(&self, word: &str) -> Result<Kind, String> {
@@ -169,10 +197,34 @@ fn parse_expectation(text: &str) -> Result<Condition, String> {
         ["no", "writes" | "write", "for", time @ ..] => {
             Condition::NoWrites { ms: positive_ms(time)? }
         }
+        ["reads" | "read", "within", time @ ..] => {
+            Condition::ReadsWithin { ms: positive_ms(time)? }
+        }
+        ["no", "reads" | "read", "for", time @ ..] => Condition::NoReads { ms: positive_ms(time)? },
         ["same", "leader", "for", time @ ..] => Condition::SameLeader { ms: positive_ms(time)? },
+        ["new", "leader", "within", time @ ..] => {
+            Condition::NewLeaderWithin { ms: positive_ms(time)? }
+        }
+        [word @ ("writes" | "write" | "reads" | "read"), "every", times @ ..] => {
+            let function =
+                if word.starts_with("read") { Function::Reads } else { Function::Writes };
+            let (interval, [_, duration @ ..]) = split_before(times, |word| word == "for") else {
+                return Err(format!(
+                    "expected for how long; write `expect {function} every 1s for 30s`"
+                ));
+            };
+            let ms = positive_ms(interval)?;
+            let for_ms = positive_ms(duration)?;
+            if ms < INTERVAL_MS_MIN || for_ms <= ms {
+                return Err(format!(
+                    "expected an interval from {INTERVAL_MS_MIN}ms, and a longer time after `for`, as in `expect {function} every 1s for 30s`"
+                ));
+            }
+            Condition::Every { function, ms, for_ms }
+        }
         _ => {
             return Err(String::from(
-                "unknown expectation; write `expect writes within 1s`, `expect no writes for 2s` or `expect same leader for 2s`",
+                "unknown expectation; write `expect` and then `writes within 1s`, `no writes for 2s`, `writes every 1s for 30s`, the same with reads, `same leader for 2s` or `new leader within 2s`",
             ));
         }
     })

@@ -6,7 +6,7 @@ use super::instruction::{Instruction, Vocabulary, split_word};
 use super::{LineError, WrittenFault, WrittenSchedule};
 use crate::faults::definition::{FaultRequest, Kind, NamedNodes, NodeName, Strength};
 use crate::faults::kinds::kill::RESTART_ALL;
-use crate::faults::schedule::{Condition, Directive, DirectiveKind};
+use crate::faults::schedule::{Directive, DirectiveKind};
 use crate::faults::sources::script::SHORT_MS;
 
 /// The limits of a schedule. The length of a line does not include its comment.
@@ -94,7 +94,7 @@ impl Parser<'_> {
         match self.vocabulary.parse(instruction)? {
             Instruction::Wait { ms } => self.schedule.end_ms = self.time_after(ms)?,
             Instruction::Observe(condition) => {
-                if let Condition::WritesWithin { ms } = condition {
+                if let Some(ms) = condition.within_ms() {
                     self.time_after(ms)?;
                 }
                 self.add_directive(line, DirectiveKind::Observe(condition))?;

@@ -161,7 +161,9 @@ fn resolved_requests(steps: &[Step], struck: &[&Struck]) -> Option<Vec<Vec<Fault
     for (number, step) in steps.iter().enumerate() {
         let requests = match struck.get(number).filter(|struck| !struck.nodes.is_empty()) {
             None => vec![step.fault.request()],
-            Some(struck) if step.fault.kind() != PARTITION => requests_of(&step.fault, struck),
+            Some(struck) if step.fault.kind() != PARTITION || step.fault.has_clients() => {
+                requests_of(&step.fault, struck)
+            }
             Some(Struck { phases, nodes, .. })
                 if step.fault.aim() != Some(Shape::Constrained.into()) =>
             {
@@ -208,7 +210,7 @@ fn parts_of(hit: &Hit<'_>) -> Vec<Part> {
             );
         }
     }
-    if fault.traits().blocks != Blocks::Links {
+    if fault.traits().blocks != Blocks::Links || fault.has_clients() {
         let resumes = |pair: &&[Phase]| {
             pair[0].effect.state == Some(FaultyState::Paused) && pair[1].effect.state.is_none()
         };
@@ -228,6 +230,11 @@ fn requests_of(fault: &Fault, struck: &Struck) -> Vec<FaultRequest> {
         || !fault.wants_leader() && matches!(fault.aim(), None | Some(Aim::Nodes(Target::All)))
     {
         return vec![fault.request()];
+    }
+    if let Some(Aim::Named(named)) = fault.aim()
+        && named.has_clients()
+    {
+        return vec![aimed(kind, &named.with_clients_and(&node_names(&struck.nodes)))];
     }
     if !fault.has_sides() {
         return vec![aimed(kind, &node_names(&struck.nodes))];

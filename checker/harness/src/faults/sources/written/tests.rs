@@ -143,7 +143,16 @@ fn each_mistake_has_its_line_and_its_remedy() {
         ("cpu n1 100%", 1, "99%"),
         ("pause n1 to n2", 1, "two sides"),
         ("wait 0 writes", 1, "wait 100 writes"),
-        ("expect reads within 1s", 1, "expect writes within 1s"),
+        ("expect deletes within 1s", 1, "`writes within 1s`"),
+        ("expect writes every 1s", 1, "every 1s for 30s"),
+        ("expect reads every 2s for 1s", 1, "a longer time"),
+        ("expect writes every 10ms for 1s", 1, "from 100ms"),
+        ("delay n1 for 5s 400ms", 1, "write `delay n1 400ms for 5s`"),
+        ("delay n1 for 1m 400 ms", 1, "write `delay n1 400 ms for 1m`"),
+        ("loss n1 to n2 for 5 s 30%", 1, "write `loss n1 to n2 30% for 5 s`"),
+        ("disk-slow all for 10s 4s", 1, "write `disk-slow all 4s for 10s`"),
+        ("kill clients", 1, "a whole side"),
+        ("kill clients | n1", 1, "two sides"),
         ("expect no writes for 0s", 1, "at least 1ms"),
         ("expect writes within 13h", 1, "12 hours"),
         ("kill n1; heal", 1, "its own line"),
@@ -226,6 +235,14 @@ fn random_instruction(random: &mut Rng) -> Option<Instruction> {
         Condition::WritesWithin { ms },
         Condition::NoWrites { ms },
         Condition::SameLeader { ms },
+        Condition::ReadsWithin { ms },
+        Condition::NoReads { ms },
+        Condition::NewLeaderWithin { ms },
+        Condition::Every {
+            function: crate::service::Function::Reads,
+            ms: ms + 100,
+            for_ms: 2 * ms + 200,
+        },
     ];
     let observe = Instruction::Observe(random.choice(conditions)?);
     let heal = Instruction::Heal { kind: None, aim: random.choice(["", "n1", "n2"])?.into() };

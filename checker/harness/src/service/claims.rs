@@ -1,0 +1,157 @@
+//! Cuts the outages to the times in which the system claims to survive the active faults.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::{End, Function, IN_FLIGHT_NS, OUTAGE_NS_MIN, Outage, Service};
+
+/// Fewer failures prove no outage, however few clients there are.
+const FAILURES_MIN: u64 = 5;
+
+/// What shows that an outage is that of the system, and not of clients which use the wrong nodes.
+#[derive(Clone, Copy, Debug)]
+pub struct Proof {
+    /// Whether probes have clients of their own. Several of those try side by side, so that each probe counts.
+    pub has_reserved_clients: bool,
+    /// How often any other client may fail before it reaches a node that serves.
+    pub tries: u64,
+}
+
+/// The part of an outage in which the same nodes were lost. The loss of another node may need a new failover.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub struct ClaimedOutage {
+    /// The function that was not served.
+    #[serde(default)]
+    pub function: Function,
+    /// The numbers of the keys that were seen to be out; `None` if no key was served.
+    #[serde(default)]
+    pub keys: Option<Vec<usize>>,
+    /// It starts with the fault, if no operation was served since.
+    pub time_ns: Range<u64>,
+    /// The part of its length that neither a low rate nor the timeouts of clients explain.
+    pub proven_ns: u64,
+    /// The same if two failures of each writing client suffice; at least the longest wait of a write.
+    pub suspect_ns: u64,
+    /// Whether a success has ended it, and not a change of the faults.
+    #[serde(rename = "ends_with_write")]
+    pub ends_with_success: bool,
+    /// The nodes that the faults have taken away.
+    pub lost_nodes: Vec<u16>,
+    /// The part in which other nodes may still have been recovering from an earlier fault.
+    pub recovery_ns: u64,
+}
+
+impl ClaimedOutage {
+    /// The length that clients saw.
+    pub fn length_ns(&self) -> u64 {
+        self.time_ns.end - self.time_ns.start
+    }
+}
+
+impl Service {
+    /// The long outages during claims, as far as they end at or after `since_ns`.
+    pub fn claimed(&self, proof: Proof, since_ns: u64, now_ns: u64) -> Vec<ClaimedOutage> {
+        let mut all = Vec::new();
+        for outage in self.of_functions(since_ns, now_ns) {
+            for periods in self.spans(&outage) {
+                let claimed = self.cut(&outage, periods, proof, now_ns);
+                if claimed.length_ns() >= OUTAGE_NS_MIN && claimed.time_ns.end >= since_ns {
+                    all.push(claimed);
+                }
+            }
+        }
+        all.sort_by_key(|claimed| claimed.time_ns.end);
+        all
+    }
+
+    /// The longest outage that lasts now during a claim, unless it is only the latency of an operation.
+    pub fn claimed_now(&self, proof: Proof, now_ns: u64) -> Option<ClaimedOutage> {
+        self.periods.last()?.lost_nodes.as_ref()?;
+        let lasting = self.of_functions(now_ns, now_ns).into_iter().filter_map(|outage| {
+            let claimed = self.cut(&outage, self.spans(&outage).pop()?, proof, now_ns);
+            let is_notable = outage.failure_count() > 0 || claimed.length_ns() >= OUTAGE_NS_MIN;
+            (outage.end == End::Lasts && is_notable).then_some(claimed)
+        });
+        lasting.max_by_key(|claimed| (claimed.proven_ns, claimed.length_ns()))
+    }
+
+    /// Whether the attempts of a whole outage suffice to blame the system.
+    pub fn is_proven(&self, outage: &Outage, proof: Proof) -> bool {
+        self.has_tried(outage, 0..usize::MAX, proof)
+    }
+
+    fn has_tried(&self, outage: &Outage, periods: Range<usize>, proof: Proof) -> bool {
+        let failures_min = FAILURES_MIN.max(proof.tries * self.writers.len() as u64);
+        (proof.has_reserved_clients && outage.is_probed)
+            || outage.failures_in(periods) >= failures_min
+    }
+
+    /// The runs of periods during an outage that count as one loss of nodes.
+    fn spans(&self, outage: &Outage) -> Vec<Range<usize>> {
+        let mut spans: Vec<Range<usize>> = Vec::new();
+        // A node that comes and goes must not hide that another one is never replaced.
+        let mut earlier_losses: Vec<&[u16]> = Vec::new();
+        for position in self.period_at(outage.time_ns.start)..=self.period_at(outage.time_ns.end) {
+            let Some(lost) = self.periods[position].lost_nodes.as_deref() else {
+                earlier_losses.clear();
+                continue;
+            };
+            match spans.last_mut() {
+                Some(span) if earlier_losses.contains(&lost) => span.end = position + 1,
+                _ => spans.push(position..position + 1),
+            }
+            if lost.is_empty() || earlier_losses.last().is_some_and(|last| last.is_empty()) {
+                earlier_losses.clear();
+            }
+            earlier_losses.push(lost);
+        }
+        spans
+    }
+
+    fn cut(
+        &self,
+        outage: &Outage,
+        periods: Range<usize>,
+        proof: Proof,
+        now_ns: u64,
+    ) -> ClaimedOutage {
+        let last = &self.periods[periods.end - 1];
+        let lost_nodes = &self.periods[periods.start].lost_nodes;
+        let earlier = self.periods[..=periods.start].iter().rev();
+        let same = earlier.take_while(|period| period.lost_nodes == *lost_nodes);
+        let claim_ns = same.last().expect("it includes the first period").from_ns;
+
+        let from_ns = outage.time_ns.start.max(claim_ns);
+        let to_ns = outage.time_ns.end.min(self.period_end_ns(periods.end - 1));
+        let known_ns = outage.unserved_ns.min(to_ns).saturating_sub(from_ns);
+        let shown_ns = |tries: u64| {
+            if self.has_tried(outage, periods.clone(), Proof { tries, ..proof }) {
+                known_ns
+            } else {
+                outage.latency_ns.min(to_ns - from_ns)
+            }
+        };
+
+        let function = outage.part.function().expect("it is not that of a node");
+        let is_of_key = outage.part.key().is_some();
+        // A key may have had no attempt for long.
+        let starts_with_claim = outage.served_before_ns <= claim_ns + IN_FLIGHT_NS
+            && (!outage.part.needs_probes() || from_ns <= claim_ns + self.unwatched_ns_max);
+        let time_ns = if starts_with_claim { claim_ns } else { from_ns }..to_ns;
+        let waited_ns = if is_of_key { 0 } else { outage.waited_ns.min(to_ns - from_ns) };
+        ClaimedOutage {
+            function,
+            keys: outage
+                .part
+                .key()
+                .map(|key| self.keys_out(function, &(from_ns..to_ns), &[key], now_ns)),
+            time_ns,
+            proven_ns: shown_ns(proof.tries),
+            suspect_ns: shown_ns(2).max(waited_ns),
+            ends_with_success: matches!(outage.end, End::Served(_)) && to_ns == outage.time_ns.end,
+            lost_nodes: last.lost_nodes.clone().unwrap_or_default(),
+            recovery_ns: last.recovering_until_ns.saturating_sub(from_ns),
+        }
+    }
+}

@@ -1,0 +1,369 @@
+//! Chooses the probes: attempts on the keys and functions for which the load leaves no recent evidence.
+//!
+//! The probes take turns among three jobs: the oldest outage of writes, that of reads, and a sweep over all keys. One
+//! key that stays out is enough to measure an outage, so the number of keys does not matter for that.
+//!
+//! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
+//! once, and the return of the service shows within that time.
+
+use super::track::Track;
+use super::{Function, OUTAGE_NS_MIN, Part, STALL_NS_MIN, Service};
+
+/// The number of the reserved clients.
+pub const PROBE_CLIENTS: usize = 6;
+
+/// The highest rate of all probes together.
+pub const PROBES_PER_SECOND_MAX: u64 = 100;
+
+const PAUSE_NS_MIN: u64 = 1_000_000_000 / PROBES_PER_SECOND_MAX;
+
+/// The pause after a failure is this share of the age of the outage, within these bounds.
+const RETRIES_PER_AGE: u64 = 30;
+const RETRY_NS_MIN: u64 = 20_000_000;
+const RETRY_NS_MAX: u64 = 200_000_000;
+
+/// The interval at which the prober looks for work, unless the demand needs a shorter one.
+const POLL_NS: u64 = 125_000_000;
+
+/// The most keys that one step of the sweep looks at.
+const LOOKAHEAD: usize = 64;
+
+/// The evidence that a run needs at present.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Demand {
+    /// Earlier evidence does not count, and no probe starts earlier.
+    pub since_ns: u64,
+    /// How old the evidence of a key may be; that of a whole function may be a quarter of it. `None`: only the
+    /// outages that last are followed.
+    pub age_ns_max: Option<u64>,
+    /// The function of an expectation. It is tried first.
+    pub function: Option<Function>,
+    /// The longest time after a probe without a reply at which the next one starts, if an expectation is short.
+    pub stagger_ns_max: Option<u64>,
+    /// Whether any success fails the expectation. Keys are then written without a read.
+    pub expects_outage: bool,
+    /// What slow links and disks may add to an operation.
+    pub latency_ns: u64,
+}
+
+/// An attempt that a reserved client is to make.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Probe {
+    /// A plain read or write.
+    pub function: Function,
+    /// `None` in a workload whose keys are not probed one by one.
+    pub key: Option<usize>,
+}
+
+/// The decision of [`Prober::next`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NextProbe {
+    /// Send this probe now.
+    Send(Probe),
+    /// Ask again at this time, or after the end of a probe.
+    WaitUntil(u64),
+    /// The demand is met for good.
+    Done,
+}
+
+/// The state of the choice.
+pub struct Prober {
+    has_reads: bool,
+    /// The number of the keys in use; 0 if keys are not probed one by one.
+    places: usize,
+    timeout_ns: u64,
+    /// The place of the next key of the sweep.
+    cursor: usize,
+    has_read_at_cursor: bool,
+    turn: usize,
+    /// The number of the probes so far.
+    count: u64,
+    latest_ns: Option<u64>,
+    latest_end: Option<ProbeEnd>,
+    /// The latest probe, unless it was a repetition.
+    repeatable: Option<Probe>,
+}
+
+#[derive(Clone, Copy)]
+enum ProbeEnd {
+    Served,
+    FailedAt(u64),
+}
+
+/// The arguments of one decision.
+#[derive(Clone, Copy)]
+struct View<'a> {
+    service: &'a Service,
+    demand: &'a Demand,
+    key_at: &'a dyn Fn(usize) -> usize,
+    now_ns: u64,
+}
+
+impl Prober {
+    /// `places`: the number of the keys in use, or 0. `timeout_ns`: the usual timeout of a probe.
+    pub fn new(has_reads: bool, places: usize, timeout_ns: u64) -> Prober {
+        Prober {
+            has_reads,
+            places,
+            timeout_ns,
+            cursor: 0,
+            has_read_at_cursor: false,
+            turn: 0,
+            count: 0,
+            latest_ns: None,
+            latest_end: None,
+            repeatable: None,
+        }
+    }
+
+    /// Call it while a client is free. `key_at`: returns the key that is in use at a place.
+    pub fn next(
+        &mut self,
+        service: &Service,
+        demand: &Demand,
+        key_at: &dyn Fn(usize) -> usize,
+        now_ns: u64,
+    ) -> NextProbe {
+        let view = View { service, demand, key_at, now_ns };
+        let is_out = |function| view.oldest_outage(function).is_some();
+        // An attempt that is pending may yet turn out to wait.
+        let is_settled = now_ns >= demand.since_ns + STALL_NS_MIN;
+        if demand.age_ns_max.is_none() && is_settled && !Function::ALL.into_iter().any(is_out) {
+            return NextProbe::Done;
+        }
+        let due_ns = self.due_ns(view);
+        if now_ns < due_ns {
+            return NextProbe::WaitUntil(due_ns);
+        }
+
+        let repetition = self.repetition(view);
+        let Some(probe) = self.first_of_line(view).or(repetition).or_else(|| self.take_turn(view))
+        else {
+            let poll_ns = demand.age_ns_max.map_or(POLL_NS, |age_ns| age_ns / 8);
+            return NextProbe::WaitUntil(
+                now_ns + poll_ns.min(self.stagger_ns(view)).max(PAUSE_NS_MIN),
+            );
+        };
+        self.count += 1;
+        self.latest_ns = Some(now_ns);
+        self.latest_end = None;
+        self.repeatable = repetition.is_none().then_some(probe);
+        NextProbe::Send(probe)
+    }
+
+    /// The number of the latest probe.
+    pub fn latest(&self) -> u64 {
+        self.count
+    }
+
+    /// Notes the end of the probe with this number.
+    pub fn finish(&mut self, number: u64, is_served: bool, now_ns: u64) {
+        if number == self.count {
+            self.latest_end =
+                Some(if is_served { ProbeEnd::Served } else { ProbeEnd::FailedAt(now_ns) });
+        }
+    }
+
+    /// The earliest time for the next probe.
+    fn due_ns(&self, view: View<'_>) -> u64 {
+        let since_ns = view.demand.since_ns;
+        let Some(latest_ns) = self.latest_ns else { return since_ns };
+        let due_ns = match self.latest_end {
+            _ if latest_ns < since_ns => since_ns,
+            None => latest_ns + self.stagger_ns(view),
+            Some(ProbeEnd::Served) => latest_ns,
+            Some(ProbeEnd::FailedAt(failed_ns)) => {
+                let starts = Function::ALL.map(|function| view.oldest_outage(function));
+                let start_ns = starts.into_iter().flatten().map(|(start_ns, _)| start_ns).min();
+                let age_ns = failed_ns.saturating_sub(start_ns.unwrap_or(failed_ns).max(since_ns));
+                let pause_ns = (age_ns / RETRIES_PER_AGE).clamp(RETRY_NS_MIN, RETRY_NS_MAX);
+                // A probe that has waited needs no further pause.
+                (failed_ns + pause_ns).min(latest_ns + self.stagger_ns(view))
+            }
+        };
+        due_ns.max(latest_ns + PAUSE_NS_MIN)
+    }
+
+    /// The time after a probe without a reply at which the next one starts.
+    fn stagger_ns(&self, view: View<'_>) -> u64 {
+        let usual_ns = self.timeout_ns / (PROBE_CLIENTS as u64 - 1);
+        let Some(short_ns) = view.demand.stagger_ns_max else { return usual_ns };
+
+        // At the short interval, all clients soon wait. That pays only until the expectation is decided.
+        let function = view.demand.function.unwrap_or_default();
+        let start_ns = view.oldest_outage(function).map_or(view.now_ns, |(start_ns, _)| start_ns);
+        let age_ns = view.now_ns.saturating_sub(start_ns.max(view.demand.since_ns));
+        if age_ns <= short_ns * (PROBE_CLIENTS as u64 - 1) {
+            short_ns.min(usual_ns)
+        } else {
+            usual_ns
+        }
+    }
+
+    fn first_of_line(&self, view: View<'_>) -> Option<Probe> {
+        let function =
+            view.demand.function.filter(|_| self.latest_ns < Some(view.demand.since_ns))?;
+        let key = view.oldest_outage(function).and_then(|(_, part)| part.key());
+        Some(Probe { function, key: key.or(self.key_at_cursor(view)) })
+    }
+
+    /// The latest probe, if it has shown nothing because it went to a node that is cut off. A client moves to the next
+    /// node after each failure, so the same job could otherwise meet that node in each turn.
+    fn repetition(&self, view: View<'_>) -> Option<Probe> {
+        let probe = self.repeatable.filter(|_| self.latest_ns >= Some(view.demand.since_ns))?;
+        let part =
+            probe.key.map_or(Part::AllKeys(probe.function), |key| Part::Key(probe.function, key));
+        (evidence_ns(view.service.track(part)) < self.latest_ns).then_some(probe)
+    }
+
+    fn take_turn(&mut self, view: View<'_>) -> Option<Probe> {
+        const JOBS: usize = 3;
+        (0..JOBS).find_map(|_| {
+            self.turn = (self.turn + 1) % JOBS;
+            match self.turn {
+                0 => self.follow(Function::Writes, view),
+                1 => self.sweep(view),
+                _ => self.follow(Function::Reads, view),
+            }
+        })
+    }
+
+    /// Tries the oldest outage of a function again.
+    fn follow(&self, function: Function, view: View<'_>) -> Option<Probe> {
+        let (_, part) = view.oldest_outage(function)?;
+        let track = view.service.track(part)?;
+        let tried_ns = track.tried_ns?;
+
+        // The pending attempt may still succeed, unless it was sent before the service returned.
+        let has_returned = Function::ALL.into_iter().any(|function| {
+            view.service
+                .track(Part::AllKeys(function))
+                .is_some_and(|all| all.returned_ns > tried_ns + STALL_NS_MIN)
+        });
+        let patience_ns =
+            view.demand.latency_ns / 2 + if has_returned { 0 } else { 2 * self.stagger_ns(view) };
+        if track.is_waiting() && part.needs_probes() && view.now_ns < tried_ns + patience_ns {
+            return None;
+        }
+        Some(Probe { function, key: part.key().or(self.key_at_cursor(view)) })
+    }
+
+    /// Finds a key and a function without recent evidence.
+    fn sweep(&mut self, view: View<'_>) -> Option<Probe> {
+        let age_ns_max = view.demand.age_ns_max?;
+        let functions = if self.has_reads { &Function::ALL[..] } else { &[Function::Writes] };
+        let lacks_any = |function: &Function| {
+            let track = view.service.track(Part::AllKeys(*function));
+            view.is_stale(track.and_then(|track| track.confirmed_ns), age_ns_max / 4)
+        };
+        let mut lacking = Vec::from_iter(functions.iter().copied().filter(lacks_any));
+        lacking.sort_by_key(|function| view.service.served_ns(Part::AllKeys(*function)));
+        if self.places == 0 {
+            let function =
+                lacking.into_iter().find(|function| view.oldest_outage(*function).is_none())?;
+            return Some(Probe { function, key: None });
+        }
+
+        let is_stale = |track: Option<&Track>| view.is_stale(evidence_ns(track), age_ns_max);
+        let is_not_out = |track: Option<&Track>| track.and_then(Track::start_ns).is_none();
+        let likely_out = functions.iter().find_map(|function| view.likely_out(*function));
+        likely_out
+            .or_else(|| lacking.iter().find_map(|function| view.likely_served(*function)))
+            .or_else(|| self.next_key(functions, is_stale, view))
+            .or_else(|| self.next_key(lacking.get(..1)?, is_not_out, view))
+    }
+
+    /// Moves on to the next key for which one of `functions` is due.
+    fn next_key(
+        &mut self,
+        functions: &[Function],
+        is_due: impl Fn(Option<&Track>) -> bool,
+        view: View<'_>,
+    ) -> Option<Probe> {
+        for _ in 0..LOOKAHEAD.min(self.places) {
+            let key = (view.key_at)(self.cursor);
+            let due = functions.iter().copied().find(|function| {
+                is_due(view.service.track(Part::Key(*function, key)))
+                    && if *function == Function::Reads {
+                        !self.has_read_at_cursor
+                    } else {
+                        self.may_write(key, view)
+                    }
+            });
+            self.has_read_at_cursor = due == Some(Function::Reads) && functions.len() > 1;
+            if !self.has_read_at_cursor {
+                self.cursor = (self.cursor + 1) % self.places;
+            }
+            if let Some(function) = due {
+                return Some(Probe { function, key: Some(key) });
+            }
+        }
+        None
+    }
+
+    /// A write would hide that a fault has lost the value of its key, so a read must come first.
+    fn may_write(&self, key: usize, view: View<'_>) -> bool {
+        let View { service, demand, .. } = view;
+        let read = Part::Key(Function::Reads, key);
+        if !self.has_reads || demand.expects_outage || service.has_served(read, demand.since_ns) {
+            return true;
+        }
+        // Reads alone may be out.
+        let writes = service.track(Part::AllKeys(Function::Writes));
+        let working_since_ns = writes.map_or(0, |track| track.returned_ns).max(demand.since_ns);
+        writes.and_then(Track::start_ns).is_none()
+            && service.track(read).is_some_and(|track| track.tried_ns >= Some(working_since_ns))
+    }
+
+    fn key_at_cursor(&self, view: View<'_>) -> Option<usize> {
+        (self.places > 0).then(|| (view.key_at)(self.cursor))
+    }
+}
+
+/// The invocation of the latest attempt or success.
+fn evidence_ns(track: Option<&Track>) -> Option<u64> {
+    track.and_then(|track| track.confirmed_ns.max(track.tried_ns))
+}
+
+impl View<'_> {
+    /// The start and the part of the oldest outage of a key, or else of the outage of all keys.
+    fn oldest_outage(&self, function: Function) -> Option<(u64, Part)> {
+        let View { service, now_ns, .. } = *self;
+        let start_of = |part: &Part| {
+            let outage = service.track(*part)?.outage(*part, now_ns)?;
+            (!service.is_unwatched(*part, now_ns)).then_some((outage.time_ns.start, *part))
+        };
+        let keys = service.unserved.range(Part::Key(function, 0)..=Part::Key(function, usize::MAX));
+        keys.filter_map(start_of).min().or_else(|| start_of(&Part::AllKeys(function)))
+    }
+
+    /// A key that stays out for the other function, and that this function has not tried since.
+    fn likely_out(&self, function: Function) -> Option<Probe> {
+        let (start_ns, part) = self.oldest_outage(function.other())?;
+        let key = part.key()?;
+        let is_due = self.now_ns >= start_ns + OUTAGE_NS_MIN + self.demand.latency_ns
+            && self.oldest_outage(function).is_none()
+            && evidence_ns(self.service.track(Part::Key(function, key))) < Some(start_ns);
+        is_due.then_some(Probe { function, key: Some(key) })
+    }
+
+    /// If some keys are out, the key that was served last shows soonest that not all are.
+    fn likely_served(&self, function: Function) -> Option<Probe> {
+        let View { service, demand, .. } = *self;
+        self.oldest_outage(function)?;
+        [function, function.other()].into_iter().find_map(|served| {
+            let key = *service.served_keys.get(&served)?;
+            let is_out =
+                service.track(Part::Key(function, key)).and_then(Track::start_ns).is_some();
+            let is_likely = !is_out && service.has_served(Part::Key(served, key), demand.since_ns);
+            is_likely.then_some(Probe { function, key: Some(key) })
+        })
+    }
+
+    fn is_stale(&self, evidence_ns: Option<u64>, age_ns_max: u64) -> bool {
+        evidence_ns.is_none_or(|time_ns| {
+            time_ns < self.demand.since_ns
+                || time_ns + age_ns_max + self.demand.latency_ns < self.now_ns
+        })
+    }
+}

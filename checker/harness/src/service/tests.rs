@@ -1,0 +1,155 @@
+//! Tables of events, and the outages that they show.
+
+use super::table::{MS, service_of, tries};
+use super::*;
+
+const RESERVED: Proof = Proof { has_reserved_clients: true, tries: 3 };
+
+fn in_ms(time_ns: &Range<u64>) -> Range<u64> {
+    time_ns.start / MS..time_ns.end / MS
+}
+
+#[test]
+fn failures_and_waits_are_outages_but_idle_times_are_not() {
+    for (events, expected) in [
+        ("3000-3001 write ok", vec![]),
+        ("2000-2100 write fail; 2900-2901 write ok", vec![(2000..2901, 2000)]),
+        ("4000-5000 write ok", vec![(4000..5000, 5000)]),
+        ("6000-7000 write fail", vec![(6000..9000, 6000)]),
+        ("6000 write waits; 7000 write waits", vec![(6000..9000, 7000)]),
+        // Only the request of the overtaken write may be lost.
+        ("100-8000 write fail; 120-121 write ok", vec![]),
+        ("100-101 write mismatch; 8000-8001 write ok", vec![]),
+        ("100-900 write mismatch; 910-911 write ok", vec![(100..911, 100)]),
+        ("50 lost 1; 100-8000 probe write k1 n1 fail", vec![]),
+        // A reader of the load may stay at a node that is down.
+        ("2-3 read ok; 100-101 read fail; 900-901 read fail", vec![]),
+        ("2-3 read ok; 100-101 probe read fail; 900-901 read ok", vec![(100..901, 100)]),
+    ] {
+        let outages = service_of(&format!("0-1 write ok; {events}")).of_functions(0, 9_000 * MS);
+        let found = outages.iter().map(|outage| (in_ms(&outage.time_ns), outage.unserved_ns / MS));
+        assert_eq!(Vec::from_iter(found), expected, "{events}");
+    }
+}
+
+#[test]
+fn start_of_the_system_is_not_an_outage() {
+    let service = service_of("0-1000 write fail; 1000-2000 write ok");
+    assert_eq!(service.longest_write_gap(3_000 * MS), None);
+}
+
+#[test]
+fn keys_that_stay_out_are_listed_together_and_only_if_others_are_served() {
+    let others = tries("write k0 ok", 0..5_000);
+    let out = tries("probe write k1 fail", 1_050..4_000);
+    let service = service_of(&format!(
+        "{others}; {out}; 2100-2101 probe write k7 fail; 3100-3101 probe write k7 fail; 3100-3101 probe write k8 fail; 4050-4051 write k1 ok"
+    ));
+    let [outage] = &service.list(9_000 * MS)[..] else { panic!("one outage") };
+    assert_eq!((outage.keys.clone(), in_ms(&outage.time_ns)), (Some(vec![1, 7]), 1_050..4_051));
+
+    let service = service_of(&format!(
+        "0-1 write k0 ok; {out}; 4040-4041 write k0 ok; 4050-4051 write k1 ok"
+    ));
+    let [outage] = &service.list(9_000 * MS)[..] else { panic!("one outage") };
+    assert_eq!((outage.keys.clone(), in_ms(&outage.time_ns)), (None, 1_050..4_041));
+}
+
+#[test]
+fn two_failures_of_a_key_with_a_long_time_between_them_show_no_outage() {
+    let others = tries("write k0 ok", 0..9_000);
+    let service = service_of(&format!(
+        "{others}; 150-151 probe write k1 fail; 8150-8151 probe write k1 fail"
+    ));
+    assert_eq!(service.list(9_000 * MS), []);
+}
+
+#[test]
+fn outage_counts_for_a_claim_only_while_the_same_nodes_are_lost() {
+    for (faults, expected) in [
+        ("1000 lost 1", vec![(1_000..9_001, 7_800)]),
+        ("1000 fault", vec![]),
+        ("1000 lost 1; 4000 heal", vec![(1_000..4_000, 3_000)]),
+        ("1000 fault; 4000 lost 1", vec![(4_000..9_001, 4_800)]),
+        ("1000 lost 1; 4000 lost 1 2", vec![(1_000..4_000, 3_000), (4_000..9_001, 4_800)]),
+        // A node that comes and goes hides nothing.
+        (
+            "1000 lost 1; 2000 lost 1 5; 3000 lost 1; 4000 lost 1 5; 5000 lost 1",
+            vec![(1_000..2_000, 1_000), (2_000..9_001, 6_800)],
+        ),
+        ("1000 lost; 4000 lost", vec![(1_000..9_001, 7_800)]),
+    ] {
+        let failures = tries("probe write fail", 1_000..9_000);
+        let service =
+            service_of(&format!("0-1 write ok; {faults}; {failures}; 9000-9001 write ok"));
+        let claimed = service.claimed(RESERVED, 0, 10_000 * MS);
+        let found = claimed.iter().map(|outage| (in_ms(&outage.time_ns), outage.proven_ns / MS));
+        assert_eq!(Vec::from_iter(found), expected, "{faults}");
+    }
+}
+
+#[test]
+fn without_reserved_clients_only_many_failures_or_one_long_wait_prove_an_outage() {
+    for (events, proven_ms, suspect_ms) in [
+        ("1000-1001 write fail; 7000-7001 write fail; 8000-8001 write ok", 0, 1),
+        ("1000-7000 write fail; 8000-8001 write ok", 0, 6_000),
+        ("1000-7000 write ok", 6_000, 6_000),
+        (&tries("write fail", 1_000..7_100), 6_000, 6_000),
+        ("1000-1001 probe write fail; 7000-7001 probe write fail", 0, 1),
+    ] {
+        let service = service_of(&format!("0-1 write ok; 900 lost 1; {events}"));
+        let proof = Proof { has_reserved_clients: false, ..RESERVED };
+        let outage = service.claimed(proof, 0, 9_000 * MS).pop().expect(events);
+        assert_eq!(
+            (outage.proven_ns / MS, outage.suspect_ns / MS),
+            (proven_ms, suspect_ms),
+            "{events}"
+        );
+    }
+}
+
+#[test]
+fn outage_of_a_node_counts_as_calm_only_while_no_fault_is_active() {
+    let service = service_of(
+        "10 fault; 11-90 write n2 fail; 100 heal; 101-102 write n1 ok; 110-130 write n2 fail",
+    );
+    let outage = service.failing(Part::Node(2), 200 * MS).expect("n2 has failed");
+    assert_eq!((service.calm_length_ns(&outage), service.calm_failures(&outage)), (30 * MS, 1));
+    assert_eq!(service.failing(Part::Node(1), 200 * MS), None);
+}
+
+#[test]
+fn neither_an_earlier_write_nor_a_late_reply_nor_a_mismatch_counts() {
+    let mut counts = Counts::default();
+    let id = counts.start(Function::Writes, 10..20);
+    for (time_ns, outcome) in
+        [(9..11, Outcome::Served), (12..13, Outcome::Answered), (14..21, Outcome::Served)]
+    {
+        counts.invoke(Function::Writes, time_ns.start);
+        counts.complete(Function::Writes, time_ns, outcome);
+    }
+    let count = counts.get(id);
+    assert_eq!((count.tried, count.ok, count.first_ok_ns), (1, 0, Some(14..21)));
+}
+
+#[test]
+fn key_is_read_before_it_is_written_and_recent_evidence_spares_both() {
+    let mut service =
+        service_of("0-1 write k0 ok; 0-1 read k0 ok; 1001-1002 read k1 ok; 1001-1002 write k1 ok");
+    let mut prober = Prober::new(true, 3, 1_000 * MS);
+    let demand = Demand { since_ns: 1_000 * MS, age_ns_max: Some(1_000 * MS), ..Demand::default() };
+    let mut sent = Vec::new();
+    for now_ns in (1_010..1_200).step_by(10).map(|ms| ms * MS) {
+        if let NextProbe::Send(Probe { function, key }) =
+            prober.next(&service, &demand, &|place| place, now_ns)
+        {
+            let attempt =
+                Attempt { function, keys: Vec::from_iter(key), sender: Sender::Probe, node: None };
+            service.record(now_ns, Event::Invoked(0, attempt));
+            service.record(now_ns, Event::Completed(0, None, Outcome::Served));
+            prober.finish(prober.latest(), true, now_ns);
+            sent.push(format!("{} k{}", function.noun(), key.unwrap()));
+        }
+    }
+    assert_eq!(sent, ["read k0", "write k0", "read k2", "write k2"]);
+}

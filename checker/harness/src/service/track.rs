@@ -1,0 +1,134 @@
+//! The attempts on one part since its latest success. Each outage of any part comes from here.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::{End, Outage, Part, STALL_NS_MIN};
+
+#[derive(Default)]
+pub(super) struct Track {
+    /// The completion of the latest success.
+    pub served_ns: Option<u64>,
+    /// The latest invocation of an operation that has succeeded.
+    pub confirmed_ns: Option<u64>,
+    /// The latest invocation of an attempt.
+    pub tried_ns: Option<u64>,
+    /// The end of the latest outage.
+    pub returned_ns: u64,
+    /// By their processes. An attempt that a success has overtaken is dropped, because only its request may be lost.
+    pending: BTreeMap<u64, Pending>,
+    /// The attempts that have ended without a success.
+    failed: Option<Outage>,
+}
+
+#[derive(Clone, Copy)]
+struct Pending {
+    invoked_ns: u64,
+    is_probe: bool,
+}
+
+impl Track {
+    pub fn invoke(&mut self, process: u64, invoked_ns: u64, is_probe: bool) {
+        self.pending.insert(process, Pending { invoked_ns, is_probe });
+        self.tried_ns = self.tried_ns.max(Some(invoked_ns));
+    }
+
+    /// Notes a success, and returns the outage that it ends.
+    pub fn serve(
+        &mut self,
+        part: Part,
+        process: Option<u64>,
+        time_ns: Range<u64>,
+        node: Option<u16>,
+    ) -> Option<Outage> {
+        let now_ns = time_ns.end;
+        let mut outage = self.outage(part, now_ns);
+        if let Some(outage) = &mut outage {
+            outage.end = End::Served(node);
+            let own = process.and_then(|process| self.pending.get(&process));
+            if let Some(own) = own.filter(|own| own.has_waited(now_ns)) {
+                outage.latency_ns = now_ns - own.invoked_ns;
+                outage.unserved_ns = now_ns;
+            }
+            self.returned_ns = now_ns;
+        }
+
+        self.served_ns = Some(now_ns);
+        self.confirmed_ns = self.confirmed_ns.max(Some(time_ns.start));
+        self.pending.clear();
+        self.failed = None;
+        outage
+    }
+
+    /// Notes the end of an attempt without a success. Without an `error`, only its wait counts.
+    pub fn fail(
+        &mut self,
+        part: Part,
+        process: u64,
+        error: Option<&str>,
+        period: usize,
+        now_ns: u64,
+    ) {
+        let Some(attempt) = self.pending.remove(&process) else { return };
+        if error.is_none() && !attempt.has_waited(now_ns) {
+            return;
+        }
+        let first = Outage::new(part, attempt.invoked_ns, self.served_ns.unwrap_or(0));
+        let outage = self.failed.get_or_insert(first);
+        outage.add_attempt(attempt.invoked_ns, attempt.is_probe);
+        outage.failed_ns = now_ns;
+
+        let Some(error) = error else { return };
+        error.clone_into(&mut outage.last_error);
+        outage.waited_ns = outage.waited_ns.max(now_ns - attempt.invoked_ns);
+        match outage.failures.last_mut() {
+            Some((latest, count)) if *latest == period => *count += 1,
+            _ => outage.failures.push((period, 1)),
+        }
+    }
+
+    /// Ends the outage at its last evidence.
+    pub fn abandon(&mut self) -> Option<Outage> {
+        self.failed.take().map(Outage::unwatched)
+    }
+
+    /// The outage that lasts at `now_ns`.
+    pub fn outage(&self, part: Part, now_ns: u64) -> Option<Outage> {
+        let mut outage = self.failed.clone();
+        for attempt in self.pending.values().filter(|attempt| attempt.has_waited(now_ns)) {
+            let first = || Outage::new(part, attempt.invoked_ns, self.served_ns.unwrap_or(0));
+            outage.get_or_insert_with(first).add_attempt(attempt.invoked_ns, attempt.is_probe);
+        }
+        let mut outage = outage?;
+        outage.time_ns.end = now_ns.max(outage.unserved_ns);
+        Some(outage)
+    }
+
+    /// The invocation of the first attempt that has failed or is pending.
+    pub fn start_ns(&self) -> Option<u64> {
+        let pending = self.pending.values().map(|attempt| attempt.invoked_ns);
+        pending.chain(self.failed.as_ref().map(|outage| outage.time_ns.start)).min()
+    }
+
+    /// The end of the latest failure, unless an attempt is pending.
+    pub fn idle_since_ns(&self) -> Option<u64> {
+        self.failed.as_ref().filter(|_| self.pending.is_empty()).map(|outage| outage.failed_ns)
+    }
+
+    /// Whether the latest attempt is pending.
+    pub fn is_waiting(&self) -> bool {
+        self.pending.values().any(|attempt| Some(attempt.invoked_ns) == self.tried_ns)
+    }
+}
+
+impl Pending {
+    fn has_waited(&self, now_ns: u64) -> bool {
+        now_ns.saturating_sub(self.invoked_ns) >= STALL_NS_MIN
+    }
+}
+
+impl Outage {
+    pub(super) fn unwatched(self) -> Outage {
+        Outage { time_ns: self.time_ns.start..self.unserved_ns, end: End::Unwatched, ..self }
+    }
+}

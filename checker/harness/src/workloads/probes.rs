@@ -1,0 +1,47 @@
+//! The operations of probes: plain reads and writes of the workload, on the keys that its clients use.
+
+use super::{Draws, Operation, Origin, SeenValues, Workload};
+
+/// How a workload is probed key by key.
+#[derive(Clone, Copy)]
+pub(super) struct ProbedKeys {
+    /// Returns the key that is in use at a place. Gets the place, and the number of places.
+    pub at: fn(usize, usize, &SeenValues) -> usize,
+    /// Creates a write that a healthy system never refuses.
+    pub write: fn(&'static Workload, usize, &mut Draws, &SeenValues) -> Operation,
+}
+
+impl ProbedKeys {
+    /// The first keys stay in use.
+    pub const FIXED: ProbedKeys = ProbedKeys {
+        at: |place, _, _| place,
+        write: |workload, key, draws, _| (workload.final_write)(key, draws.new_value()),
+    };
+
+    /// Each round has new keys.
+    pub const OF_ROUND: ProbedKeys =
+        ProbedKeys { at: |place, places, seen| seen.round() * places + place, ..ProbedKeys::FIXED };
+}
+
+impl Workload {
+    /// Creates a read that changes nothing, if the workload has one. The final read of a queue would empty it.
+    pub fn plain_read(&self) -> Option<fn(usize) -> Operation> {
+        self.final_read.filter(|read| read(0).function.origin != Origin::Final)
+    }
+
+    /// Whether some operation changes a key.
+    pub fn has_writes(&self) -> bool {
+        self.has_clients()
+            && (self.final_read.is_some() || self.functions.iter().any(|function| function.writes))
+    }
+
+    /// Whether each key is probed by itself. A lock may stay taken, so its key shows nothing.
+    pub fn has_probed_keys(&self) -> bool {
+        self.hooks.probed_keys.is_some()
+    }
+
+    /// The key that clients use at one of `places` places.
+    pub fn key_in_use(&self, place: usize, places: usize, seen_values: &SeenValues) -> usize {
+        self.hooks.probed_keys.map_or(place, |keys| (keys.at)(place, places, seen_values))
+    }
+}

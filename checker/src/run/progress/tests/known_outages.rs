@@ -1,0 +1,347 @@
+//! A seed gives a simulated system a known outage, or none. Several loads measure it, with the prober and the rules of
+//! a real run. Each must find that outage and no other, and all must reach the same verdict.
+
+use std::ops::Range;
+
+use fastrand::Rng;
+
+use super::super::{ActiveFaults, Lines, View, demand};
+use super::MS;
+use crate::faults::Condition;
+use crate::plan::{Policy, Probes};
+use crate::service::{
+    Attempt, Event, Function, ListedOutage, NextProbe, Outcome, PROBE_CLIENTS,
+    PROBES_PER_SECOND_MAX, Prober, Sender, Service,
+};
+use crate::verdict::coverage::too_long_outage;
+use crate::verdict::observation::LineResult;
+use crate::verdict::record::LoadRecord;
+use crate::verdict::rules::OUTAGE_WITHOUT_FAILOVER;
+use crate::verdict::tests::seeded;
+
+const TICK_MS: u64 = 10;
+const FAULT_MS: Range<u64> = 4_000..24_000;
+const END_MS: u64 = 26_000;
+const NODES: u16 = 3;
+
+/// The limit of the rule for progress in Quorate, and that of the expectation.
+const LIMIT_MS: u64 = 3_000;
+
+/// A system of three nodes. During the fault, n1 is cut off.
+#[derive(Clone, Debug)]
+struct System {
+    keys: usize,
+    functions: Vec<Function>,
+    keys_out: Vec<usize>,
+    /// Empty if the system has no outage.
+    outage_ms: Range<u64>,
+    in_outage: Trouble,
+    at_lost_node: Trouble,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Trouble {
+    Refuses,
+    LosesRequest,
+    /// The request is served when the outage ends.
+    Waits,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Load {
+    rate: u64,
+    clients: usize,
+    timeout_ms: u64,
+}
+
+struct Client {
+    node: u16,
+    /// The end of its operation, with whether that succeeds and its number as a probe.
+    pending: Option<(u64, bool, u64)>,
+}
+
+struct Measured {
+    outages: Vec<ListedOutage>,
+    breaks_rule: bool,
+    has_doubt: bool,
+    expectation: LineResult,
+    probes: u64,
+}
+
+impl System {
+    fn draw(random: &mut Rng) -> System {
+        let keys = random.usize(1..=12);
+        let mut keys_out = Vec::from_iter(0..keys);
+        if random.bool() {
+            random.shuffle(&mut keys_out);
+            keys_out.truncate(random.usize(1..=keys));
+        }
+        let functions =
+            [&[Function::Reads][..], &[Function::Writes], &Function::ALL][random.usize(..3)];
+        let start_ms = FAULT_MS.start + if random.bool() { 0 } else { random.u64(1_000..6_000) };
+        let length_ms = [0, random.u64(100..LIMIT_MS / 2), random.u64(3 * LIMIT_MS..4 * LIMIT_MS)]
+            [random.usize(..3)];
+        let troubles = [Trouble::Refuses, Trouble::LosesRequest, Trouble::Waits];
+        System {
+            keys,
+            functions: functions.to_vec(),
+            keys_out,
+            outage_ms: start_ms..start_ms + length_ms,
+            in_outage: troubles[random.usize(..3)],
+            at_lost_node: troubles[random.usize(..2)],
+        }
+    }
+
+    fn is_too_long(&self) -> bool {
+        self.outage_ms.end - self.outage_ms.start > LIMIT_MS
+    }
+
+    /// The end of an operation, and whether it succeeds.
+    fn reply(
+        &self,
+        function: Function,
+        key: usize,
+        node: u16,
+        now_ms: u64,
+        timeout_ms: u64,
+    ) -> (u64, bool) {
+        let is_out = self.outage_ms.contains(&now_ms)
+            && self.functions.contains(&function)
+            && self.keys_out.contains(&key);
+        let trouble = if node == 1 && FAULT_MS.contains(&now_ms) {
+            self.at_lost_node
+        } else if is_out {
+            self.in_outage
+        } else {
+            return (now_ms + TICK_MS, true);
+        };
+        match trouble {
+            Trouble::Refuses => (now_ms + TICK_MS, false),
+            Trouble::Waits if self.outage_ms.end < now_ms + timeout_ms => {
+                (self.outage_ms.end, true)
+            }
+            Trouble::LosesRequest | Trouble::Waits => (now_ms + timeout_ms, false),
+        }
+    }
+}
+
+impl Load {
+    fn draw(random: &mut Rng) -> Load {
+        Load {
+            rate: [1, 2, 5, 20, 100][random.usize(..5)],
+            clients: random.usize(2..=12),
+            timeout_ms: [250, 1_000, 2_000][random.usize(..3)],
+        }
+    }
+}
+
+/// Runs a fault, and `expect ... within` for the first function of the outage.
+fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> Measured {
+    let mut service = Service::default();
+    service.set_probe_timeout(load.timeout_ms * MS);
+    let mut prober = Prober::new(true, system.keys, load.timeout_ms * MS);
+    let mut lines = Lines::default();
+    let mut faults = ActiveFaults::default();
+    let mut wanted = None;
+    let new_client = |number| Client { node: number as u16 % NODES + 1, pending: None };
+    let mut clients = Vec::from_iter((0..load.clients).chain(0..PROBE_CLIENTS).map(new_client));
+    // As in a run, the first fault waits until the system has served.
+    for function in Function::ALL {
+        service.record(
+            0,
+            Event::Invoked(
+                0,
+                Attempt {
+                    function,
+                    keys: Vec::from_iter(0..system.keys),
+                    sender: Sender::Load(0),
+                    node: None,
+                },
+            ),
+        );
+        service.record(0, Event::Completed(0, None, Outcome::Served));
+    }
+
+    for now_ms in (0..END_MS).step_by(TICK_MS as usize) {
+        let now_ns = now_ms * MS;
+        for (number, client) in clients.iter_mut().enumerate() {
+            let Some((_, is_served, probe)) =
+                client.pending.take_if(|(end_ms, ..)| *end_ms <= now_ms)
+            else {
+                continue;
+            };
+            let outcome = if is_served { Outcome::Served } else { Outcome::Failed("out") };
+            service.record(now_ns, Event::Completed(number as u64, Some(client.node), outcome));
+            let is_pinned = number < load.clients && number % 2 == 1;
+            if !is_served && !is_pinned {
+                client.node = client.node % NODES + 1;
+            }
+            if number >= load.clients {
+                prober.finish(probe, is_served, now_ns);
+            }
+        }
+
+        let view =
+            View { policy, key_at: &|place| place, leader: None, is_leader_hidden: false, now_ns };
+        if now_ms == FAULT_MS.start {
+            service.record(now_ns, Event::FaultStarted);
+            service.record(now_ns, Event::ClaimChanged(Some(vec![1])));
+            faults = ActiveFaults { count: 1, are_claimed: true, changed_ns: now_ns, ..faults };
+            let condition = match system.functions[0] {
+                Function::Reads => Condition::ReadsWithin { ms: LIMIT_MS },
+                Function::Writes => Condition::WritesWithin { ms: LIMIT_MS },
+            };
+            lines.start(2, condition, now_ns..now_ns, &mut service, now_ns);
+        } else if now_ms == FAULT_MS.end {
+            lines.end_watches(&service, &view);
+            service.record(now_ns, Event::FaultHealed);
+            service.record(now_ns, Event::ClaimChanged(None));
+            faults = ActiveFaults { changed_ns: now_ns, ..ActiveFaults::default() };
+        }
+        lines.poll(true, &mut service, &view);
+        wanted = demand(policy, faults, lines.demand(&service), wanted, now_ns);
+
+        let mut calls = Vec::new();
+        let caller = random.usize(..load.clients);
+        if random.u64(..1_000 / TICK_MS) < load.rate && clients[caller].pending.is_none() {
+            let function =
+                if caller % 2 == 1 || random.bool() { Function::Reads } else { Function::Writes };
+            calls.push((
+                caller,
+                function,
+                random.usize(..system.keys),
+                Sender::Load(caller as u64),
+            ));
+        }
+        if policy.probes != Probes::None
+            && let Some(wanted) = &wanted
+            && let Some(free) =
+                (load.clients..clients.len()).find(|number| clients[*number].pending.is_none())
+            && let NextProbe::Send(probe) = prober.next(&service, wanted, &|place| place, now_ns)
+        {
+            calls.push((free, probe.function, probe.key.unwrap(), Sender::Probe));
+        }
+        for (number, function, key, sender) in calls {
+            service.record(
+                now_ns,
+                Event::Invoked(
+                    number as u64,
+                    Attempt { function, keys: vec![key], sender, node: Some(clients[number].node) },
+                ),
+            );
+            let (end_ms, is_served) =
+                system.reply(function, key, clients[number].node, now_ms, load.timeout_ms);
+            clients[number].pending = Some((end_ms, is_served, prober.latest()));
+        }
+    }
+
+    let record = LoadRecord {
+        claimed_outages: service.claimed(policy.proof, 0, END_MS * MS),
+        ..LoadRecord::default()
+    };
+    let rule = too_long_outage(policy, &record).map(|(rule, _)| rule);
+    Measured {
+        outages: service.list(END_MS * MS),
+        breaks_rule: rule == Some(OUTAGE_WITHOUT_FAILOVER),
+        has_doubt: rule.is_some_and(|rule| rule != OUTAGE_WITHOUT_FAILOVER),
+        expectation: lines.results.first().map_or(LineResult::Untested, |result| result.outcome),
+        probes: prober.latest(),
+    }
+}
+
+/// Fails with the first difference between a measurement and the truth.
+fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), String> {
+    let is_too_long = system.is_too_long();
+    if measured.breaks_rule != is_too_long || measured.has_doubt {
+        return Err(format!("the rule for progress is broken: {}", measured.breaks_rule));
+    }
+    if measured.expectation != if is_too_long { LineResult::Failed } else { LineResult::Held } {
+        return Err(format!("the expectation is {}", measured.expectation));
+    }
+    if measured.probes > PROBES_PER_SECOND_MAX * (END_MS - FAULT_MS.start) / 1_000 {
+        return Err(format!("{} probes", measured.probes));
+    }
+
+    // A probe may first have to wait for the lost node, and a key for its turn.
+    let resolution_ms = 1_100 + load.timeout_ms;
+    let truth_ms = &system.outage_ms;
+    let is_near = |time_ns: u64, truth_ms: u64| (time_ns / MS).abs_diff(truth_ms) <= resolution_ms;
+    // Until the sweep reaches a key that is served, all keys seem to be out.
+    let sweep_ms = resolution_ms + system.keys_out.len() as u64 * load.timeout_ms * 3 / 2;
+    let is_true = |outage: &&ListedOutage| {
+        let Range { start: start_ns, end: end_ns } = outage.time_ns;
+        let has_true_keys = match &outage.keys {
+            Some(keys) => keys.iter().all(|key| system.keys_out.contains(key)),
+            None => system.keys_out.len() == system.keys || end_ns - start_ns <= sweep_ms * MS,
+        };
+        system.functions.contains(&outage.function)
+            && has_true_keys
+            && start_ns + resolution_ms * MS >= truth_ms.start * MS
+            && end_ns <= (truth_ms.end + resolution_ms) * MS
+    };
+    let is_whole = |outage: &&ListedOutage| {
+        is_near(outage.time_ns.start, truth_ms.start) && is_near(outage.time_ns.end, truth_ms.end)
+    };
+    for &function in system.functions.iter().filter(|_| is_too_long) {
+        if !measured
+            .outages
+            .iter()
+            .filter(is_true)
+            .filter(is_whole)
+            .any(|outage| outage.function == function)
+        {
+            return Err(format!("the outage of {function} is missing"));
+        }
+    }
+    let is_long =
+        |outage: &&ListedOutage| outage.time_ns.end - outage.time_ns.start > resolution_ms * MS;
+    match measured.outages.iter().filter(is_long).find(|outage| !is_true(outage)) {
+        Some(outage) => Err(format!("{outage:?} is not true")),
+        None => Ok(()),
+    }
+}
+
+/// The differences from the truth in the simulations of `systems` systems, each under three loads.
+fn differences(systems: usize, probes: Probes) -> Vec<String> {
+    let random = &mut seeded();
+    let mut policy = super::policy();
+    policy.load.written_lines = Some(vec![1]);
+    policy.probes = probes;
+    policy.proof.has_reserved_clients = probes == Probes::Reserved;
+
+    let mut differences = Vec::new();
+    for _ in 0..systems {
+        let system = System::draw(random);
+        policy.probed_places = if probes == Probes::None { 0 } else { system.keys };
+        for _ in 0..3 {
+            let load = Load::draw(random);
+            let measured = simulate(&system, load, &policy, random);
+            if let Err(why) = compare(&system, load, &measured) {
+                differences
+                    .push(format!("{why}\n  {system:?}\n  {load:?}\n  {:?}", measured.outages));
+            }
+        }
+    }
+    differences
+}
+
+#[test]
+fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load() {
+    let systems = if std::env::var_os("THOROUGH").is_some() { 1_000 } else { 60 };
+    let differences = differences(systems, Probes::Reserved);
+    assert!(
+        differences.is_empty(),
+        "{} differences:\n{}",
+        differences.len(),
+        differences[..differences.len().min(8)].join("\n")
+    );
+}
+
+#[test]
+fn load_alone_misses_outages() {
+    let differences = differences(20, Probes::None);
+    println!("{} of 60 simulations differ", differences.len());
+    assert!(
+        differences.iter().any(|why| why.starts_with("the rule for progress is broken: false"))
+    );
+}

@@ -1,0 +1,284 @@
+//! Tables of events for each kind of line and wait. `known_outages` has the seeded check of all of them together.
+
+use quorate_client::wire::NodeId;
+
+use super::*;
+use crate::command_line::tests::plan_of;
+use crate::faults::Condition::{self, *};
+use crate::nodes::Ballot;
+use crate::plan::{Policy, Probes};
+use crate::service::{Demand, Function, Service};
+use crate::verdict::observation::LineResult::{self, Failed, Held, Untested};
+
+mod known_outages;
+#[path = "../../../../harness/src/service/table.rs"]
+pub(in crate::run) mod table;
+
+use table::{MS, events_of, service_of, tries};
+
+/// Three nodes of Quorate with two keys. They may have outages of 3 s.
+fn policy() -> Policy {
+    Policy::of(&plan_of("--nemesis kill --keys 2 --seed 1"))
+}
+
+/// Decides a line that starts at 1 s, during a fault that is healed at 40 s. `leader_at`: gets a time in milliseconds.
+fn decide(
+    policy: &Policy,
+    condition: Condition,
+    events: &str,
+    leader_at: fn(u64) -> Option<(u16, u64)>,
+) -> (LineResult, String) {
+    let text = format!("0-1 write k0 k1 ok; 0-1 read k0 k1 ok; 1000 lost 1; {events}");
+    let mut events = events_of(&text).into_iter().peekable();
+    let mut service = Service::default();
+    let mut lines = Lines::default();
+    for now_ns in (990..=40_000).step_by(10).map(|ms| ms * MS) {
+        while let Some((time_ns, event)) = events.next_if(|(time_ns, _)| *time_ns <= now_ns) {
+            service.record(time_ns, event);
+        }
+        let leader = leader_at(now_ns / MS).map(|(node, term)| (NodeId(node), Ballot::Term(term)));
+        let view = View { policy, key_at: &|place| place, leader, is_leader_hidden: false, now_ns };
+        match now_ns / MS {
+            990 => lines.note_leader(view.leader),
+            1_000 => lines.start(2, condition, now_ns..now_ns, &mut service, now_ns),
+            40_000 => drop(lines.end_watches(&service, &view)),
+            _ => drop(lines.poll(true, &mut service, &view)),
+        }
+    }
+    assert!(!lines.is_pending(), "{condition} has not ended");
+    (lines.results[0].outcome, lines.results[0].measured())
+}
+
+fn assert_lines(policy: &Policy, rows: &[(Condition, &str, LineResult, &str)]) {
+    for &(condition, events, outcome, words) in rows {
+        let (found, measured) = decide(policy, condition, events, |_| None);
+        assert!(
+            found == outcome && measured.contains(words),
+            "{condition}: {events}: {found}: {measured}"
+        );
+    }
+}
+
+#[test]
+fn line_with_within_needs_each_key_and_fails_only_on_evidence() {
+    let within = WritesWithin { ms: 1_000 };
+    let both = "1200-1210 write k0 k1 ok";
+    let one_out = format!(
+        "{}; {}",
+        tries("write k0 ok", 1_050..9_000),
+        tries("probe write k1 fail", 1_100..9_000)
+    );
+    let all_out = tries("probe write k0 fail", 1_010..3_000);
+    let later = format!("{both}; {}", tries("probe write k0 fail", 5_000..7_000));
+    assert_lines(
+        &policy(),
+        &[
+            (within, both, Held, "the first write succeeded after 0.210 s"),
+            (within, "1200-1210 write k0 ok; 5000-5010 probe write k1 ok", Held, "after 0.210 s"),
+            (within, "1200-1210 write k0 ok", Untested, "too few writes"),
+            (within, "3000-3010 write k0 k1 ok", Untested, "no write was tried"),
+            (within, "990-1100 write k0 k1 ok", Untested, "no write was tried"),
+            (within, "1010-2500 write k0 k1 ok", Failed, "the first write succeeded after 1.500 s"),
+            (
+                within,
+                &format!("{all_out}; 3000-3001 write k0 k1 ok"),
+                Failed,
+                "succeeded after 2.001 s",
+            ),
+            (within, &all_out, Failed, "no new write succeeded in 4.0"),
+            // Only the request may have been lost.
+            (
+                within,
+                "1010-2010 probe write k0 fail; 2020-2021 write k0 k1 ok",
+                Untested,
+                "too few writes",
+            ),
+            (within, &one_out, Failed, "no write of k1 succeeded for 4.0"),
+            (within, &later, Failed, "or more, from 4.000 s after the line on"),
+            (
+                ReadsWithin { ms: 1_000 },
+                &format!("{later}; 1200-1300 read k0 k1 ok"),
+                Held,
+                "first read",
+            ),
+            (
+                ReadsWithin { ms: 1_000 },
+                &format!("{both}; {}", tries("probe read k0 fail", 1_010..9_000)),
+                Failed,
+                "no new read",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn only_client_must_fail_several_times_to_fail_a_line() {
+    let policy = Policy::of(&plan_of("--nemesis kill --keys 2 --concurrency 1 --seed 1"));
+    assert_eq!(policy.probes, Probes::ThroughOnlyClient);
+    let within = WritesWithin { ms: 1_000 };
+    let two_wrong_nodes =
+        "1010-2010 probe write k0 fail; 2010-3010 probe write k0 fail; 3010-3020 write k0 k1 ok";
+    assert_lines(
+        &policy,
+        &[
+            (within, two_wrong_nodes, Untested, "too few"),
+            (within, &tries("probe write k0 fail", 1_010..9_000), Failed, "no new write"),
+        ],
+    );
+}
+
+#[test]
+fn lines_with_a_duration_count_only_what_happens_in_it() {
+    let every = Every { function: Function::Writes, ms: 1_000, for_ms: 5_000 };
+    let gap = |until_ms| {
+        format!(
+            "1100-1101 write k0 k1 ok; {}; {until_ms}-{until_ms} write k0 k1 ok",
+            tries("probe write k0 fail", 2_000..until_ms)
+        )
+    };
+    assert_lines(
+        &policy(),
+        &[
+            (
+                NoWrites { ms: 1_000 },
+                "990-1100 write ok; 1200-1300 write fail; 1900-2100 write ok",
+                Held,
+                "0 of 2 writes",
+            ),
+            (
+                NoWrites { ms: 1_000 },
+                "1200-1300 write ok",
+                Failed,
+                "1 write succeeded, the first after 0.300 s",
+            ),
+            (NoWrites { ms: 1_000 }, "1200-1300 write mismatch", Untested, "no write was tried"),
+            (
+                NoReads { ms: 1_000 },
+                "1100-1101 write ok; 1200-1300 probe read fail",
+                Held,
+                "0 of 1 read",
+            ),
+            (NoReads { ms: 1_000 }, "1200-1300 read ok", Failed, "1 read succeeded"),
+            (every, &gap(2_900), Held, "without a longer outage"),
+            (every, &gap(3_500), Failed, "no write succeeded for 1.500 s, from 1.000 s after"),
+            (every, "1100-1101 write k0 ok", Untested, "too few"),
+            (
+                Writes { count: 2 },
+                "1100-1101 write ok; 9000-9001 write ok",
+                Held,
+                "2 writes succeeded in 8.0",
+            ),
+            (Writes { count: 2 }, "1100-1101 write ok", Untested, "1 write succeeded in 30."),
+        ],
+    );
+}
+
+#[test]
+fn lines_about_the_leader_compare_nodes_and_terms() {
+    let same = SameLeader { ms: 1_000 };
+    let new = NewLeaderWithin { ms: 1_000 };
+    let stays: fn(u64) -> Option<(u16, u64)> = |_| Some((1, 1));
+    for (condition, leader_at, outcome, words) in [
+        (same, stays, Held, "n1 kept the lead"),
+        (same, |ms| Some(if ms < 1_500 { (1, 1) } else { (2, 2) }), Failed, "n2 replaced n1"),
+        (same, |ms| Some((1, ms / 1_500)), Failed, "n1 needed a new election"),
+        (same, |_| None, Failed, "no node led"),
+        (new, stays, Failed, "no node replaced n1 within 1.000 s"),
+        (
+            new,
+            |ms| Some(if ms < 1_500 { (1, 1) } else { (2, 2) }),
+            Held,
+            "n2 replaced n1 after 0.500 s",
+        ),
+        (
+            new,
+            |ms| Some(if ms < 2_500 { (1, 1) } else { (2, 2) }),
+            Failed,
+            "n2 replaced n1 after 1.500 s",
+        ),
+        (new, |ms| Some((1, 1 + ms / 1_500)), Held, "n1 was elected again"),
+        (new, |ms| Some(if ms < 1_500 { (1, 2) } else { (2, 1) }), Failed, "no node replaced n1"),
+        (new, |ms| (ms < 1_000).then_some((1, 1)), Failed, "n1 lost the lead, and no node took it"),
+    ] {
+        let (found, measured) = decide(&policy(), condition, "1200-1201 write ok", leader_at);
+        assert!(
+            found == outcome && measured.contains(words),
+            "{condition}: {words}: {found}: {measured}"
+        );
+    }
+}
+
+#[test]
+fn probes_need_a_claim_a_written_fault_or_a_line() {
+    let run = policy();
+    let mut written = policy();
+    written.load.written_lines = Some(vec![1]);
+    let seed = Policy { is_search_seed: true, ..policy() };
+    let unclaimed = ActiveFaults { count: 1, changed_ns: 5 * MS, ..ActiveFaults::default() };
+    let claimed = ActiveFaults { are_claimed: true, ..unclaimed };
+    let healed = ActiveFaults { count: 0, ..unclaimed };
+    let earlier = Some(Demand::default());
+    for (policy, faults, before, expected) in [
+        (&run, claimed, None, Some((5, true))),
+        (&run, unclaimed, earlier, None),
+        (&written, unclaimed, None, Some((5, true))),
+        (&run, healed, earlier, Some((5, false))),
+        (&run, healed, None, None),
+        (&seed, claimed, None, Some((1_005, true))),
+        (&seed, ActiveFaults { await_progress: true, ..claimed }, None, Some((5, true))),
+    ] {
+        let found = demand(policy, faults, None, before, 5 * MS);
+        assert_eq!(
+            found.map(|demand| (demand.since_ns / MS, demand.age_ns_max.is_some())),
+            expected,
+            "{faults:?}"
+        );
+    }
+}
+
+#[test]
+fn progress_stalls_after_the_recovery_timeout_unless_a_node_was_restarted() {
+    let reads = tries("probe read k1 fail", 1_000..32_000);
+    let service = service_of(&format!(
+        "0-1 write ok; 1000 lost 1; {}; {reads}",
+        tries("read k0 ok", 0..32_000)
+    ));
+    let deadlines =
+        |restarted_ns| Deadlines { timeout_ns: 30_000 * MS, restarted_ns, now_ns: 32_000 * MS };
+    let outage = stalled_progress(&policy(), &service, deadlines(0)).expect("k1 is out");
+    assert_eq!((outage.function, outage.keys), (Function::Reads, Some(vec![1])));
+    assert_eq!(stalled_progress(&policy(), &service, deadlines(5_000 * MS)), None);
+}
+
+#[test]
+fn fault_awaits_a_second_of_service_on_all_keys() {
+    let one_out = tries("probe write k1 fail", 1_200..4_000);
+    for (events, now_ms, expected) in [
+        ("1100-1101 write k0 ok", 2_000, false),
+        ("1100-1101 write k0 ok", 2_200, true),
+        (&format!("1100-1101 write k0 ok; {one_out}; 3900-3901 write k0 ok"), 4_000, false),
+        (&format!("1100-1101 write k0 ok; {one_out}; 4000-4001 write k1 ok"), 4_900, false),
+        (&format!("1100-1101 write k0 ok; {one_out}; 4000-4001 write k1 ok"), 5_100, true),
+    ] {
+        let service = service_of(&format!("0-1 write ok; 1000 lost 1; {events}"));
+        let writes = crate::service::Count {
+            first_ok_ns: Some(1_100 * MS..1_101 * MS),
+            ..Default::default()
+        };
+        assert_eq!(has_progress(&policy(), &service, &writes, now_ms * MS), expected, "{now_ms}");
+    }
+}
+
+#[test]
+fn load_shows_a_stall_only_by_three_failures_since_the_heal() {
+    let mut availability = crate::load::Availability::default();
+    availability.writes.served = 3;
+    for (until_ms, expected) in [(2_300, false), (2_500, true)] {
+        let service = service_of(&format!(
+            "0-1 write ok; 1000 fault; 1900 heal; {}",
+            tries("write fail", 1_000..until_ms)
+        ));
+        let parts = failing_parts(&policy(), &availability, None, &service, 3_000 * MS);
+        assert_eq!(Vec::from_iter(parts.into_iter().map(|(_, is_shown)| is_shown)), [expected]);
+    }
+}
