@@ -7,6 +7,9 @@ The leader is the first node that replies to pings. Clients use TCP, and peers u
   needs-refusal     n1 is replaced only if it refuses connections: after a kill, but not during a pause
   stalls-later      while n1 is replaced, each node accepts only one write, soon after the failover
   needs-fast-links  a node refuses writes while the round trips to a peer are slow
+  loses-shard       while n1 is replaced, the keys with an odd number accept no write
+  reads-need-all    a node refuses reads while any peer is silent
+  drains            after SIGTERM, a node serves for one more second; that alone is not a bug
   forgets           a node ignores its log at a restart
   half-suffices     half of the nodes count as a majority
   impatient         a node that does not hear n1 claims the lead every other second
@@ -14,6 +17,7 @@ The leader is the first node that replies to pings. Clients use TCP, and peers u
 
 import json
 import os
+import signal
 import socket
 import sys
 import threading
@@ -29,6 +33,7 @@ QUORUM_TIMEOUT_S = 0.5
 SLOW_ROUND_TRIP_S = 0.004
 # A later write could split a short fault into gaps that are all allowed.
 STALLS_AFTER_S = 1.5
+DRAIN_S = 1.0
 DATAGRAM_BYTES = 1 << 16
 
 Address = tuple[str, int]
@@ -86,7 +91,12 @@ class Leadership:
         elif "needs-refusal" not in self.switches or refuses_connections(first):
             self.leader = next(filter(self.is_alive, self.nodes))
 
-    def admit_write(self) -> bool:
+    def admit_read(self) -> bool:
+        return "reads-need-all" not in self.switches or all(map(self.is_alive, self.peers))
+
+    def admit_write(self, key: str) -> bool:
+        if "loses-shard" in self.switches and self.leader != self.nodes[0] and key[-1] in "13579":
+            return False
         if "needs-fast-links" in self.switches and max(map(min, self.round_trips_s.values())) >= SLOW_ROUND_TRIP_S:
             return False
         if "stalls-later" in self.switches and self.leader != self.nodes[0]:
@@ -146,8 +156,10 @@ class Node:
                 connection.sendall(json.dumps(reply).encode() + b"\n")
 
     def perform(self, function: str, key: str, value: object) -> dict[str, object]:
-        if function == "write" and not self.leadership.admit_write():
+        if function == "write" and not self.leadership.admit_write(key):
             return {"type": "fail", "error": "no leader"}
+        if function == "read" and not self.leadership.admit_read():
+            return {"type": "fail", "error": "a peer is silent"}
 
         required = self.leadership.leader if function == "write" else self.address
         versions = self.merge_at_majority(key, UNWRITTEN, required)
@@ -189,6 +201,8 @@ def refuses_connections(node: Address) -> bool:
 
 def main(number: str, endpoints: str, switches: str) -> None:
     nodes = [(host, int(port)) for host, port in (endpoint.split(":") for endpoint in endpoints.split(","))]
+    if "drains" in switches.split(","):
+        signal.signal(signal.SIGTERM, lambda *_: threading.Timer(DRAIN_S, os._exit, [0]).start())
     Node(nodes[int(number) - 1], nodes, set(switches.split(","))).run()
 
 
