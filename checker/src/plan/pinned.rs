@@ -77,9 +77,10 @@ fn draw_running_line(random: &mut fastrand::Rng, dir: &Path) -> String {
     std::fs::write(&file, String::from_iter(faults)).expect("ours");
     let lines = "crash n1\nexpect writes every 1s for 3s\nheal\nexpect reads within 2s\n";
     std::fs::write(&schedule, lines).expect("ours");
-    let faults = match random.bool() {
-        true => format!("--schedule {}", schedule.display()),
-        false => String::from("--nemesis all"),
+    let faults = if random.bool() {
+        format!("--schedule {}", schedule.display())
+    } else {
+        String::from("--nemesis all")
     };
     format!(
         "run tests/plans/cluster.toml --endpoints 127.0.0.1:1,127.0.0.1:2,127.0.0.1:3 --faults {} {faults}",

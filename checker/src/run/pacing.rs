@@ -16,8 +16,8 @@ use super::recovery::{POLL_INTERVAL, Recovery};
 use super::schedule_lines::ScheduleLines;
 use super::{progress, starvation};
 use crate::faults::{
-    self, Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle, Run,
-    RunClock, Schedule, Step, Wait,
+    self, Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle,
+    LineState, Run, RunClock, Schedule, Step, Wait,
 };
 use crate::load::{ProbeControl, Tally};
 use crate::plan::Claim;
@@ -354,19 +354,20 @@ impl Run for Pacing<'_> {
         self.idle_heals.push((line, node));
     }
 
-    fn observe(&mut self, line: u32, condition: Condition, start_ms: Range<u64>) -> bool {
+    fn observe(&mut self, line: u32, condition: Condition, start_ms: Range<u64>) -> LineState {
         let origin = self.started - self.context.recorder.started();
         let in_history = |time_ms| (origin + Duration::from_millis(time_ms)).as_nanos() as u64;
         let start_ns = in_history(start_ms.start)..in_history(start_ms.end);
-        let is_over =
+        let state =
             self.lines.observe(line, condition, start_ns, self.recovery.faults.get_mut().active());
         self.update_demand();
-        is_over
+        state
     }
 
     fn leader(&mut self, _: &mut dyn Cluster, step: usize) -> Option<NodeId> {
         let RunContext { nodes, leaders, .. } = self.context;
-        leaders.find(nodes, (step % nodes.system().groups().len()) as u64)
+        let found = leaders.find(nodes, (step % nodes.system().groups().len()) as u64);
+        found.or_else(|| self.lines.hidden_leader(self.recovery.faults.get_mut().active()))
     }
 
     fn wait(&mut self, wait: Wait) -> bool {

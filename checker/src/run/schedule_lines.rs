@@ -2,10 +2,12 @@
 
 use std::ops::Range;
 
+use quorate_client::wire::NodeId;
+
 use super::context::RunContext;
 use super::progress::{ActiveFaults, Lines, View};
 use super::starvation;
-use crate::faults::Condition;
+use crate::faults::{Condition, LineState};
 use crate::service::{Demand, Service};
 use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::Fact;
@@ -30,14 +32,14 @@ impl<'a> ScheduleLines<'a> {
         self.context.recorder.with_service(|service, _| self.lines.demand(service))
     }
 
-    /// Starts a line unless it is pending, and goes on with it. Returns whether the next line may follow.
+    /// Starts a line unless it is pending, and goes on with it.
     pub fn observe(
         &mut self,
         number: u32,
         condition: Condition,
         start_ns: Range<u64>,
         faults: ActiveFaults,
-    ) -> bool {
+    ) -> LineState {
         let RunContext { nodes, leaders, recorder, narrator, .. } = self.context;
         if !self.lines.is_pending() {
             let now_ns = recorder.with_service(|service, now_ns| {
@@ -56,7 +58,19 @@ impl<'a> ScheduleLines<'a> {
         if let Some(result) = result {
             self.record(&result, "");
         }
-        !self.lines.is_pending()
+        if !self.lines.is_pending() {
+            LineState::Over
+        } else if recorder.with_service(|service, now_ns| self.lines.awaits_turns(service, now_ns))
+        {
+            LineState::AwaitsTurns
+        } else {
+            LineState::Waits
+        }
+    }
+
+    /// The leader that a line means if the active faults hide it from the checker.
+    pub fn hidden_leader(&self, faults: ActiveFaults) -> Option<NodeId> {
+        if faults.hide_leader { Some(self.lines.earlier_leader()?.0) } else { None }
     }
 
     /// Call it before each change of the faults, and at the end of the load.

@@ -50,6 +50,24 @@ fn clients_are_a_side_of_a_link_also_in_the_printed_schedule() {
         "{printed}"
     );
     assert_eq!(read_json(&shell.path().join("store/latest/test.json"))["format"], 9);
+
+    let hidden = "partition clients | leader/wait 1s/kill leader/wait 1s/heal/wait 1s";
+    shell.run(hidden, VIRTUAL, 0, &["kill leader: n1"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn turns_of_many_keys_neither_fail_a_line_nor_use_up_a_fault() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    let options = "--deterministic --rate 100 --keys 60";
+    let overlap = "kill follower for 1500ms/expect writes within 1s/kill leader/expect no writes for 1s/heal/wait 6s";
+    shell.run(overlap, options, 0, &["2 of 2 held"]);
+    shell.run(
+        "disk-slow all 200ms/expect writes within 2s/heal/wait 6s",
+        options,
+        0,
+        &["1 of 1 held"],
+    );
 }
 
 #[test]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::stored_outages::{StoredFailures, StoredOutages};
 use crate::client::Refusal;
-use crate::service::Outcome;
+use crate::service::Evidence;
 use crate::workloads::{Completion, Function};
 
 /// The error of a `cas` whose client does not know the value that it found. This text is part of the
@@ -35,7 +35,7 @@ pub struct Availability {
     pub had_several_writers: bool,
     /// Whether a node has refused a write before the first fault.
     pub had_refused_write: bool,
-    /// Number of operations of the load that have a definite outcome.
+    /// Number of operations of the load that have a definite evidence.
     pub answered: u64,
     /// Number of those that overlapped another one of them.
     pub overlapping: u64,
@@ -97,7 +97,7 @@ pub(super) struct Reply<'a> {
 #[derive(Default)]
 pub(super) struct Tracker {
     availability: Availability,
-    /// The time of the latest definite outcome, and whether its operation counts as overlapping.
+    /// The time of the latest definite evidence, and whether its operation counts as overlapping.
     latest_answer: Option<(u64, bool)>,
     /// The node of the latest success.
     latest_node: Option<NodeId>,
@@ -139,7 +139,7 @@ impl Tracker {
     }
 
     /// Counts an operation of the load or a probe. Returns what it shows about the service.
-    pub fn complete<'a>(&mut self, time_ns: Range<u64>, reply: &Reply<'a>) -> Outcome<'a> {
+    pub fn complete<'a>(&mut self, time_ns: Range<u64>, reply: &Reply<'a>) -> Evidence<'a> {
         self.count_failure(reply);
         let is_answered = !matches!(reply.completion, Completion::Indeterminate(_));
         if is_answered {
@@ -148,16 +148,16 @@ impl Tracker {
 
         let Some(error) = reply.error() else {
             self.count_served(time_ns.start, reply);
-            return if reply.completion.is_ok() { Outcome::Served } else { Outcome::Answered };
+            return if reply.completion.is_ok() { Evidence::Served } else { Evidence::Answered };
         };
         // The key may be the cause, as a lock that is taken.
         if is_answered && reply.function.may_be_refused {
             self.refusals += u64::from(!reply.is_lock);
             let is_unexplained = !reply.is_lock && (reply.is_probe || self.refusals > REFUSALS_MAX);
-            return if is_unexplained { Outcome::Failed(error) } else { Outcome::Unclear };
+            return if is_unexplained { Evidence::Failed(error) } else { Evidence::Unclear };
         }
         self.count_unserved(time_ns.start, reply);
-        if reply.is_redirect() { Outcome::Answered } else { Outcome::Failed(error) }
+        if reply.is_redirect() { Evidence::Answered } else { Evidence::Failed(error) }
     }
 
     fn count_failure(&mut self, reply: &Reply<'_>) {

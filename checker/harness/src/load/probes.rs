@@ -17,7 +17,7 @@ use crate::workloads::{Generator, Operation};
 /// The processes of probes have numbers from here on, between those of the background client and those of audits.
 pub const PROBE_PROCESSES: u64 = 920_000_000;
 
-/// Tells the [`Dispatcher`] what to probe. The probes end when it is dropped.
+/// Sends the demand for probes to the [`Dispatcher`]. The probes end when it is dropped.
 pub struct ProbeControl(Sender<Message>);
 
 /// Hands each probe to a client when it is due.

@@ -137,7 +137,8 @@ impl Service {
         let is_of_key = outage.part.key().is_some();
         // A key may have had no attempt for long.
         let starts_with_claim = outage.served_before_ns <= claim_ns + IN_FLIGHT_NS
-            && (!outage.part.needs_probes() || from_ns <= claim_ns + self.unwatched_ns_max);
+            && (!outage.part.needs_probes()
+                || from_ns <= claim_ns + self.backdating_ns_max(outage.part));
         let time_ns = if starts_with_claim { claim_ns } else { from_ns }..to_ns;
         let waited_ns = if is_of_key { 0 } else { outage.waited_ns.min(to_ns - from_ns) };
         ClaimedOutage {

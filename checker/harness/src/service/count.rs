@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{Function, Outcome};
+use super::{Evidence, Function};
 
 /// The name of a [`Count`] in its [`Service`](super::Service).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,21 +58,21 @@ impl Counts {
         }
     }
 
-    pub fn complete(&mut self, function: Function, time_ns: Range<u64>, outcome: Outcome<'_>) {
+    pub fn complete(&mut self, function: Function, time_ns: Range<u64>, evidence: Evidence<'_>) {
         for &position in &self.running {
             let count = &mut self.all[position];
             if !count.includes(function, time_ns.start) {
                 continue;
             }
             let is_in_time = time_ns.end <= count.time_ns.end;
-            if outcome == Outcome::Served {
+            if evidence == Evidence::Served {
                 count.ok += u64::from(is_in_time);
                 count.first_ok_ns.get_or_insert(time_ns.clone());
                 count.latest_ok_ns = Some(time_ns.end);
             } else {
                 count.failed += 1;
             }
-            if outcome == Outcome::Answered && is_in_time {
+            if evidence == Evidence::Answered && is_in_time {
                 // The count may have been started with a time in the past.
                 count.tried = count.tried.saturating_sub(1);
             }

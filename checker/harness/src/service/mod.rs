@@ -52,7 +52,7 @@ pub enum Event<'a> {
     /// A process starts an operation.
     Invoked(u64, Attempt),
     /// The operation of a process ends, at this node if that is known.
-    Completed(u64, Option<u16>, Outcome<'a>),
+    Completed(u64, Option<u16>, Evidence<'a>),
     /// A node has served a request that the history lacks.
     NodeServed(u16),
     /// A fault starts.
@@ -91,7 +91,7 @@ pub enum Sender {
 
 /// What a completion shows about the service.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Outcome<'a> {
+pub enum Evidence<'a> {
     /// The operation succeeded.
     Served,
     /// The node has answered correctly, without a success: a mismatch, or a reference to the leader.
@@ -161,8 +161,8 @@ impl Service {
     pub fn record(&mut self, now_ns: u64, event: Event<'_>) {
         match event {
             Event::Invoked(process, attempt) => self.invoke(process, attempt, now_ns),
-            Event::Completed(process, node, outcome) => {
-                self.complete(process, node, outcome, now_ns)
+            Event::Completed(process, node, evidence) => {
+                self.complete(process, node, evidence, now_ns)
             }
             Event::NodeServed(node) => self.serve(Part::Node(node), None, now_ns..now_ns, None),
             Event::FaultStarted => self.start_period(now_ns).active_faults += 1,
@@ -249,33 +249,34 @@ impl Service {
         parts
     }
 
-    fn complete(&mut self, process: u64, node: Option<u16>, outcome: Outcome<'_>, now_ns: u64) {
+    fn complete(&mut self, process: u64, node: Option<u16>, evidence: Evidence<'_>, now_ns: u64) {
         let Some((invoked_ns, attempt)) = self.pending.remove(&process) else { return };
         let function = attempt.function;
-        self.counts.complete(function, invoked_ns..now_ns, outcome);
-        if outcome == Outcome::Served {
+        self.counts.complete(function, invoked_ns..now_ns, evidence);
+        if evidence == Evidence::Served {
             self.first_served_ns.entry(function).or_insert(now_ns);
             self.served_keys.extend(attempt.keys.first().map(|key| (function, *key)));
         }
 
         let keys = attempt.keys.iter().map(|key| Part::Key(function, *key));
         for part in keys.chain([Part::AllKeys(function)]) {
-            match outcome {
-                Outcome::Served => self.serve(part, Some(process), invoked_ns..now_ns, node),
-                Outcome::Failed(error) => self.fail(part, process, Some(error), now_ns),
-                Outcome::Answered | Outcome::Unclear => self.fail(part, process, None, now_ns),
+            match evidence {
+                Evidence::Served => self.serve(part, Some(process), invoked_ns..now_ns, node),
+                Evidence::Failed(error) => self.fail(part, process, Some(error), now_ns),
+                Evidence::Answered | Evidence::Unclear => self.fail(part, process, None, now_ns),
             }
         }
 
         // The node of an operation is known only now.
-        let Some(part) = node.map(Part::Node).filter(|_| outcome != Outcome::Unclear) else {
+        let Some(part) = node.map(Part::Node) else { return };
+        if evidence == Evidence::Unclear {
             return;
-        };
+        }
         let track = self.tracks.entry(part).or_default();
         track.invoke(process, invoked_ns.max(track.served_ns.unwrap_or(0)), false);
         self.unserved.insert(part);
-        match outcome {
-            Outcome::Failed(error) => self.fail(part, process, Some(error), now_ns),
+        match evidence {
+            Evidence::Failed(error) => self.fail(part, process, Some(error), now_ns),
             _ => self.serve(part, Some(process), invoked_ns..now_ns, node),
         }
     }

@@ -4,7 +4,10 @@
 //! key that stays out is enough to measure an outage, so the number of keys does not matter for that.
 //!
 //! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
-//! once, and the return of the service shows within that time.
+//! once, and the return of the service shows within that time. A system that answers slowly but steadily gets several
+//! probes side by side.
+
+use std::collections::BTreeMap;
 
 use super::track::Track;
 use super::{Function, OUTAGE_NS_MIN, Part, STALL_NS_MIN, Service};
@@ -16,6 +19,9 @@ pub const PROBE_CLIENTS: usize = 6;
 pub const PROBES_PER_SECOND_MAX: u64 = 100;
 
 const PAUSE_NS_MIN: u64 = 1_000_000_000 / PROBES_PER_SECOND_MAX;
+
+/// How many probes may wait side by side for replies that are not overdue. The other clients stay free for an outage.
+const SIDE_BY_SIDE_MAX: usize = PROBE_CLIENTS - 2;
 
 /// The pause after a failure is this share of the age of the outage, within these bounds.
 const RETRIES_PER_AGE: u64 = 30;
@@ -82,6 +88,10 @@ pub struct Prober {
     latest_end: Option<ProbeEnd>,
     /// The latest probe, unless it was a repetition.
     repeatable: Option<Probe>,
+    /// The start of each probe that has not ended, by its number.
+    pending: BTreeMap<u64, u64>,
+    /// Those of the latest two probes that were served. One alone may have waited for the end of an outage.
+    latencies_ns: [u64; 2],
 }
 
 #[derive(Clone, Copy)]
@@ -96,6 +106,8 @@ struct View<'a> {
     service: &'a Service,
     demand: &'a Demand,
     key_at: &'a dyn Fn(usize) -> usize,
+    /// How long a reply may take at the present latency of the system.
+    overdue_ns: u64,
     now_ns: u64,
 }
 
@@ -113,6 +125,8 @@ impl Prober {
             latest_ns: None,
             latest_end: None,
             repeatable: None,
+            pending: BTreeMap::new(),
+            latencies_ns: [0; 2],
         }
     }
 
@@ -124,7 +138,7 @@ impl Prober {
         key_at: &dyn Fn(usize) -> usize,
         now_ns: u64,
     ) -> NextProbe {
-        let view = View { service, demand, key_at, now_ns };
+        let view = View { service, demand, key_at, overdue_ns: self.latency_ns() * 3 / 2, now_ns };
         let is_out = |function| view.oldest_outage(function).is_some();
         // An attempt that is pending may yet turn out to wait.
         let is_settled = now_ns >= demand.since_ns + STALL_NS_MIN;
@@ -145,6 +159,7 @@ impl Prober {
             );
         };
         self.count += 1;
+        self.pending.insert(self.count, now_ns);
         self.latest_ns = Some(now_ns);
         self.latest_end = None;
         self.repeatable = repetition.is_none().then_some(probe);
@@ -158,10 +173,25 @@ impl Prober {
 
     /// Notes the end of the probe with this number.
     pub fn finish(&mut self, number: u64, is_served: bool, now_ns: u64) {
+        if let Some(sent_ns) = self.pending.remove(&number)
+            && is_served
+        {
+            self.latencies_ns = [self.latencies_ns[1], now_ns.saturating_sub(sent_ns)];
+        }
         if number == self.count {
             self.latest_end =
                 Some(if is_served { ProbeEnd::Served } else { ProbeEnd::FailedAt(now_ns) });
         }
+    }
+
+    fn latency_ns(&self) -> u64 {
+        self.latencies_ns[0].min(self.latencies_ns[1])
+    }
+
+    /// Whether a further probe may start beside those that wait, because none of them is overdue.
+    fn has_room(&self, view: View<'_>) -> bool {
+        self.pending.len() < SIDE_BY_SIDE_MAX
+            && self.pending.values().all(|sent_ns| view.now_ns <= sent_ns + view.overdue_ns)
     }
 
     /// The earliest time for the next probe.
@@ -170,6 +200,9 @@ impl Prober {
         let Some(latest_ns) = self.latest_ns else { return since_ns };
         let due_ns = match self.latest_end {
             _ if latest_ns < since_ns => since_ns,
+            None if self.has_room(view) => {
+                latest_ns + self.stagger_ns(view).min(self.latency_ns() / SIDE_BY_SIDE_MAX as u64)
+            }
             None => latest_ns + self.stagger_ns(view),
             Some(ProbeEnd::Served) => latest_ns,
             Some(ProbeEnd::FailedAt(failed_ns)) => {
@@ -201,8 +234,10 @@ impl Prober {
     }
 
     fn first_of_line(&self, view: View<'_>) -> Option<Probe> {
-        let function =
-            view.demand.function.filter(|_| self.latest_ns < Some(view.demand.since_ns))?;
+        if self.latest_ns >= Some(view.demand.since_ns) {
+            return None;
+        }
+        let function = view.demand.function?;
         let key = view.oldest_outage(function).and_then(|(_, part)| part.key());
         Some(Probe { function, key: key.or(self.key_at_cursor(view)) })
     }
@@ -210,7 +245,10 @@ impl Prober {
     /// The latest probe, if it has shown nothing because it went to a node that is cut off. A client moves to the next
     /// node after each failure, so the same job could otherwise meet that node in each turn.
     fn repetition(&self, view: View<'_>) -> Option<Probe> {
-        let probe = self.repeatable.filter(|_| self.latest_ns >= Some(view.demand.since_ns))?;
+        if self.latest_ns < Some(view.demand.since_ns) {
+            return None;
+        }
+        let probe = self.repeatable?;
         let part =
             probe.key.map_or(Part::AllKeys(probe.function), |key| Part::Key(probe.function, key));
         (evidence_ns(view.service.track(part)) < self.latest_ns).then_some(probe)
@@ -240,9 +278,9 @@ impl Prober {
                 .track(Part::AllKeys(function))
                 .is_some_and(|all| all.returned_ns > tried_ns + STALL_NS_MIN)
         });
-        let patience_ns =
-            view.demand.latency_ns / 2 + if has_returned { 0 } else { 2 * self.stagger_ns(view) };
-        if track.is_waiting() && part.needs_probes() && view.now_ns < tried_ns + patience_ns {
+        let wait_ns = view.overdue_ns.max(view.demand.latency_ns / 2)
+            + if has_returned { 0 } else { 2 * self.stagger_ns(view) };
+        if track.is_waiting() && part.needs_probes() && view.now_ns < tried_ns + wait_ns {
             return None;
         }
         Some(Probe { function, key: part.key().or(self.key_at_cursor(view)) })
@@ -254,7 +292,8 @@ impl Prober {
         let functions = if self.has_reads { &Function::ALL[..] } else { &[Function::Writes] };
         let lacks_any = |function: &Function| {
             let track = view.service.track(Part::AllKeys(*function));
-            view.is_stale(track.and_then(|track| track.confirmed_ns), age_ns_max / 4)
+            let confirmed_ns = track.and_then(|track| track.confirmed_ns);
+            view.is_stale(confirmed_ns, age_ns_max / 4 + view.overdue_ns)
         };
         let mut lacking = Vec::from_iter(functions.iter().copied().filter(lacks_any));
         lacking.sort_by_key(|function| view.service.served_ns(Part::AllKeys(*function)));
@@ -282,14 +321,19 @@ impl Prober {
     ) -> Option<Probe> {
         for _ in 0..LOOKAHEAD.min(self.places) {
             let key = (view.key_at)(self.cursor);
-            let due = functions.iter().copied().find(|function| {
-                is_due(view.service.track(Part::Key(*function, key)))
+            let track = |function: &Function| view.service.track(Part::Key(*function, key));
+            let due = functions.iter().copied().filter(|function| {
+                is_due(track(function))
                     && if *function == Function::Reads {
                         !self.has_read_at_cursor
                     } else {
                         self.may_write(key, view)
                     }
             });
+            // A slow read ends only after the sweep has moved on, so its write comes first in the next round.
+            let lacks_write =
+                evidence_ns(track(&Function::Writes)) < evidence_ns(track(&Function::Reads));
+            let due = due.min_by_key(|function| (*function == Function::Writes) != lacks_write);
             self.has_read_at_cursor = due == Some(Function::Reads) && functions.len() > 1;
             if !self.has_read_at_cursor {
                 self.cursor = (self.cursor + 1) % self.places;
@@ -311,8 +355,11 @@ impl Prober {
         // Reads alone may be out.
         let writes = service.track(Part::AllKeys(Function::Writes));
         let working_since_ns = writes.map_or(0, |track| track.returned_ns).max(demand.since_ns);
-        writes.and_then(Track::start_ns).is_none()
-            && service.track(read).is_some_and(|track| track.tried_ns >= Some(working_since_ns))
+        let is_overdue = |start_ns: u64| view.now_ns >= start_ns + view.overdue_ns;
+        !writes.and_then(Track::start_ns).is_some_and(is_overdue)
+            && service.track(read).is_some_and(|track| {
+                track.tried_ns >= Some(working_since_ns) && track.start_ns().is_none_or(is_overdue)
+            })
     }
 
     fn key_at_cursor(&self, view: View<'_>) -> Option<usize> {
@@ -328,10 +375,12 @@ fn evidence_ns(track: Option<&Track>) -> Option<u64> {
 impl View<'_> {
     /// The start and the part of the oldest outage of a key, or else of the outage of all keys.
     fn oldest_outage(&self, function: Function) -> Option<(u64, Part)> {
-        let View { service, now_ns, .. } = *self;
+        let View { service, overdue_ns, now_ns, .. } = *self;
         let start_of = |part: &Part| {
             let outage = service.track(*part)?.outage(*part, now_ns)?;
-            (!service.is_unwatched(*part, now_ns)).then_some((outage.time_ns.start, *part))
+            let is_notable = outage.failure_count() > 0 || outage.length_ns() > overdue_ns;
+            (is_notable && !service.is_unwatched(*part, now_ns))
+                .then_some((outage.time_ns.start, *part))
         };
         let keys = service.unserved.range(Part::Key(function, 0)..=Part::Key(function, usize::MAX));
         keys.filter_map(start_of).min().or_else(|| start_of(&Part::AllKeys(function)))

@@ -204,8 +204,13 @@ impl Service {
         let change_ns = self.periods[self.period_at(start_ns + IN_FLIGHT_NS)].from_ns;
         let is_cause = change_ns > 0
             && change_ns + IN_FLIGHT_NS >= outage.served_before_ns
-            && start_ns <= change_ns + self.unwatched_ns_max;
+            && start_ns <= change_ns + self.backdating_ns_max(outage.part);
         is_cause.then(|| change_ns.max(outage.served_before_ns + 1).min(outage.time_ns.end))
+    }
+
+    /// How long before its first attempt an outage may be said to start. A key may have waited for its turn.
+    pub(super) fn backdating_ns_max(&self, part: Part) -> u64 {
+        if part.key().is_some() { OUTAGE_NS_MIN / 2 } else { self.unwatched_ns_max }
     }
 
     /// The number of the failures of an outage since the latest fault was healed; 0 while one is active.

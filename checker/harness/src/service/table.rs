@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::service::{Attempt, Event, Function, Outcome, Sender, Service};
+use crate::service::{Attempt, Event, Evidence, Function, Sender, Service};
 
 pub(crate) const MS: u64 = 1_000_000;
 
@@ -42,13 +42,13 @@ pub(crate) fn events_of(text: &str) -> Vec<(u64, Event<'static>)> {
             )],
         };
         events.extend(changes.into_iter().map(|event| (times[0], event)));
-        let outcome = match *words.last().unwrap() {
-            "ok" => Outcome::Served,
-            "fail" => Outcome::Failed("refused"),
-            "mismatch" => Outcome::Answered,
+        let evidence = match *words.last().unwrap() {
+            "ok" => Evidence::Served,
+            "fail" => Evidence::Failed("refused"),
+            "mismatch" => Evidence::Answered,
             _ => continue,
         };
-        events.push((times[1], Event::Completed(process, numbers("n").pop(), outcome)));
+        events.push((times[1], Event::Completed(process, numbers("n").pop(), evidence)));
     }
 
     events.sort_by_key(|(time_ns, _)| *time_ns);

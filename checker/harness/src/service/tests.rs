@@ -122,11 +122,11 @@ fn outage_of_a_node_counts_as_calm_only_while_no_fault_is_active() {
 fn neither_an_earlier_write_nor_a_late_reply_nor_a_mismatch_counts() {
     let mut counts = Counts::default();
     let id = counts.start(Function::Writes, 10..20);
-    for (time_ns, outcome) in
-        [(9..11, Outcome::Served), (12..13, Outcome::Answered), (14..21, Outcome::Served)]
+    for (time_ns, evidence) in
+        [(9..11, Evidence::Served), (12..13, Evidence::Answered), (14..21, Evidence::Served)]
     {
         counts.invoke(Function::Writes, time_ns.start);
-        counts.complete(Function::Writes, time_ns, outcome);
+        counts.complete(Function::Writes, time_ns, evidence);
     }
     let count = counts.get(id);
     assert_eq!((count.tried, count.ok, count.first_ok_ns), (1, 0, Some(14..21)));
@@ -146,7 +146,7 @@ fn key_is_read_before_it_is_written_and_recent_evidence_spares_both() {
             let attempt =
                 Attempt { function, keys: Vec::from_iter(key), sender: Sender::Probe, node: None };
             service.record(now_ns, Event::Invoked(0, attempt));
-            service.record(now_ns, Event::Completed(0, None, Outcome::Served));
+            service.record(now_ns, Event::Completed(0, None, Evidence::Served));
             prober.finish(prober.latest(), true, now_ns);
             sent.push(format!("{} k{}", function.noun(), key.unwrap()));
         }

@@ -112,7 +112,7 @@ impl Track {
 
     /// The end of the latest failure, unless an attempt is pending.
     pub fn idle_since_ns(&self) -> Option<u64> {
-        self.failed.as_ref().filter(|_| self.pending.is_empty()).map(|outage| outage.failed_ns)
+        if self.pending.is_empty() { Some(self.failed.as_ref()?.failed_ns) } else { None }
     }
 
     /// Whether the latest attempt is pending.

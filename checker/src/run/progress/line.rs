@@ -13,7 +13,8 @@ use crate::faults::written::LEADER_TIMEOUT_MS;
 use crate::nodes::Ballot;
 use crate::plan::{Policy, Probes};
 use crate::service::{
-    Count, CountId, Demand, Function, IN_FLIGHT_NS, ListedOutage, Outage, Part, Service,
+    Count, CountId, Demand, Function, IN_FLIGHT_NS, ListedOutage, OUTAGE_NS_MIN, Outage, Part,
+    Service,
 };
 use crate::verdict::observation::{LineResult, Observation};
 
@@ -74,8 +75,10 @@ impl Line {
         // A virtual clock may not have moved since the latest invocation.
         let count =
             service.start_count(condition.function().unwrap_or_default(), now_ns + 1..deadline_ns);
-        let leader =
-            earlier_leader.filter(|_| matches!(condition, Condition::NewLeaderWithin { .. }));
+        let leader = match condition {
+            Condition::NewLeaderWithin { .. } => earlier_leader,
+            _ => None,
+        };
         Line {
             number,
             condition,
@@ -128,6 +131,19 @@ impl Line {
             || now_ns >= service.count(self.count).time_ns.end
     }
 
+    /// Whether the line has seen a success and no outage, and only waits until each key has had its turn.
+    pub fn awaits_turns(&self, service: &Service, now_ns: u64) -> bool {
+        let count = service.count(self.count);
+        let Some(limit_ms) = self.condition.within_ms() else { return false };
+        let is_out = |outage: &Outage| {
+            outage.part.function() == Some(count.function)
+                && outage.length_ns() >= OUTAGE_NS_MIN.min(limit_ms * NS_PER_MS / 2)
+        };
+        self.condition.expects_service()
+            && count.ok > 0
+            && !service.outages(now_ns, now_ns).iter().any(is_out)
+    }
+
     pub fn stop(&self, service: &mut Service) {
         service.stop_count(self.count);
     }
@@ -162,10 +178,8 @@ impl Line {
         let count = service.count(self.count);
         let limit_ns = self.condition.within_ms()? * NS_PER_MS;
         let outage = self.too_long(limit_ns, &count, service, view)?;
-        if !service.is_proven(&outage, view.policy.proof) {
-            return None;
-        }
-        Some(self.failure(&outage, &count, service, view))
+        let is_proven = service.is_proven(&outage, view.policy.proof);
+        is_proven.then(|| self.failure(&outage, &count, service, view))
     }
 
     fn poll_within(
@@ -189,16 +203,22 @@ impl Line {
         let is_stuck = now_ns > deadline_ns.max(self.confirmed_ns) + policy.recovery_ns();
         let outcome = if has_missed && is_measured {
             LineResult::Failed
-        } else if let Some(outage) = too_long.filter(|_| is_measured) {
+        } else if let Some(outage) = too_long
+            && is_measured
+        {
             return Some(self.failure(&outage, count, service, view));
-        } else if is_back && count.ok > 0 {
+        } else if is_back
+            && count.ok > 0
+            && self.long_outages(limit_ns, count, service, view).is_empty()
+        {
             LineResult::Held
         } else if is_back || is_stuck {
             LineResult::Untested
         } else {
             return None;
         };
-        let to_ns = first_ns.filter(|_| outcome != LineResult::Untested).unwrap_or(now_ns);
+        let to_ns =
+            if outcome == LineResult::Untested { now_ns } else { first_ns.unwrap_or(now_ns) };
         Some(Observation { to_ns, ..self.observation(outcome, count, view) })
     }
 
@@ -220,7 +240,10 @@ impl Line {
         // A key that has had no turn yet gets one now.
         let is_stuck =
             view.now_ns > self.confirmed_ns.max(count.time_ns.end) + view.policy.recovery_ns();
-        let outcome = match (count.ok > 0, has_all_keys) {
+        let intervals = (count.time_ns.end - count.time_ns.start) / limit_ns;
+        let has_evidence = count.ok >= intervals.saturating_sub(1).max(1)
+            && self.long_outages(limit_ns, count, service, view).is_empty();
+        let outcome = match (has_evidence, has_all_keys) {
             (true, true) => LineResult::Held,
             (true, false) if !is_stuck => return None,
             _ => LineResult::Untested,
@@ -243,7 +266,7 @@ impl Line {
         self.confirmed == places
     }
 
-    /// The longest outage since the schedule has reached the line, if it is known to be longer than the limit.
+    /// The longest of the long outages that may fail the line.
     fn too_long(
         &self,
         limit_ns: u64,
@@ -251,25 +274,37 @@ impl Line {
         service: &Service,
         view: &View<'_>,
     ) -> Option<Outage> {
-        let known_ns = |outage: &Outage| {
-            outage.unserved_ns.saturating_sub(self.start_of(outage, limit_ns, count))
-        };
-        let mut outages = service.of_functions(self.reached_ns, view.now_ns);
-        outages.retain(|outage| {
-            outage.part.function() == Some(count.function)
-                && known_ns(outage) > limit_ns
-                && is_sure(outage, service, view)
-        });
-        outages.into_iter().max_by_key(known_ns)
+        let outages = self.long_outages(limit_ns, count, service, view).into_iter();
+        outages.filter(|outage| is_sure(outage, service, view)).max_by_key(Outage::known_ns)
     }
 
-    /// The start of an outage as far as it counts. A key that was not served since the start of the line has only had
-    /// to wait for its turn.
+    /// The outages since the schedule has reached the line that are longer than the limit, as far as they count.
+    fn long_outages(
+        &self,
+        limit_ns: u64,
+        count: &Count,
+        service: &Service,
+        view: &View<'_>,
+    ) -> Vec<Outage> {
+        let mut outages = service.of_functions(self.reached_ns, view.now_ns);
+        outages.retain_mut(|outage| {
+            outage.time_ns.start = self.start_of(outage, limit_ns, count);
+            outage.part.function() == Some(count.function)
+                && outage.unserved_ns > outage.time_ns.start + limit_ns
+        });
+        outages
+    }
+
+    /// An outage counts from the start of the line if nothing was served before it. That of a key must also have
+    /// failures, and start soon after the first success: otherwise the key has only waited for its turn.
     fn start_of(&self, outage: &Outage, limit_ns: u64, count: &Count) -> u64 {
         let from_ns = count.time_ns.start;
         let start_ns = outage.time_ns.start.max(self.reached_ns);
-        let is_from_start =
-            outage.served_before_ns <= from_ns + IN_FLIGHT_NS && start_ns <= from_ns + limit_ns;
+        let is_early =
+            count.first_ok_ns.as_ref().is_none_or(|ok| start_ns <= ok.end + limit_ns / 4);
+        let is_from_start = outage.served_before_ns <= from_ns + IN_FLIGHT_NS
+            && start_ns <= from_ns + limit_ns
+            && (outage.part.key().is_none() || (is_early && outage.failure_count() > 0));
         if is_from_start { start_ns.min(from_ns) } else { start_ns }
     }
 
@@ -281,7 +316,7 @@ impl Line {
         view: &View<'_>,
     ) -> Observation {
         let mut listed: ListedOutage = service.listed(outage, view.now_ns);
-        listed.time_ns.start = listed.time_ns.start.max(self.reached_ns);
+        listed.time_ns.start = outage.time_ns.start;
         Observation { outage: Some(listed), ..self.observation(LineResult::Failed, count, view) }
     }
 
@@ -346,8 +381,8 @@ impl Line {
             outcome,
             tried: count.tried,
             ok: count.ok,
-            first_write_ns: first_ns.filter(|_| !is_of_reads),
-            first_read_ns: first_ns.filter(|_| is_of_reads),
+            first_write_ns: if is_of_reads { None } else { first_ns },
+            first_read_ns: if is_of_reads { first_ns } else { None },
             leaders: if is_of_leader {
                 [node(&self.leader), node(&view.leader)]
             } else {

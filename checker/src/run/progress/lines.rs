@@ -18,7 +18,6 @@ pub(in crate::run) struct Lines {
     pending: Option<(Line, bool)>,
     /// The lines that have held during the present faults, with the positions of their results.
     watched: Vec<(Line, usize)>,
-    /// The latest known leader before a fault.
     earlier_leader: Option<Leader>,
 }
 
@@ -54,6 +53,16 @@ impl Lines {
         self.pending.as_ref().is_some_and(|(line, is_decided)| {
             !is_decided && line.needs_fresh_leader(service, now_ns)
         })
+    }
+
+    /// See [`Line::awaits_turns`].
+    pub fn awaits_turns(&self, service: &Service, now_ns: u64) -> bool {
+        self.pending.as_ref().is_some_and(|(line, _)| line.awaits_turns(service, now_ns))
+    }
+
+    /// The latest known leader before a fault.
+    pub fn earlier_leader(&self) -> Option<Leader> {
+        self.earlier_leader
     }
 
     /// Goes on with the pending line. Returns its result when that is new. `has_faults`: whether any is active.

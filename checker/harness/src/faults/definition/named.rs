@@ -165,7 +165,7 @@ impl FromStr for NodeName {
             "leader" => Ok(NodeName::Leader),
             "follower" => Ok(NodeName::Follower),
             "clients" | "client" => Err(String::from(
-                "`clients` is a whole side, as in clients | n1 or leader to clients",
+                "`clients` is a whole side of a fault of links, as in partition clients | n1 or loss leader to clients",
             )),
             "to" => {
                 Err(String::from("`to` needs nodes on both sides, as in n1 to n2 or all to n2"))

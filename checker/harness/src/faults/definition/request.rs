@@ -156,6 +156,11 @@ impl FaultRequest {
                     "only a partition or a fault of links has two sides; list the nodes of {kind} without `|` or `to`"
                 ));
             }
+            if named.has_clients() && kind.limits_rate {
+                return Err(format!(
+                    "{kind} limits only links between nodes; name nodes, or use delay for clients"
+                ));
+            }
             if request.names_several() && !allowed.contains(&Target::All) {
                 return Err(format!("{kind} affects one node at a time; name only one"));
             }

@@ -37,10 +37,10 @@ pub trait Run: RunClock {
     fn record_freed(&mut self, _step: usize, _nodes: &[u16]) {}
     /// Records that a line which should free this node has found no fault there.
     fn record_idle_heal(&mut self, _line: u32, _node: u16) {}
-    /// Returns whether the condition of a line is decided; if not, it is called again soon. `start_ms`: from the moment
+    /// Goes on with the condition of a line. Until that is over, it is called again soon. `start_ms`: from the moment
     /// at which the schedule has reached the line, to that at which the faults before it had taken effect.
-    fn observe(&mut self, _line: u32, _condition: Condition, _start_ms: Range<u64>) -> bool {
-        true
+    fn observe(&mut self, _line: u32, _condition: Condition, _start_ms: Range<u64>) -> LineState {
+        LineState::Over
     }
     /// As [`Cluster::leader`].
     fn leader(&mut self, cluster: &mut dyn Cluster, step: usize) -> Option<NodeId> {
@@ -77,6 +77,7 @@ pub fn execute(
         since_ms: 0,
         reached_ms: None,
         line_start_ms: None,
+        standstill: None,
         leader: None,
         spared: None,
         preferred: None,
@@ -100,6 +101,8 @@ struct Nemesis<'a> {
     /// Of the line that is observed, by the clock of the run: when the schedule has reached it, and its whole start.
     reached_ms: Option<u64>,
     line_start_ms: Option<Range<u64>>,
+    /// While that line awaits turns: the time at which the schedule stands, and its lag before.
+    standstill: Option<(u64, i64)>,
     /// The result of the latest search for the leader. It holds until the list lets time pass.
     leader: Option<Option<NodeId>>,
     /// The node that the next fault should spare.
@@ -108,6 +111,17 @@ struct Nemesis<'a> {
     preferred: Option<NodeId>,
     /// Whether events are no longer reported, because of a panic.
     is_muted: bool,
+}
+
+/// The result of [`Run::observe`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LineState {
+    /// Time passes as usual.
+    Waits,
+    /// The system serves, but some keys have yet to be tried. The durations of the faults stand still.
+    AwaitsTurns,
+    /// The next line may follow.
+    Over,
 }
 
 /// The state of an action after a try.
@@ -234,8 +248,20 @@ impl Nemesis<'_> {
         }
 
         let start_ms = self.line_start_ms.get_or_insert(reached_ms..since_ms).clone();
-        if !self.run.observe(line, condition, start_ms) {
-            return Ok(Status::Waits(*time_ms + OBSERVE_MS));
+        match self.run.observe(line, condition, start_ms) {
+            LineState::Over => self.standstill = None,
+            LineState::AwaitsTurns => {
+                *time_ms = self.standstill.get_or_insert((*time_ms, self.lag_ms)).0;
+                self.set_clock(*time_ms);
+                return Ok(Status::Waits(*time_ms + OBSERVE_MS));
+            }
+            LineState::Waits => {
+                // An outage may end with its fault, so that must not last longer than written.
+                if let Some((_, lag_ms)) = self.standstill.take() {
+                    self.lag_ms = lag_ms;
+                }
+                return Ok(Status::Waits(*time_ms + OBSERVE_MS));
+            }
         }
         self.reached_ms = None;
         self.line_start_ms = None;

@@ -10,7 +10,7 @@ use super::MS;
 use crate::faults::Condition;
 use crate::plan::{Policy, Probes};
 use crate::service::{
-    Attempt, Event, Function, ListedOutage, NextProbe, Outcome, PROBE_CLIENTS,
+    Attempt, Event, Evidence, Function, ListedOutage, NextProbe, PROBE_CLIENTS,
     PROBES_PER_SECOND_MAX, Prober, Sender, Service,
 };
 use crate::verdict::coverage::too_long_outage;
@@ -37,6 +37,8 @@ struct System {
     outage_ms: Range<u64>,
     in_outage: Trouble,
     at_lost_node: Trouble,
+    /// Of each operation that succeeds during the fault.
+    latency_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -89,6 +91,7 @@ impl System {
             outage_ms: start_ms..start_ms + length_ms,
             in_outage: troubles[random.usize(..3)],
             at_lost_node: troubles[random.usize(..2)],
+            latency_ms: [TICK_MS, TICK_MS, 100, 200][random.usize(..4)],
         }
     }
 
@@ -113,7 +116,8 @@ impl System {
         } else if is_out {
             self.in_outage
         } else {
-            return (now_ms + TICK_MS, true);
+            let latency_ms = if FAULT_MS.contains(&now_ms) { self.latency_ms } else { TICK_MS };
+            return (now_ms + latency_ms, true);
         };
         match trouble {
             Trouble::Refuses => (now_ms + TICK_MS, false),
@@ -159,7 +163,7 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
                 },
             ),
         );
-        service.record(0, Event::Completed(0, None, Outcome::Served));
+        service.record(0, Event::Completed(0, None, Evidence::Served));
     }
 
     for now_ms in (0..END_MS).step_by(TICK_MS as usize) {
@@ -170,8 +174,8 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
             else {
                 continue;
             };
-            let outcome = if is_served { Outcome::Served } else { Outcome::Failed("out") };
-            service.record(now_ns, Event::Completed(number as u64, Some(client.node), outcome));
+            let evidence = if is_served { Evidence::Served } else { Evidence::Failed("out") };
+            service.record(now_ns, Event::Completed(number as u64, Some(client.node), evidence));
             let is_pinned = number < load.clients && number % 2 == 1;
             if !is_served && !is_pinned {
                 client.node = client.node % NODES + 1;
@@ -263,7 +267,8 @@ fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), Strin
     }
 
     // A probe may first have to wait for the lost node, and a key for its turn.
-    let resolution_ms = 1_100 + load.timeout_ms;
+    let resolution_ms =
+        1_100 + load.timeout_ms + (system.latency_ms - TICK_MS) * system.keys as u64 / 2;
     let truth_ms = &system.outage_ms;
     let is_near = |time_ns: u64, truth_ms: u64| (time_ns / MS).abs_diff(truth_ms) <= resolution_ms;
     // Until the sweep reaches a key that is served, all keys seem to be out.
@@ -335,6 +340,26 @@ fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load()
         differences.len(),
         differences[..differences.len().min(8)].join("\n")
     );
+}
+
+#[test]
+fn slow_system_without_an_outage_is_not_accused() {
+    let random = &mut seeded();
+    let mut policy = super::policy();
+    policy.load.written_lines = Some(vec![1]);
+    for _ in 0..60 {
+        let system = System {
+            keys: random.usize(1..=60),
+            outage_ms: 0..0,
+            latency_ms: random.u64(100..LIMIT_MS / 2),
+            ..System::draw(random)
+        };
+        let load = Load { timeout_ms: 2_000, ..Load::draw(random) };
+        policy.probed_places = system.keys;
+        let measured = simulate(&system, load, &policy, random);
+        let is_accused = measured.breaks_rule || measured.expectation == LineResult::Failed;
+        assert!(!is_accused, "{system:?}\n{load:?}\n{:?}", measured.outages);
+    }
 }
 
 #[test]

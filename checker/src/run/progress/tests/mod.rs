@@ -75,6 +75,7 @@ fn line_with_within_needs_each_key_and_fails_only_on_evidence() {
         &[
             (within, both, Held, "the first write succeeded after 0.210 s"),
             (within, "1200-1210 write k0 ok; 5000-5010 probe write k1 ok", Held, "after 0.210 s"),
+            (within, "1010-1610 write k0 ok; 1700-2300 probe write k1 ok", Held, "after 0.610 s"),
             (within, "1200-1210 write k0 ok", Untested, "too few writes"),
             (within, "3000-3010 write k0 k1 ok", Untested, "no write was tried"),
             (within, "990-1100 write k0 k1 ok", Untested, "no write was tried"),
@@ -122,6 +123,12 @@ fn only_client_must_fail_several_times_to_fail_a_line() {
         &policy,
         &[
             (within, two_wrong_nodes, Untested, "too few"),
+            (
+                Every { function: Function::Writes, ms: 500, for_ms: 3_000 },
+                &format!("{two_wrong_nodes}; {}", tries("write k0 ok", 3_100..4_000)),
+                Untested,
+                "too few",
+            ),
             (within, &tries("probe write k0 fail", 1_010..9_000), Failed, "no new write"),
         ],
     );
@@ -132,7 +139,7 @@ fn lines_with_a_duration_count_only_what_happens_in_it() {
     let every = Every { function: Function::Writes, ms: 1_000, for_ms: 5_000 };
     let gap = |until_ms| {
         format!(
-            "1100-1101 write k0 k1 ok; {}; {until_ms}-{until_ms} write k0 k1 ok",
+            "1100-1101 write k0 k1 ok; {}; {until_ms}-{until_ms} write k0 k1 ok; 4000-4001 write ok; 5000-5001 write ok",
             tries("probe write k0 fail", 2_000..until_ms)
         )
     };
@@ -161,7 +168,8 @@ fn lines_with_a_duration_count_only_what_happens_in_it() {
             (NoReads { ms: 1_000 }, "1200-1300 read ok", Failed, "1 read succeeded"),
             (every, &gap(2_900), Held, "without a longer outage"),
             (every, &gap(3_500), Failed, "no write succeeded for 1.500 s, from 1.000 s after"),
-            (every, "1100-1101 write k0 ok", Untested, "too few"),
+            (every, &tries("write k0 ok", 1_100..6_000), Untested, "too few"),
+            (every, "1100-1101 write k0 k1 ok; 5900-5901 write k0 k1 ok", Untested, "too few"),
             (
                 Writes { count: 2 },
                 "1100-1101 write ok; 9000-9001 write ok",

@@ -233,6 +233,9 @@ fn parse_expectation(text: &str) -> Result<Condition, String> {
 fn parse_ms(text: &str) -> Result<u64, String> {
     match duration::seconds(text, 0.0..=f64::MAX) {
         Ok(time) => Ok(time.as_millis().try_into().unwrap_or(u64::MAX)),
+        Err(_) if text.is_empty() => {
+            Err(String::from("a time is missing; add one such as 2s or 500ms"))
+        }
         Err(_) => Err(format!("expected a time such as 2s or 500ms, found {text:?}")),
     }
 }

@@ -152,6 +152,8 @@ fn each_mistake_has_its_line_and_its_remedy() {
         ("loss n1 to n2 for 5 s 30%", 1, "write `loss n1 to n2 30% for 5 s`"),
         ("disk-slow all for 10s 4s", 1, "write `disk-slow all 4s for 10s`"),
         ("kill clients", 1, "a whole side"),
+        ("bandwidth clients | n1", 1, "only links between nodes"),
+        ("expect reads within", 1, "a time is missing"),
         ("kill clients | n1", 1, "two sides"),
         ("expect no writes for 0s", 1, "at least 1ms"),
         ("expect writes within 13h", 1, "12 hours"),
