@@ -78,6 +78,9 @@ fn only_client_sends_the_probes_and_none_overlaps_another_operation() {
     shell.run("kill leader/expect writes within 2s", options, 0, &["1 of 1 held"]);
     assert!(shell.read("store/latest/history.jsonl").contains("\"process\":920000"));
     assert_eq!(read_json(&shell.path().join("store/latest/results.json"))["overlapping"], 0);
+
+    // The client may wait in a read, and then shows nothing about writes.
+    shell.run("pause all for 3s/expect writes every 1s for 4s", options, 3, &["line 2 untested"]);
 }
 
 #[test]

@@ -52,6 +52,8 @@ pub(super) struct Line {
     /// The number of the places, from the first, whose keys were served since the start; and when it last grew.
     confirmed: usize,
     confirmed_ns: u64,
+    /// The longest time of its duration without a success, whether or not clients have tried.
+    silence_ns_max: u64,
 }
 
 impl Line {
@@ -87,6 +89,7 @@ impl Line {
             leader,
             confirmed: 0,
             confirmed_ns: now_ns,
+            silence_ns_max: 0,
         }
     }
 
@@ -230,6 +233,9 @@ impl Line {
         view: &View<'_>,
     ) -> Option<Observation> {
         let has_all_keys = self.confirm_keys(count, service, view);
+        let served_ns = count.latest_ok_ns.unwrap_or(count.time_ns.start);
+        let silence_ns = view.now_ns.min(count.time_ns.end).saturating_sub(served_ns);
+        self.silence_ns_max = self.silence_ns_max.max(silence_ns);
         if view.now_ns < count.time_ns.end {
             return None;
         }
@@ -240,8 +246,9 @@ impl Line {
         // A key that has had no turn yet gets one now.
         let is_stuck =
             view.now_ns > self.confirmed_ns.max(count.time_ns.end) + view.policy.recovery_ns();
-        let intervals = (count.time_ns.end - count.time_ns.start) / limit_ns;
-        let has_evidence = count.ok >= intervals.saturating_sub(1).max(1)
+        // Clients need some time to notice the end of an outage.
+        let has_evidence = count.ok > 0
+            && self.silence_ns_max <= limit_ns * 3 / 2
             && self.long_outages(limit_ns, count, service, view).is_empty();
         let outcome = match (has_evidence, has_all_keys) {
             (true, true) => LineResult::Held,

@@ -139,3 +139,15 @@ fn judged(policy: &Policy, record: &RunRecord) -> (Verdict, Vec<&'static str>) {
     let standing = findings.iter().filter(|finding| finding.verdict().is_some());
     (verdict, standing.map(|finding| finding.rule.name).collect())
 }
+
+/// What the rule for progress says about a load; `None` if it has doubts.
+pub(crate) fn has_too_long_outage(
+    policy: &crate::plan::Policy,
+    load: &super::record::LoadRecord,
+) -> Option<bool> {
+    match super::coverage::too_long_outage(policy, load) {
+        None => Some(false),
+        Some((rule, _)) if rule == super::rules::OUTAGE_WITHOUT_FAILOVER => Some(true),
+        Some(_) => None,
+    }
+}

@@ -13,11 +13,9 @@ use crate::service::{
     Attempt, Event, Evidence, Function, ListedOutage, NextProbe, PROBE_CLIENTS,
     PROBES_PER_SECOND_MAX, Prober, Sender, Service,
 };
-use crate::verdict::coverage::too_long_outage;
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
-use crate::verdict::rules::OUTAGE_WITHOUT_FAILOVER;
-use crate::verdict::tests::seeded;
+use crate::verdict::tests::{has_too_long_outage, seeded};
 
 const TICK_MS: u64 = 10;
 const FAULT_MS: Range<u64> = 4_000..24_000;
@@ -243,11 +241,11 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
         claimed_outages: service.claimed(policy.proof, 0, END_MS * MS),
         ..LoadRecord::default()
     };
-    let rule = too_long_outage(policy, &record).map(|(rule, _)| rule);
+    let is_too_long = has_too_long_outage(policy, &record);
     Measured {
         outages: service.list(END_MS * MS),
-        breaks_rule: rule == Some(OUTAGE_WITHOUT_FAILOVER),
-        has_doubt: rule.is_some_and(|rule| rule != OUTAGE_WITHOUT_FAILOVER),
+        breaks_rule: is_too_long == Some(true),
+        has_doubt: is_too_long.is_none(),
         expectation: lines.results.first().map_or(LineResult::Untested, |result| result.outcome),
         probes: prober.latest(),
     }

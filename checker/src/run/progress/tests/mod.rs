@@ -139,7 +139,7 @@ fn lines_with_a_duration_count_only_what_happens_in_it() {
     let every = Every { function: Function::Writes, ms: 1_000, for_ms: 5_000 };
     let gap = |until_ms| {
         format!(
-            "1100-1101 write k0 k1 ok; {}; {until_ms}-{until_ms} write k0 k1 ok; 4000-4001 write ok; 5000-5001 write ok",
+            "1900-1901 write k0 k1 ok; {}; {until_ms}-{until_ms} write k0 k1 ok; 4000-4001 write ok; 5000-5001 write ok",
             tries("probe write k0 fail", 2_000..until_ms)
         )
     };
@@ -169,7 +169,7 @@ fn lines_with_a_duration_count_only_what_happens_in_it() {
             (every, &gap(2_900), Held, "without a longer outage"),
             (every, &gap(3_500), Failed, "no write succeeded for 1.500 s, from 1.000 s after"),
             (every, &tries("write k0 ok", 1_100..6_000), Untested, "too few"),
-            (every, "1100-1101 write k0 k1 ok; 5900-5901 write k0 k1 ok", Untested, "too few"),
+            (every, &tries("write k0 k1 ok", 3_000..6_000), Untested, "too few"),
             (
                 Writes { count: 2 },
                 "1100-1101 write ok; 9000-9001 write ok",
