@@ -40,9 +40,9 @@ fn each_expectation_holds_fails_or_stays_untested() {
 #[ignore = "slow"]
 fn clients_are_a_side_of_a_link_also_in_the_printed_schedule() {
     let Some(shell) = Shell::in_virtual_time() else { return };
-    let lines = "partition clients | leader/expect no reads for 1s/expect same leader for 1s/heal/\
+    let lines = "partition clients | leader/expect no reads for 1s/heal/\
                  loss n1 n2 n3 to clients 100%/expect no writes for 1s";
-    shell.run(lines, VIRTUAL, 0, &["3 of 3 held"]);
+    shell.run(lines, VIRTUAL, 0, &["2 of 2 held"]);
     let printed = shell.read("store/latest/schedule.txt");
     assert!(
         printed.contains("partition clients | n")
@@ -53,6 +53,8 @@ fn clients_are_a_side_of_a_link_also_in_the_printed_schedule() {
 
     let hidden = "partition clients | leader/wait 1s/kill leader/wait 1s/heal/wait 1s";
     shell.run(hidden, VIRTUAL, 0, &["kill leader: n1"]);
+    let unknown = "partition clients | leader/wait 1s/expect same leader for 1s";
+    shell.run(unknown, VIRTUAL, 3, &["line 3 untested", "as a client does"]);
 }
 
 #[test]

@@ -22,15 +22,22 @@ fn writes_are_due_whenever_only_a_minority_is_lost() {
         "kill leader",
         "pause leader",
         "terminate n1/wait 6s",
-        "kill n2 for 1s/wait 2s/power-loss n1 for 6s",
         "pause n1/wait 2s/delay n2 for 2s/wait 4s",
-        "kill n1/kill n2 for 1s/wait 7s",
     ] {
         shell.run(
             lines,
             &options,
             4,
             &["outage too long: no write succeeded for ", "during line "],
+        );
+    }
+    // A node that is still recovering could explain a part of these outages.
+    for lines in ["kill n2 for 1s/wait 2s/power-loss n1 for 6s", "kill n1/kill n2 for 1s/wait 7s"] {
+        shell.run(
+            lines,
+            &options,
+            3,
+            &["no write succeeded for ", "during line ", "still recovering"],
         );
     }
     let flapping = format!("kill n1{}", "/pause n5 for 10ms/wait 2s".repeat(5));

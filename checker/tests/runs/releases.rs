@@ -569,12 +569,12 @@ fn shipped_schedules_of_b8027e3_are_accepted() {
     let files = Vec::from_iter(fs::read_dir(pinned("b8027e3", "schedules")).expect("it is there"));
     assert_eq!(files.len(), 10);
     let last = store.path().join("last.txt");
-    fs::write(&last, "kill n1\nexpect reads within 1s").expect("ours");
+    fs::write(&last, "kill n9").expect("ours");
 
     let mut command = run(store.path());
     for file in files {
         command.arg("--schedule").arg(file.expect("an entry").path());
     }
-    command.args(["--deterministic", "quorate-etcd", "--workload", "lock", "--schedule"]).arg(last);
-    assert_says(&mut command, 254, &["last.txt, line 2: the workload lock has no plain read"]);
+    command.args(["--deterministic", "--schedule"]).arg(last);
+    assert_says(&mut command, 254, &["last.txt, line 1: kill n9: there is no node n9"]);
 }
