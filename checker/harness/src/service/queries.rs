@@ -82,7 +82,12 @@ impl Service {
             let Part::Key(of, key) = outage.part else { continue };
             let has_returned = matches!(outage.end, End::Served(_))
                 && outage.time_ns.end + OUTAGE_NS_MIN < time_ns.end;
-            let was_served = has_returned || outage.served_before_ns > time_ns.start + IN_FLIGHT_NS;
+            let was_only_slow = matches!(outage.end, End::Served(_))
+                && outage.failure_count() == 0
+                && outage.length_ns() < OUTAGE_NS_MIN;
+            let was_served = has_returned
+                || was_only_slow
+                || outage.served_before_ns > time_ns.start + IN_FLIGHT_NS;
             if of == function && outage.time_ns.start < time_ns.end && !was_served {
                 *attempts.entry(key).or_default() += if outage.known_ns() > 0 { 2 } else { 1 };
             }
