@@ -22,7 +22,7 @@ fn policy() -> Policy {
 }
 
 /// Decides a line that starts at 1 s, during a fault that is healed at 40 s. `leader_at`: gets a time in milliseconds.
-fn decide(
+fn follow(
     policy: &Policy,
     condition: Condition,
     events: &str,
@@ -51,7 +51,7 @@ fn decide(
 
 fn assert_lines(policy: &Policy, rows: &[(Condition, &str, LineResult, &str)]) {
     for &(condition, events, outcome, words) in rows {
-        let (found, measured) = decide(policy, condition, events, |_| None);
+        let (found, measured) = follow(policy, condition, events, |_| None);
         assert!(
             found == outcome && measured.contains(words),
             "{condition}: {events}: {found}: {measured}"
@@ -208,7 +208,7 @@ fn lines_about_the_leader_compare_nodes_and_terms() {
         (new, |ms| Some(if ms < 1_500 { (1, 2) } else { (2, 1) }), Failed, "no node replaced n1"),
         (new, |ms| (ms < 1_000).then_some((1, 1)), Failed, "n1 lost the lead, and no node took it"),
     ] {
-        let (found, measured) = decide(&policy(), condition, "1200-1201 write ok", leader_at);
+        let (found, measured) = follow(&policy(), condition, "1200-1201 write ok", leader_at);
         assert!(
             found == outcome && measured.contains(words),
             "{condition}: {words}: {found}: {measured}"
