@@ -61,7 +61,8 @@ requests!(
     Capture,
     SetPower,
     SetCut,
-    GetRealTime
+    GetRealTime,
+    GetHaltAge
 );
 
 impl Request {
@@ -226,6 +227,11 @@ pub fn mark_origin() {
 pub fn halt() -> Option<Halt> {
     let reply = ask(Request::GetHalt, [0; 3]);
     [Halt::Stalled, Halt::Interrupted].into_iter().find(|halt| *halt as i64 == reply)
+}
+
+/// The virtual time since the [`halt`]. Nothing before that moment was affected.
+pub fn time_since_halt() -> Duration {
+    Duration::from_nanos(ask(Request::GetHaltAge, [0; 3]).try_into().unwrap_or(0))
 }
 
 /// Leaves the run as little real time as an interrupt does. A free thread may call it too.

@@ -149,6 +149,12 @@ pub fn kill(pid: Tid, signal: i32) {
     let _ = unsafe { raw(libc::SYS_kill, [pid as u64, signal as u64, 0, 0, 0, 0]) };
 }
 
+/// Sends a signal that only the main thread of a process can receive.
+pub fn signal_main_thread(pid: Tid, signal: i32) {
+    // SAFETY: no memory is involved. An error means that the process has ended.
+    let _ = unsafe { raw(libc::SYS_tgkill, [pid as u64, pid as u64, signal as u64, 0, 0, 0]) };
+}
+
 /// Kills all other processes of the PID namespace. Fails without an effect unless this process is
 /// process 1 of a namespace that was created for the run: elsewhere, they would be the user's processes.
 pub fn kill_all_others() -> io::Result<()> {

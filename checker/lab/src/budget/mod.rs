@@ -151,9 +151,14 @@ impl Meter {
         let mut files = lock(&self.0.files);
         if self.exceeded().is_none() {
             let since = files.measured_at();
-            let halt = guest::halt().map(Excess::RealTime);
-            if let Some(excess) = files.find_excess(&self.0.budgets).or(halt) {
+            let halt = guest::halt();
+            if let Some(excess) = files.find_excess(&self.0.budgets) {
                 self.report_since(excess, since);
+            } else if let Some(halt) = halt {
+                self.report_since(
+                    Excess::RealTime(halt),
+                    Instant::now() - guest::time_since_halt(),
+                );
             }
             self.count_messages(guest::take_datagram_count());
         }

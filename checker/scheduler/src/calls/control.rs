@@ -85,7 +85,11 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
             }
         }
         Request::GetHalt => {
-            return Ok(Action::Reply(world.real_time.halt.map_or(0, |halt| halt as i64)));
+            return Ok(Action::Reply(world.real_time.halt.map_or(0, |(halt, _)| halt as i64)));
+        }
+        Request::GetHaltAge => {
+            let age = world.real_time.halt.map_or(0, |(_, time)| world.now - time);
+            return Ok(Action::Reply(age as i64));
         }
         Request::GetRealTime => {
             return Ok(Action::Reply(world.real_time.elapsed().as_nanos() as i64));

@@ -33,7 +33,8 @@ pub struct RealTime {
     pub ticks: u64,
     /// The real time since an interrupt or the latest halt.
     ending: Option<Duration>,
-    pub halt: Option<Halt>,
+    /// The first halt, with its virtual time.
+    pub halt: Option<(Halt, u64)>,
     /// Whether the processes are still to be killed.
     pub is_kill_due: bool,
 }
@@ -75,7 +76,7 @@ impl RealTime {
             (None, Some(limit)) if self.spent > limit.saturating_mul(factor) => Halt::Stalled,
             _ => return,
         };
-        self.halt.get_or_insert(halt);
+        self.halt.get_or_insert((halt, now));
         self.is_kill_due = true;
         self.start_ending();
     }
@@ -93,6 +94,15 @@ mod tests {
         }
         assert_eq!(real_time.halt, None);
         real_time.tick(0, false, 1);
-        assert_eq!(real_time.halt, Some(Halt::Stalled));
+        assert_eq!(real_time.halt, Some((Halt::Stalled, 0)));
+    }
+
+    #[test]
+    fn halt_keeps_the_virtual_time_of_the_first_kill() {
+        let mut real_time = RealTime::new(Some(2 * TICK));
+        for now in 10..1_000 {
+            real_time.tick(now, false, 1);
+        }
+        assert_eq!(real_time.halt, Some((Halt::Stalled, 12)));
     }
 }

@@ -117,7 +117,9 @@ impl World {
         let why = "it was interrupted; run it to its end";
         self.remarks.caveats.insert(Topic::Interrupt, String::from(why));
         self.real_time.start_ending();
-        sys::kill(self.guest, libc::SIGINT);
-        self.signalled(self.guest, None);
+        // A free thread could take a signal for the whole process, just after a scheduled thread was let into a
+        // blocking call to receive that signal. The call would then block in real time.
+        sys::signal_main_thread(self.guest, libc::SIGINT);
+        self.signalled(self.guest, Some(self.guest));
     }
 }
