@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{self, Write};
 use std::process::Command;
+use std::time::UNIX_EPOCH;
 
 use super::descriptions::Project;
 use super::machine::{self, Feature};
@@ -103,6 +104,34 @@ fn fate_of_a_write_agrees_with_the_files_that_the_next_start_finds() {
             assert!(is_right, "{habit}:\n{write}\n{found}");
         }
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn first_line_of_each_start_reaches_the_log_at_once() {
+    let Some(project) = project() else { return };
+    project.write("leaky.py", include_str!("descriptions/short_lived.py"));
+    project.write("kills.txt", &"kill for 50ms\nwait 200ms\n".repeat(40));
+    let line = "run db.toml --deterministic --seed 1 --rate 20 --keys 2 --schedule kills.txt";
+    expect(&project, "", line, 0, &[]);
+
+    let log = project.read("store/latest/nodes/1/node.log");
+    let starts = Vec::from_iter(log.lines().filter_map(|line| line.split_once(" started ")));
+    assert!(starts.len() > 40, "{log}");
+    for (logged, printed) in starts {
+        let logged = humantime::parse_rfc3339(logged).unwrap().duration_since(UNIX_EPOCH).unwrap();
+        let delay_s = logged.as_secs_f64() - printed.parse::<f64>().unwrap();
+        assert!(delay_s < 0.000_1, "a kill in these {delay_s} s would lose the line: {log}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn violation_just_before_the_limit_of_real_time_stands() {
+    let Some(project) = project() else { return };
+    project.write("leaky.py", include_str!("descriptions/short_lived.py"));
+    let line = "run db.toml --deterministic --seed 1 --rate 200 --concurrency 1 --nemesis none --set habit=spins --budget stall=3";
+    expect(&project, "", line, 1, &["invented", "killed at a limit of real time"]);
 }
 
 #[test]

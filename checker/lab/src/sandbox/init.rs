@@ -9,6 +9,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Sender};
+use std::sync::{Arc, Barrier};
 use std::time::{Duration, SystemTime};
 use std::{fs, process, thread};
 
@@ -136,6 +137,9 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     for pair in commands.chunks_exact(2) {
         let (output, write) = io::pipe()?;
         guest::mark_log(write.as_fd());
+        let prefix = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
+        start_copier(output, prefix, limit_bytes.unwrap_or(u64::MAX), is_open.clone());
+
         let mut shell = root::shell(&pair[1])?;
         shell.stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
@@ -152,13 +156,6 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let child =
             shell.spawn().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
         started.insert(child.id(), &pair[0]);
-        let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
-        let is_open: Sender<()> = is_open.clone();
-        thread::spawn(move || {
-            let is_on_time = guest::mark_log_copier();
-            copy_output(output, &name, limit_bytes.unwrap_or(u64::MAX), is_on_time);
-            drop(is_open);
-        });
     }
     drop(is_open);
     while commands.is_empty() {
@@ -243,6 +240,20 @@ fn separate_by_process(file: &Path) -> io::Result<()> {
     mount_bind(format!("/proc/self/fd/{}", link.as_raw_fd()), file)?;
     // The checker must not take it for a file that a program has opened and left empty.
     Ok(rustix::fs::fchmod(covered, Mode::RUSR | Mode::RGRP | Mode::ROTH)?)
+}
+
+/// Starts a thread for [`copy_output`], which drops `is_open` at its end. Waits until the scheduler knows that thread,
+/// and so cannot stall it: an early kill would lose all lines of the command.
+fn start_copier(output: PipeReader, prefix: String, limit_bytes: u64, is_open: Sender<()>) {
+    let marked = Arc::new(Barrier::new(2));
+    let of_copier = marked.clone();
+    thread::spawn(move || {
+        let is_on_time = guest::mark_log_copier();
+        of_copier.wait();
+        copy_output(output, &prefix, limit_bytes, is_on_time);
+        drop(is_open);
+    });
+    marked.wait();
 }
 
 /// Copies the output of a command to standard error, each line with the time and a prefix. After
