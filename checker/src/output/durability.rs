@@ -57,10 +57,10 @@ fn nodes_down_together(record: &RunRecord) -> impl Iterator<Item = BTreeSet<u16>
 }
 
 fn nodes_down(fault: &InjectedFault, time_ns: u64) -> Vec<u16> {
-    let is_active = fault.record.overlaps(&(time_ns..time_ns + 1));
-    let Some(struck) = fault.record.struck.as_ref().filter(|_| is_active) else {
+    if !fault.record.overlaps(&(time_ns..time_ns + 1)) {
         return Vec::new();
-    };
+    }
+    let Some(struck) = &fault.record.struck else { return Vec::new() };
     match struck.phases.iter().rfind(|phase| phase.from_ns <= time_ns) {
         Some(phase) if phase.effect.state == Some(FaultyState::Down) => {
             phase.nodes.clone().unwrap_or(struck.nodes.clone())

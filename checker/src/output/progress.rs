@@ -47,7 +47,7 @@ impl Output<'_> {
         )
     }
 
-    /// A line for the longest outage of reads or of single keys that no gap between all writes explains.
+    /// A line for the longest outage of another function or of single keys that no gap between all writes explains.
     pub(super) fn longest_partial_outage(&self) -> Option<String> {
         let all = &self.record.load.outages;
         let is_of_all_writes =

@@ -14,7 +14,7 @@ use crate::faults::{FaultRequest, Kind, Roles, WORKING_MS};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
 use crate::plan::{Claim, Plan};
-use crate::service::Proof;
+use crate::service::{Function, Proof};
 use crate::verdict::rules::VIOLATION;
 use crate::workloads::register::REGISTER;
 
@@ -38,9 +38,9 @@ pub(crate) struct Policy {
     /// The number of the keys that probes try one by one; 0 if they do not.
     #[serde(skip)]
     pub probed_places: usize,
-    /// Whether the workload has a plain read, and the client supports it.
+    /// See [`Plan::probed_functions`].
     #[serde(skip)]
-    pub measures_reads: bool,
+    pub probed_functions: Vec<Function>,
     #[serde(skip)]
     pub proof: Proof,
     /// See [`Plan::written_latency`].
@@ -175,7 +175,7 @@ impl Policy {
             } else {
                 0
             },
-            measures_reads: plan.has_plain_read(),
+            probed_functions: plan.probed_functions(),
             proof: Proof {
                 has_reserved_clients: probes == Probes::Reserved,
                 tries: plan.nodes.clamp(3, 5).into(),

@@ -17,6 +17,7 @@ use crate::faults::{Fault, Kind, Needs, Schedule};
 use crate::history::Keyed;
 use crate::nodes::subject::{Profile, Subject};
 use crate::plan::Plan;
+use crate::service::Function;
 use crate::storage::RunDir;
 use crate::transactions::Level;
 use crate::workloads::register::REGISTER;
@@ -109,6 +110,12 @@ impl Plan {
         self.workload
             .plain_read()
             .is_some_and(|read| self.functions().contains(&read(0).function.name))
+    }
+
+    /// The functions that probes try beside writes.
+    pub(crate) fn probed_functions(&self) -> Vec<Function> {
+        let reads = self.has_plain_read().then_some(Function::Reads);
+        self.functions().into_iter().filter_map(Function::dependent).chain(reads).collect()
     }
 
     /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.

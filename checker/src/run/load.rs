@@ -226,7 +226,7 @@ fn prepare_probes(context: &RunContext<'_>) -> Option<(Dispatcher, ProbeControl)
     }
     let timeout_ns = probe_timeout(context).as_nanos() as u64;
     recorder.with_service(|service, _| service.set_probe_timeout(timeout_ns));
-    let prober = Prober::new(policy.measures_reads, policy.probed_places, timeout_ns);
+    let prober = Prober::new(&policy.probed_functions, policy.probed_places, timeout_ns);
     let generator = Generator::of(
         plan.workload,
         plan.seed,

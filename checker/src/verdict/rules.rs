@@ -49,12 +49,12 @@ rules! {
     NODE_SILENT, "node-silent", Crashed,
         "a node did not serve, or was not ready, for the recovery time without a fault";
     WRITES_STALLED, "writes-stalled", Crashed,
-        "writes, or during a fault the reads or writes of some key, were out for the recovery time while no node was lost, or a late element did not show in three times that time";
+        "writes, or during a fault any function on some key, were out for the recovery time while no node was lost, or a late element did not show in three times that time";
     NO_FAILOVER, "no-failover", Crashed,
-        "reads or writes of some key were out for the recovery time while a minority was down, which the system \
+        "a function on some key was out for the recovery time while a minority was down, which the system \
          claims to survive";
     OUTAGE, "long-outage", Crashed,
-        "reads or writes of some key were out for longer than the description's `failover` allows, while the system claimed to survive the active faults";
+        "a function on some key was out for longer than the description's `failover` allows, while the system claimed to survive the active faults";
     CONGESTION_COLLAPSE, "congestion-collapse", Crashed,
         "no write succeeded for the recovery time during `bandwidth`, although its links had time for \
          all data of the run";

@@ -35,7 +35,7 @@ pub struct Availability {
     pub had_several_writers: bool,
     /// Whether a node has refused a write before the first fault.
     pub had_refused_write: bool,
-    /// Number of operations of the load that have a definite evidence.
+    /// Number of operations of the load that have a definite outcome.
     pub answered: u64,
     /// Number of those that overlapped another one of them.
     pub overlapping: u64,
@@ -97,7 +97,7 @@ pub(super) struct Reply<'a> {
 #[derive(Default)]
 pub(super) struct Tracker {
     availability: Availability,
-    /// The time of the latest definite evidence, and whether its operation counts as overlapping.
+    /// The time of the latest definite outcome, and whether its operation counts as overlapping.
     latest_answer: Option<(u64, bool)>,
     /// The node of the latest success.
     latest_node: Option<NodeId>,
@@ -150,10 +150,10 @@ impl Tracker {
             self.count_served(time_ns.start, reply);
             return if reply.completion.is_ok() { Evidence::Served } else { Evidence::Answered };
         };
-        // The key may be the cause, as a lock that is taken.
+        // The key may be the cause, as a lock that is taken. A probe has its key for itself.
         if is_answered && reply.function.may_be_refused {
             self.refusals += u64::from(!reply.is_lock);
-            let is_unexplained = !reply.is_lock && (reply.is_probe || self.refusals > REFUSALS_MAX);
+            let is_unexplained = reply.is_probe || (!reply.is_lock && self.refusals > REFUSALS_MAX);
             return if is_unexplained { Evidence::Failed(error) } else { Evidence::Unclear };
         }
         self.count_unserved(time_ns.start, reply);

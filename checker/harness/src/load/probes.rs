@@ -54,9 +54,26 @@ struct Job {
     client: usize,
     /// See [`Prober::latest`].
     number: u64,
-    operation: Operation,
+    operations: Vec<Operation>,
     latency: Duration,
     stopped: Vec<u16>,
+}
+
+impl Job {
+    /// Stops at the first operation that fails. Returns whether all have succeeded.
+    fn perform(
+        &self,
+        session: &mut Session<'_>,
+        processes: &mut Processes,
+        shared: &Shared<'_>,
+    ) -> io::Result<bool> {
+        for operation in &self.operations {
+            if !session.perform(processes, operation, shared)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
 }
 
 impl ProbeControl {
@@ -135,11 +152,10 @@ impl Dispatcher {
         until: Instant,
         shared: &Shared<'_>,
     ) -> io::Result<()> {
-        while let Some(Job { client, number, operation, stopped, .. }) =
-            self.next_job(Some(until), shared)
-        {
-            session.leave(&stopped)?;
-            let is_served = session.perform(processes, &operation, shared)?;
+        while let Some(job) = self.next_job(Some(until), shared) {
+            session.leave(&job.stopped)?;
+            let is_served = job.perform(session, processes, shared)?;
+            let Job { client, number, .. } = job;
             self.handle(Message::Finished { client, number, is_served }, shared);
             if Instant::now() >= until {
                 break;
@@ -189,12 +205,12 @@ impl Dispatcher {
         {
             NextProbe::Send(probe) => {
                 self.free.remove(&client);
-                let operation = self.generator.probe(probe, seen_values);
+                let operations = self.generator.probe(probe, client, seen_values);
                 let latency = Duration::from_nanos(demand.latency_ns);
                 Ok(Job {
                     client,
                     number: self.prober.latest(),
-                    operation,
+                    operations,
                     latency,
                     stopped: self.stopped.clone(),
                 })
@@ -265,7 +281,7 @@ fn work(
         if shared.is_over.load(Ordering::Relaxed) {
             break;
         }
-        let is_served = session.perform(&mut processes, &job.operation, shared)?;
+        let is_served = job.perform(session, &mut processes, shared)?;
         if !is_served && !reserved.can_roam {
             position += 1;
             connected = None;

@@ -518,7 +518,8 @@ impl Recorder {
 /// What an operation of the load or a probe tries.
 fn attempt(operation: &Operation, sender: Sender, node: Option<u16>) -> Attempt {
     let mut keys = operation.written_keys();
-    let function = if keys.is_empty() { Function::Reads } else { Function::Writes };
+    let basic = if keys.is_empty() { Function::Reads } else { Function::Writes };
+    let function = Function::dependent(operation.function.name).unwrap_or(basic);
     if keys.is_empty() {
         keys.push(operation.key);
     }

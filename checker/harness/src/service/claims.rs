@@ -78,13 +78,20 @@ impl Service {
 
     /// Whether the attempts of a whole outage suffice to blame the system.
     pub fn is_proven(&self, outage: &Outage, proof: Proof) -> bool {
-        self.has_tried(outage, 0..usize::MAX, proof)
+        self.proven_from_ns(outage, 0..usize::MAX, proof).is_some()
     }
 
-    fn has_tried(&self, outage: &Outage, periods: Range<usize>, proof: Proof) -> bool {
+    /// The time from which the attempts prove an outage. A few attempts of the load prove nothing, even before a probe,
+    /// because their clients may have used a node that is cut off.
+    fn proven_from_ns(&self, outage: &Outage, periods: Range<usize>, proof: Proof) -> Option<u64> {
         let failures_min = FAILURES_MIN.max(proof.tries * self.writers.len() as u64);
-        (proof.has_reserved_clients && outage.is_probed)
-            || outage.failures_in(periods) >= failures_min
+        if outage.failures_in(periods) >= failures_min {
+            Some(outage.time_ns.start)
+        } else if proof.has_reserved_clients {
+            outage.probed_ns
+        } else {
+            None
+        }
     }
 
     /// The runs of periods during an outage that count as one loss of nodes.
@@ -124,13 +131,11 @@ impl Service {
 
         let from_ns = outage.time_ns.start.max(claim_ns);
         let to_ns = outage.time_ns.end.min(self.period_end_ns(periods.end - 1));
-        let known_ns = outage.unserved_ns.min(to_ns).saturating_sub(from_ns);
+        let known_ns =
+            |start_ns: u64| outage.unserved_ns.min(to_ns).saturating_sub(start_ns.max(from_ns));
         let shown_ns = |tries: u64| {
-            if self.has_tried(outage, periods.clone(), Proof { tries, ..proof }) {
-                known_ns
-            } else {
-                outage.latency_ns.min(to_ns - from_ns)
-            }
+            let start_ns = self.proven_from_ns(outage, periods.clone(), Proof { tries, ..proof });
+            start_ns.map_or(0, known_ns).max(outage.latency_ns.min(to_ns - from_ns))
         };
 
         let function = outage.part.function().expect("it is not that of a node");

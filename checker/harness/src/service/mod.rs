@@ -205,8 +205,9 @@ impl Service {
     }
 
     fn invoke(&mut self, process: u64, attempt: Attempt, now_ns: u64) {
-        self.counts.invoke(attempt.function, now_ns);
-        if let (Function::Writes, Sender::Load(client)) = (attempt.function, attempt.sender) {
+        let function = attempt.function.basic();
+        self.counts.invoke(function, now_ns);
+        if let (Function::Writes, Sender::Load(client)) = (function, attempt.sender) {
             self.writers.insert(client);
         }
 
@@ -230,6 +231,11 @@ impl Service {
         {
             return parts;
         }
+        if sender == Sender::Probe && function.is_dependent() {
+            return vec![Part::AllKeys(function)];
+        }
+
+        let function = function.basic();
         // The load may never return to a key, and half of its readers stay at a node that may be down.
         if sender == Sender::Probe {
             parts.extend(keys.iter().map(|key| Part::Key(function, *key)));
@@ -251,15 +257,17 @@ impl Service {
 
     fn complete(&mut self, process: u64, node: Option<u16>, evidence: Evidence<'_>, now_ns: u64) {
         let Some((invoked_ns, attempt)) = self.pending.remove(&process) else { return };
-        let function = attempt.function;
+        let function = attempt.function.basic();
         self.counts.complete(function, invoked_ns..now_ns, evidence);
         if evidence == Evidence::Served {
             self.first_served_ns.entry(function).or_insert(now_ns);
+            self.first_served_ns.entry(attempt.function).or_insert(now_ns);
             self.served_keys.extend(attempt.keys.first().map(|key| (function, *key)));
         }
 
         let keys = attempt.keys.iter().map(|key| Part::Key(function, *key));
-        for part in keys.chain([Part::AllKeys(function)]) {
+        let dependent = attempt.function.is_dependent().then_some(Part::AllKeys(attempt.function));
+        for part in keys.chain([Part::AllKeys(function)]).chain(dependent) {
             match evidence {
                 Evidence::Served => self.serve(part, Some(process), invoked_ns..now_ns, node),
                 Evidence::Failed(error) => self.fail(part, process, Some(error), now_ns),

@@ -14,6 +14,10 @@ pub enum Function {
     /// Operations that change some key.
     #[default]
     Writes,
+    /// Compare-and-sets. They also count as writes, but a system may serve them in another way.
+    Cas,
+    /// Operations that take an element from a queue.
+    Dequeues,
 }
 
 /// A part of the service.
@@ -43,8 +47,8 @@ pub struct Outage {
     pub served_before_ns: u64,
     /// How it has ended.
     pub end: End,
-    /// Whether a probe has failed or had to wait.
-    pub is_probed: bool,
+    /// The invocation of the first probe that has failed or had to wait.
+    pub probed_ns: Option<u64>,
     /// The end of the latest attempt that was not served.
     pub failed_ns: u64,
     /// The error of the latest failure; empty without one.
@@ -69,8 +73,26 @@ pub enum End {
 }
 
 impl Function {
-    /// Both, in the order in which a key is probed.
-    pub const ALL: [Function; 2] = [Function::Reads, Function::Writes];
+    /// The functions that are probed on each key, in that order.
+    pub const BASIC: [Function; 2] = [Function::Reads, Function::Writes];
+
+    /// The *dependent* function with this name in a workload. Its result depends on an earlier write.
+    pub fn dependent(name: &str) -> Option<Function> {
+        [Function::Cas, Function::Dequeues].into_iter().find(|function| function.noun() == name)
+    }
+
+    /// The basic function that includes this one.
+    pub fn basic(self) -> Function {
+        match self {
+            Function::Reads | Function::Dequeues => Function::Reads,
+            Function::Writes | Function::Cas => Function::Writes,
+        }
+    }
+
+    /// See [`Function::dependent`].
+    pub fn is_dependent(self) -> bool {
+        self != self.basic()
+    }
 
     pub(super) fn other(self) -> Function {
         if self == Function::Reads { Function::Writes } else { Function::Reads }
@@ -81,13 +103,16 @@ impl Function {
         match self {
             Function::Reads => "read",
             Function::Writes => "write",
+            Function::Cas => "cas",
+            Function::Dequeues => "dequeue",
         }
     }
 }
 
 impl Display for Function {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}s", self.noun())
+        let ending = if *self == Function::Cas { " operations" } else { "s" };
+        write!(f, "{}{ending}", self.noun())
     }
 }
 
@@ -107,7 +132,7 @@ impl Part {
 
     /// Whether only probes show that the part is out.
     pub(super) fn needs_probes(self) -> bool {
-        matches!(self, Part::Key(..) | Part::AllKeys(Function::Reads))
+        !matches!(self, Part::Node(_) | Part::AllKeys(Function::Writes))
     }
 }
 
@@ -119,7 +144,7 @@ impl Outage {
             unserved_ns: start_ns,
             served_before_ns,
             end: End::Lasts,
-            is_probed: false,
+            probed_ns: None,
             failed_ns: start_ns,
             last_error: String::new(),
             latency_ns: 0,
@@ -152,6 +177,8 @@ impl Outage {
     pub(super) fn add_attempt(&mut self, invoked_ns: u64, is_probe: bool) {
         self.time_ns.start = self.time_ns.start.min(invoked_ns);
         self.unserved_ns = self.unserved_ns.max(invoked_ns);
-        self.is_probed |= is_probe;
+        if is_probe {
+            self.probed_ns = Some(self.probed_ns.unwrap_or(invoked_ns).min(invoked_ns));
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! Chooses the probes: attempts on the keys and functions for which the load leaves no recent evidence.
 //!
 //! The probes take turns among three jobs: the oldest outage of writes, that of reads, and a sweep over all keys. One
-//! key that stays out is enough to measure an outage, so the number of keys does not matter for that.
+//! key that stays out is enough to measure an outage, so the number of keys does not matter for that. While writes
+//! work, the workload's [dependent](Function::dependent) function is tried, too.
 //!
 //! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
 //! once, and the return of the service shows within that time. A system that answers slowly but steadily gets several
@@ -55,9 +56,9 @@ pub struct Demand {
 /// An attempt that a reserved client is to make.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Probe {
-    /// A plain read or write.
+    /// A dependent function stands for two operations: a write, and after its success one of that function.
     pub function: Function,
-    /// `None` in a workload whose keys are not probed one by one.
+    /// `None` for a dependent function, and in a workload whose keys are not probed one by one.
     pub key: Option<usize>,
 }
 
@@ -75,6 +76,9 @@ pub enum NextProbe {
 /// The state of the choice.
 pub struct Prober {
     has_reads: bool,
+    dependent: Option<Function>,
+    /// The start of the latest probe of that function.
+    dependent_ns: u64,
     /// The number of the keys in use; 0 if keys are not probed one by one.
     places: usize,
     timeout_ns: u64,
@@ -112,10 +116,13 @@ struct View<'a> {
 }
 
 impl Prober {
-    /// `places`: the number of the keys in use, or 0. `timeout_ns`: the usual timeout of a probe.
-    pub fn new(has_reads: bool, places: usize, timeout_ns: u64) -> Prober {
+    /// `functions`: those that the system has beside writes. `places`: the number of the keys in use, or 0.
+    /// `timeout_ns`: the usual timeout of a probe.
+    pub fn new(functions: &[Function], places: usize, timeout_ns: u64) -> Prober {
         Prober {
-            has_reads,
+            has_reads: functions.contains(&Function::Reads),
+            dependent: functions.iter().copied().find(|function| function.is_dependent()),
+            dependent_ns: 0,
             places,
             timeout_ns,
             cursor: 0,
@@ -142,7 +149,8 @@ impl Prober {
         let is_out = |function| view.oldest_outage(function).is_some();
         // An attempt that is pending may yet turn out to wait.
         let is_settled = now_ns >= demand.since_ns + STALL_NS_MIN;
-        if demand.age_ns_max.is_none() && is_settled && !Function::ALL.into_iter().any(is_out) {
+        let mut functions = Function::BASIC.into_iter().chain(self.dependent);
+        if demand.age_ns_max.is_none() && is_settled && !functions.any(is_out) {
             return NextProbe::Done;
         }
         let due_ns = self.due_ns(view);
@@ -151,13 +159,16 @@ impl Prober {
         }
 
         let repetition = self.repetition(view);
-        let Some(probe) = self.first_of_line(view).or(repetition).or_else(|| self.take_turn(view))
-        else {
+        let urgent = self.first_of_line(view).or(repetition).or_else(|| self.try_dependent(view));
+        let Some(probe) = urgent.or_else(|| self.take_turn(view)) else {
             let poll_ns = demand.age_ns_max.map_or(POLL_NS, |age_ns| age_ns / 8);
             return NextProbe::WaitUntil(
                 now_ns + poll_ns.min(self.stagger_ns(view)).max(PAUSE_NS_MIN),
             );
         };
+        if probe.function.is_dependent() {
+            self.dependent_ns = now_ns;
+        }
         self.count += 1;
         self.pending.insert(self.count, now_ns);
         self.latest_ns = Some(now_ns);
@@ -206,7 +217,7 @@ impl Prober {
             None => latest_ns + self.stagger_ns(view),
             Some(ProbeEnd::Served) => latest_ns,
             Some(ProbeEnd::FailedAt(failed_ns)) => {
-                let starts = Function::ALL.map(|function| view.oldest_outage(function));
+                let starts = Function::BASIC.map(|function| view.oldest_outage(function));
                 let start_ns = starts.into_iter().flatten().map(|(start_ns, _)| start_ns).min();
                 let age_ns = failed_ns.saturating_sub(start_ns.unwrap_or(failed_ns).max(since_ns));
                 let pause_ns = (age_ns / RETRIES_PER_AGE).clamp(RETRY_NS_MIN, RETRY_NS_MAX);
@@ -214,7 +225,8 @@ impl Prober {
                 (failed_ns + pause_ns).min(latest_ns + self.stagger_ns(view))
             }
         };
-        due_ns.max(latest_ns + PAUSE_NS_MIN)
+        let operations = if latest_ns == self.dependent_ns { 2 } else { 1 };
+        due_ns.max(latest_ns + operations * PAUSE_NS_MIN)
     }
 
     /// The time after a probe without a reply at which the next one starts.
@@ -254,6 +266,26 @@ impl Prober {
         (evidence_ns(view.service.track(part)) < self.latest_ns).then_some(probe)
     }
 
+    /// Tries the dependent function if it is out or lacks evidence, and if the write before it is likely to succeed.
+    fn try_dependent(&self, view: View<'_>) -> Option<Probe> {
+        let View { service, demand, now_ns, .. } = view;
+        let function = self.dependent?;
+        let interval_ns = if view.oldest_outage(function).is_some() {
+            RETRY_NS_MAX.max(2 * self.stagger_ns(view))
+        } else {
+            demand.age_ns_max?
+        };
+        let evidence_ns = evidence_ns(service.track(Part::AllKeys(function))).unwrap_or(0);
+        let since_ns = evidence_ns.max(self.dependent_ns).max(demand.since_ns);
+        let due_ns = since_ns + interval_ns.max(view.overdue_ns) + demand.latency_ns;
+
+        // After a heal, no sweep writes.
+        let can_write = demand.age_ns_max.is_none()
+            || service.served_ns(Part::AllKeys(Function::Writes)) >= Some(since_ns);
+        (now_ns >= due_ns && can_write && view.oldest_outage(Function::Writes).is_none())
+            .then_some(Probe { function, key: None })
+    }
+
     fn take_turn(&mut self, view: View<'_>) -> Option<Probe> {
         const JOBS: usize = 3;
         (0..JOBS).find_map(|_| {
@@ -273,7 +305,7 @@ impl Prober {
         let tried_ns = track.tried_ns?;
 
         // The pending attempt may still succeed, unless it was sent before the service returned.
-        let has_returned = Function::ALL.into_iter().any(|function| {
+        let has_returned = Function::BASIC.into_iter().any(|function| {
             view.service
                 .track(Part::AllKeys(function))
                 .is_some_and(|all| all.returned_ns > tried_ns + STALL_NS_MIN)
@@ -289,7 +321,7 @@ impl Prober {
     /// Finds a key and a function without recent evidence.
     fn sweep(&mut self, view: View<'_>) -> Option<Probe> {
         let age_ns_max = view.demand.age_ns_max?;
-        let functions = if self.has_reads { &Function::ALL[..] } else { &[Function::Writes] };
+        let functions = if self.has_reads { &Function::BASIC[..] } else { &[Function::Writes] };
         let lacks_any = |function: &Function| {
             let track = view.service.track(Part::AllKeys(*function));
             let confirmed_ns = track.and_then(|track| track.confirmed_ns);

@@ -31,7 +31,7 @@ impl Service {
         closed.chain(open).filter(|outage| outage.time_ns.end >= since_ns).collect()
     }
 
-    /// The outages of reads and writes among [`Service::outages`]. Leaves out the start of the system, ordinary
+    /// The outages of functions among [`Service::outages`]. Leaves out the start of the system, ordinary
     /// latency, and the outage of a key that one of all keys includes.
     pub fn of_functions(&self, since_ns: u64, now_ns: u64) -> Vec<Outage> {
         let mut outages = self.outages(since_ns, now_ns);
@@ -44,7 +44,7 @@ impl Service {
         });
 
         // The outages of all keys follow each other.
-        let totals = Function::ALL.map(|function| {
+        let totals = Function::BASIC.map(|function| {
             let totals = outages.iter().filter(|outage| outage.part == Part::AllKeys(function));
             Vec::from_iter(totals.map(|outage| outage.time_ns.clone()))
         });
@@ -95,7 +95,7 @@ impl Service {
         attempts.into_iter().filter(|(_, count)| *count >= 2).map(|(key, _)| key).collect()
     }
 
-    /// The long outages of reads and writes, by their starts. Those of single keys are merged where they overlap.
+    /// The long outages of functions, by their starts. Those of single keys are merged where they overlap.
     pub fn list(&self, now_ns: u64) -> Vec<ListedOutage> {
         let mut outages = self.of_functions(0, now_ns);
         outages.sort_by_key(|outage| outage.time_ns.start);
@@ -143,7 +143,7 @@ impl Service {
         list
     }
 
-    /// An outage of reads or writes, with the other keys that were out in its time.
+    /// An outage of a function, with the other keys that were out in its time.
     pub fn listed(&self, outage: &Outage, now_ns: u64) -> ListedOutage {
         let function = outage.part.function().unwrap_or_default();
         let keys =
@@ -172,7 +172,7 @@ impl Service {
         alone_ns >= if outage.failure_count() > 0 { OUTAGE_NS_MIN } else { self.unwatched_ns_max }
     }
 
-    /// Whether an outage is one of reads, and one of writes has lasted at least as long on as many keys.
+    /// Whether an outage is one of another function, and one of writes has lasted at least as long on as many keys.
     pub fn stops_with_writes(&self, outage: &Outage, now_ns: u64) -> bool {
         let includes = |other: &Outage| {
             other.part.function() == Some(Function::Writes)
@@ -180,7 +180,7 @@ impl Service {
                 && other.time_ns.start <= outage.time_ns.start + self.unwatched_ns_max
                 && other.time_ns.end + OUTAGE_NS_MIN >= outage.unserved_ns
         };
-        outage.part.function() == Some(Function::Reads)
+        outage.part.function() != Some(Function::Writes)
             && self.of_functions(outage.time_ns.start, now_ns).iter().any(includes)
     }
 
@@ -213,9 +213,11 @@ impl Service {
         is_cause.then(|| change_ns.max(outage.served_before_ns + 1).min(outage.time_ns.end))
     }
 
-    /// How long before its first attempt an outage may be said to start. A key may have waited for its turn.
+    /// How long before its first attempt an outage may be said to start.
     pub(super) fn backdating_ns_max(&self, part: Part) -> u64 {
-        if part.key().is_some() { OUTAGE_NS_MIN / 2 } else { self.unwatched_ns_max }
+        let waits_for_turn =
+            part.key().is_some() || part.function().is_some_and(Function::is_dependent);
+        if waits_for_turn { OUTAGE_NS_MIN / 2 } else { self.unwatched_ns_max }
     }
 
     /// The number of the failures of an outage since the latest fault was healed; 0 while one is active.

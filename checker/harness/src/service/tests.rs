@@ -109,6 +109,15 @@ fn without_reserved_clients_only_many_failures_or_one_long_wait_prove_an_outage(
 }
 
 #[test]
+fn lost_write_of_the_load_does_not_lengthen_what_a_probe_proves() {
+    let service = service_of(
+        "0-1 write ok; 900 lost 1; 1000-3000 write n1 fail; 2800-4100 probe write n2 ok",
+    );
+    let outage = service.claimed(RESERVED, 0, 9_000 * MS).pop().expect("clients saw one");
+    assert_eq!(outage.proven_ns / MS, 1_300);
+}
+
+#[test]
 fn outage_of_a_node_counts_as_calm_only_while_no_fault_is_active() {
     let service = service_of(
         "10 fault; 11-90 write n2 fail; 100 heal; 101-102 write n1 ok; 110-130 write n2 fail",
@@ -136,7 +145,7 @@ fn neither_an_earlier_write_nor_a_late_reply_nor_a_mismatch_counts() {
 fn key_is_read_before_it_is_written_and_recent_evidence_spares_both() {
     let mut service =
         service_of("0-1 write k0 ok; 0-1 read k0 ok; 1001-1002 read k1 ok; 1001-1002 write k1 ok");
-    let mut prober = Prober::new(true, 3, 1_000 * MS);
+    let mut prober = Prober::new(&[Function::Reads], 3, 1_000 * MS);
     let demand = Demand { since_ns: 1_000 * MS, age_ns_max: Some(1_000 * MS), ..Demand::default() };
     let mut sent = Vec::new();
     for now_ns in (1_010..1_200).step_by(10).map(|ms| ms * MS) {

@@ -12,7 +12,7 @@ use super::register::{delete, read, write};
 use crate::load::BACKGROUND_KEYS;
 
 /// The keys follow those of the background client, and so get final reads as these do.
-pub(super) const FIRST_KEY: usize = BACKGROUND_KEYS + 1_000;
+const FIRST_KEY: usize = BACKGROUND_KEYS + 1_000;
 
 /// Clients from this number on do not delete, which bounds the number of final reads.
 const CLIENTS_MAX: usize = 8;

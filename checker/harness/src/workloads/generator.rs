@@ -5,8 +5,10 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use super::deletes::Deletes;
+use super::lock::LOCK;
 use super::maelstrom::{Numbers, Shape};
 use super::phases::{Phase, Phases};
+use super::probes::{PROBE_KEYS, PROBE_LOCKS};
 use super::rotation::Rotation;
 use super::write_once::WriteOnce;
 use super::{Operation, Workload};
@@ -68,10 +70,11 @@ impl SeenValues {
         lock(&self.numbers)
     }
 
-    /// Notes that a client read or wrote `value`. `None`: it found no value.
+    /// Notes that a client read or wrote `value`. `None`: it found no value. Ignores a key that the clients do not share.
     pub fn record(&self, key: usize, value: Option<String>) {
-        let [last, before] = &mut lock(&self.values)[key];
-        if *last != value {
+        if let Some([last, before]) = lock(&self.values).get_mut(key)
+            && *last != value
+        {
             *before = std::mem::replace(last, value);
         }
     }
@@ -208,18 +211,42 @@ impl Generator {
         self.workload.key_in_use(place, self.draws.keys, seen_values)
     }
 
-    /// Returns the operation of a probe. Panics at a read in a workload without a plain one.
-    pub(crate) fn probe(&mut self, probe: Probe, seen_values: &SeenValues) -> Operation {
+    /// Returns the operations of a probe. Each needs the success of the one before. `client`: the position of its client
+    /// among those that send probes. Panics at a function that the workload lacks.
+    pub(crate) fn probe(
+        &mut self,
+        probe: Probe,
+        client: usize,
+        seen_values: &SeenValues,
+    ) -> Vec<Operation> {
         let workload = self.workload;
-        match (probe.function, probe.key.zip(workload.hooks.probed_keys)) {
-            (Function::Reads, _) => {
-                workload.plain_read().expect("only plain reads are probed")(probe.key.unwrap_or(0))
+        let own_key = PROBE_KEYS + client;
+        match (probe.function, probe.key) {
+            (Function::Reads, key) => {
+                let read = workload.plain_read().expect("only plain reads are probed");
+                vec![read(key.unwrap_or(0))]
             }
-            (Function::Writes, Some((key, keys))) => {
-                (keys.write)(workload, key, &mut self.draws, seen_values)
+            (Function::Writes, Some(key)) => vec![self.plain_write(key, seen_values)],
+            (Function::Writes, None) if *workload == LOCK => {
+                self.draws.count += 1;
+                vec![LOCK.call("acquire", PROBE_KEYS + self.draws.count as usize % PROBE_LOCKS, ())]
             }
-            (Function::Writes, None) => self.draw(seen_values),
+            (Function::Writes, None) => vec![self.draw(seen_values)],
+            (Function::Cas, _) => {
+                let write = self.plain_write(own_key, seen_values);
+                let new = self.plain_write(own_key, seen_values).argument;
+                let cas = workload.call("cas", own_key, vec![write.argument.clone(), new]);
+                vec![write, cas]
+            }
+            (Function::Dequeues, _) => {
+                vec![self.plain_write(own_key, seen_values), workload.call("dequeue", own_key, ())]
+            }
         }
+    }
+
+    fn plain_write(&mut self, key: usize, seen_values: &SeenValues) -> Operation {
+        let keys = self.workload.hooks.probed_keys.expect("its keys are probed one by one");
+        (keys.write)(self.workload, key, &mut self.draws, seen_values)
     }
 
     /// Returns the next operation. Each written value is unique among all clients.

@@ -1,6 +1,16 @@
 //! The operations of probes: plain reads and writes of the workload, on the keys that its clients use.
+//!
+//! Operations that depend on the state of their key get other keys. On a shared key, a healthy system may refuse each
+//! `cas` and `acquire`, and a `dequeue` without a reply would excuse a lost element of the load.
 
 use super::{Draws, Operation, Origin, SeenValues, Workload};
+use crate::load::BACKGROUND_KEYS;
+
+/// The keys of probes start here: after those of the background client, and before those that are deleted.
+pub(super) const PROBE_KEYS: usize = BACKGROUND_KEYS + 500;
+
+/// Probes take turns among this many locks. At their highest rate, a lease ends long before its lock is tried again.
+pub(super) const PROBE_LOCKS: usize = 500;
 
 /// How a workload is probed key by key.
 #[derive(Clone, Copy)]
@@ -35,7 +45,7 @@ impl Workload {
             && (self.final_read.is_some() || self.functions.iter().any(|function| function.writes))
     }
 
-    /// Whether each key is probed by itself. A lock may stay taken, so its key shows nothing.
+    /// Whether each key is probed by itself. A lock of the load may stay taken, so its key shows nothing.
     pub fn has_probed_keys(&self) -> bool {
         self.hooks.probed_keys.is_some()
     }

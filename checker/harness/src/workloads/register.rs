@@ -72,10 +72,6 @@ fn next(draws: &mut Draws, seen_values: &SeenValues) -> Operation {
 }
 
 fn observe(operation: &Operation, completion: &Completion, seen: &SeenValues) {
-    // No compare-and-set uses the keys that are deleted.
-    if operation.key >= super::deletes::FIRST_KEY {
-        return;
-    }
     let value = match (completion, operation.function.name) {
         (Completion::Ok(_), "write") => Some(operation.text()),
         (Completion::Ok(_), "cas") => Some(swap(operation).1),

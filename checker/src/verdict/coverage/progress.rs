@@ -1,5 +1,5 @@
 //! The one rule for progress: while the active faults are among those that the system claims to survive, no outage of
-//! reads or writes may be too long, on any key. Each claim also needs a fault that has lasted long enough to show that.
+//! a function may be too long, on any key. Each claim also needs a fault that has lasted long enough to show that.
 
 use super::{Gap, QUORUM_NS_MIN, Remedy, left_out};
 use crate::faults::FaultRequest;

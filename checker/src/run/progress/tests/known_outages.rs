@@ -21,6 +21,7 @@ const TICK_MS: u64 = 10;
 const FAULT_MS: Range<u64> = 4_000..24_000;
 const END_MS: u64 = 26_000;
 const NODES: u16 = 3;
+const FUNCTIONS: [Function; 3] = [Function::Reads, Function::Writes, Function::Cas];
 
 /// The limit of the rule for progress in Quorate, and that of the expectation.
 const LIMIT_MS: u64 = 3_000;
@@ -58,6 +59,8 @@ struct Client {
     node: u16,
     /// The end of its operation, with whether that succeeds and its number as a probe.
     pending: Option<(u64, bool, u64)>,
+    /// The function that follows if the pending write of its probe succeeds.
+    dependent: Option<Function>,
 }
 
 struct Measured {
@@ -76,8 +79,12 @@ impl System {
             random.shuffle(&mut keys_out);
             keys_out.truncate(random.usize(1..=keys));
         }
-        let functions =
-            [&[Function::Reads][..], &[Function::Writes], &Function::ALL][random.usize(..3)];
+        let choices =
+            [&[Function::Reads][..], &[Function::Writes], &Function::BASIC, &[Function::Cas]];
+        let functions = choices[random.usize(..choices.len())];
+        if functions == [Function::Cas] {
+            keys_out = Vec::from_iter(0..keys);
+        }
         let start_ms = FAULT_MS.start + if random.bool() { 0 } else { random.u64(1_000..6_000) };
         let length_ms = [0, random.u64(100..LIMIT_MS / 2), random.u64(3 * LIMIT_MS..4 * LIMIT_MS)]
             [random.usize(..3)];
@@ -97,18 +104,22 @@ impl System {
         self.outage_ms.end - self.outage_ms.start > LIMIT_MS
     }
 
-    /// The end of an operation, and whether it succeeds.
+    fn affects(&self, function: Function) -> bool {
+        self.functions.contains(&function) || self.functions.contains(&function.basic())
+    }
+
+    /// The end of an operation, and whether it succeeds. `key`: `None` for that of a probe's client.
     fn reply(
         &self,
         function: Function,
-        key: usize,
+        key: Option<usize>,
         node: u16,
         now_ms: u64,
         timeout_ms: u64,
     ) -> (u64, bool) {
         let is_out = self.outage_ms.contains(&now_ms)
-            && self.functions.contains(&function)
-            && self.keys_out.contains(&key);
+            && self.affects(function)
+            && key.map_or(self.keys_out.len() == self.keys, |key| self.keys_out.contains(&key));
         let trouble = if node == 1 && FAULT_MS.contains(&now_ms) {
             self.at_lost_node
         } else if is_out {
@@ -141,14 +152,15 @@ impl Load {
 fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> Measured {
     let mut service = Service::default();
     service.set_probe_timeout(load.timeout_ms * MS);
-    let mut prober = Prober::new(true, system.keys, load.timeout_ms * MS);
+    let mut prober = Prober::new(&policy.probed_functions, system.keys, load.timeout_ms * MS);
     let mut lines = Lines::default();
     let mut faults = ActiveFaults::default();
     let mut wanted = None;
-    let new_client = |number| Client { node: number as u16 % NODES + 1, pending: None };
+    let new_client =
+        |number| Client { node: number as u16 % NODES + 1, pending: None, dependent: None };
     let mut clients = Vec::from_iter((0..load.clients).chain(0..PROBE_CLIENTS).map(new_client));
     // As in a run, the first fault waits until the system has served.
-    for function in Function::ALL {
+    for function in FUNCTIONS {
         service.record(
             0,
             Event::Invoked(
@@ -166,6 +178,7 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
 
     for now_ms in (0..END_MS).step_by(TICK_MS as usize) {
         let now_ns = now_ms * MS;
+        let mut calls = Vec::new();
         for (number, client) in clients.iter_mut().enumerate() {
             let Some((_, is_served, probe)) =
                 client.pending.take_if(|(end_ms, ..)| *end_ms <= now_ms)
@@ -178,7 +191,11 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
             if !is_served && !is_pinned {
                 client.node = client.node % NODES + 1;
             }
-            if number >= load.clients {
+            if let Some(function) = client.dependent.take()
+                && is_served
+            {
+                calls.push((number, function, None, probe));
+            } else if number >= load.clients {
                 prober.finish(probe, is_served, now_ns);
             }
         }
@@ -191,7 +208,7 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
             faults = ActiveFaults { count: 1, are_claimed: true, changed_ns: now_ns, ..faults };
             let condition = match system.functions[0] {
                 Function::Reads => Condition::ReadsWithin { ms: LIMIT_MS },
-                Function::Writes => Condition::WritesWithin { ms: LIMIT_MS },
+                _ => Condition::WritesWithin { ms: LIMIT_MS },
             };
             lines.start(2, condition, now_ns..now_ns, &mut service, now_ns);
         } else if now_ms == FAULT_MS.end {
@@ -203,37 +220,41 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
         lines.poll(true, &mut service, &view);
         wanted = demand(policy, faults, lines.demand(&service), wanted, now_ns);
 
-        let mut calls = Vec::new();
         let caller = random.usize(..load.clients);
         if random.u64(..1_000 / TICK_MS) < load.rate && clients[caller].pending.is_none() {
             let function =
-                if caller % 2 == 1 || random.bool() { Function::Reads } else { Function::Writes };
-            calls.push((
-                caller,
-                function,
-                random.usize(..system.keys),
-                Sender::Load(caller as u64),
-            ));
+                if caller % 2 == 1 { Function::Reads } else { FUNCTIONS[random.usize(..3)] };
+            calls.push((caller, function, Some(random.usize(..system.keys)), 0));
         }
+        let is_free = |number: &usize| {
+            clients[*number].pending.is_none() && calls.iter().all(|call| call.0 != *number)
+        };
         if policy.probes != Probes::None
             && let Some(wanted) = &wanted
-            && let Some(free) =
-                (load.clients..clients.len()).find(|number| clients[*number].pending.is_none())
+            && let Some(free) = (load.clients..clients.len()).find(is_free)
             && let NextProbe::Send(probe) = prober.next(&service, wanted, &|place| place, now_ns)
         {
-            calls.push((free, probe.function, probe.key.unwrap(), Sender::Probe));
+            clients[free].dependent = probe.function.is_dependent().then_some(probe.function);
+            calls.push((free, probe.function.basic(), probe.key, prober.latest()));
         }
-        for (number, function, key, sender) in calls {
+        for (number, function, key, probe) in calls {
+            let sender =
+                if number < load.clients { Sender::Load(number as u64) } else { Sender::Probe };
             service.record(
                 now_ns,
                 Event::Invoked(
                     number as u64,
-                    Attempt { function, keys: vec![key], sender, node: Some(clients[number].node) },
+                    Attempt {
+                        function,
+                        keys: Vec::from_iter(key),
+                        sender,
+                        node: Some(clients[number].node),
+                    },
                 ),
             );
             let (end_ms, is_served) =
                 system.reply(function, key, clients[number].node, now_ms, load.timeout_ms);
-            clients[number].pending = Some((end_ms, is_served, prober.latest()));
+            clients[number].pending = Some((end_ms, is_served, probe));
         }
     }
 
@@ -257,7 +278,8 @@ fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), Strin
     if measured.breaks_rule != is_too_long || measured.has_doubt {
         return Err(format!("the rule for progress is broken: {}", measured.breaks_rule));
     }
-    if measured.expectation != if is_too_long { LineResult::Failed } else { LineResult::Held } {
+    let must_fail = is_too_long && system.functions != [Function::Cas];
+    if measured.expectation != if must_fail { LineResult::Failed } else { LineResult::Held } {
         return Err(format!("the expectation is {}", measured.expectation));
     }
     if measured.probes > PROBES_PER_SECOND_MAX * (END_MS - FAULT_MS.start) / 1_000 {
@@ -277,7 +299,7 @@ fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), Strin
             Some(keys) => keys.iter().all(|key| system.keys_out.contains(key)),
             None => system.keys_out.len() == system.keys || end_ns - start_ns <= sweep_ms * MS,
         };
-        system.functions.contains(&outage.function)
+        system.affects(outage.function)
             && has_true_keys
             && start_ns + resolution_ms * MS >= truth_ms.start * MS
             && end_ns <= (truth_ms.end + resolution_ms) * MS
@@ -285,14 +307,9 @@ fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), Strin
     let is_whole = |outage: &&ListedOutage| {
         is_near(outage.time_ns.start, truth_ms.start) && is_near(outage.time_ns.end, truth_ms.end)
     };
-    for &function in system.functions.iter().filter(|_| is_too_long) {
-        if !measured
-            .outages
-            .iter()
-            .filter(is_true)
-            .filter(is_whole)
-            .any(|outage| outage.function == function)
-        {
+    for &function in &system.functions {
+        let mut whole = measured.outages.iter().filter(is_true).filter(is_whole);
+        if is_too_long && !whole.any(|outage| outage.function == function) {
             return Err(format!("the outage of {function} is missing"));
         }
     }
@@ -302,6 +319,10 @@ fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), Strin
         Some(outage) => Err(format!("{outage:?} is not true")),
         None => Ok(()),
     }
+}
+
+fn system_count() -> usize {
+    if std::env::var_os("THOROUGH").is_some() { 1_000 } else { 60 }
 }
 
 /// The differences from the truth in the simulations of `systems` systems, each under three loads.
@@ -330,8 +351,7 @@ fn differences(systems: usize, probes: Probes) -> Vec<String> {
 
 #[test]
 fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load() {
-    let systems = if std::env::var_os("THOROUGH").is_some() { 1_000 } else { 60 };
-    let differences = differences(systems, Probes::Reserved);
+    let differences = differences(system_count(), Probes::Reserved);
     assert!(
         differences.is_empty(),
         "{} differences:\n{}",
@@ -345,7 +365,7 @@ fn slow_system_without_an_outage_is_not_accused() {
     let random = &mut seeded();
     let mut policy = super::policy();
     policy.load.written_lines = Some(vec![1]);
-    for _ in 0..60 {
+    for _ in 0..system_count() {
         let system = System {
             keys: random.usize(1..=60),
             outage_ms: 0..0,
