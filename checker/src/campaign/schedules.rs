@@ -9,8 +9,8 @@ use crate::verdict::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
 use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
 use crate::{nodes, output, stdio};
 
-/// Checks all campaigns, runs them, and returns the worst exit code. `campaigns`: at least one. They
-/// differ only in their schedules and their seeds.
+/// Checks all campaigns before the first one runs, and returns the worst exit code. `campaigns`: at least one, with
+/// the same options apart from the schedule and the seed.
 pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
     let output = &campaigns[0].output;
     let junit = JunitFile::new(output.junit.as_deref());

@@ -105,7 +105,7 @@ impl Plan {
         written.map(|step| latency_of_operation(&step.fault)).max().unwrap_or_default()
     }
 
-    /// Whether its workload has a read that changes nothing, and its system supports that.
+    /// Whether the workload has a read that changes nothing, and the system supports that read.
     pub(crate) fn has_plain_read(&self) -> bool {
         self.workload
             .plain_read()

@@ -17,7 +17,7 @@ use crate::verdict::observation::of_keys;
 /// A shorter outage gets lines only if it is one of all writes, and starts at a step. A busy machine has many.
 const LONG_OUTAGE_NS: u64 = 400_000_000;
 
-/// Lines are held back for this long, so that they can be sorted: an outage shows only after it has lasted.
+/// Lines are held back for this long and then sorted, because the start of an outage is known only later.
 const DELAY_NS: u64 = 500_000_000;
 
 pub(super) struct Narrator {

@@ -1,4 +1,4 @@
-//! Connects the [`Lines`] of a written schedule to a run: gives them its state, and records their results.
+//! Connects the [`Lines`] of a written schedule to a run: passes the state of the run in, and records the results.
 
 use std::ops::Range;
 
@@ -32,7 +32,7 @@ impl<'a> ScheduleLines<'a> {
         self.context.recorder.with_service(|service, _| self.lines.demand(service))
     }
 
-    /// Starts a line unless it is pending, and goes on with it.
+    /// Polls the pending line. The first call for a line starts that line.
     pub fn observe(
         &mut self,
         number: u32,
@@ -87,7 +87,7 @@ impl<'a> ScheduleLines<'a> {
         self.lines.note_leader(self.context.leaders.current(0));
     }
 
-    /// Call it after the last line: on an overloaded machine, it takes seconds.
+    /// Call this after the last line, because the measurement takes seconds on an overloaded machine.
     pub fn record_if_starved(&self) {
         let is_late = |one: &&Observation| {
             one.outcome == LineResult::Failed && one.condition.depends_on_speed()

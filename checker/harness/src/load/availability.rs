@@ -150,7 +150,7 @@ impl Tracker {
             self.count_served(time_ns.start, reply);
             return if reply.completion.is_ok() { Evidence::Served } else { Evidence::Answered };
         };
-        // The key may be the cause, as a lock that is taken. A probe has its key for itself.
+        // The state of a shared key may explain a refusal, as with a lock that is taken. No probe shares a key.
         if is_answered && reply.function.may_be_refused {
             self.refusals += u64::from(!reply.is_lock);
             let is_unexplained = reply.is_probe || (!reply.is_lock && self.refusals > REFUSALS_MAX);

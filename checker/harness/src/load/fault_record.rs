@@ -86,7 +86,7 @@ impl FaultRecord {
         self.started < time_ns.end && self.healed.is_none_or(|healed| healed > time_ns.start)
     }
 
-    /// Returns the record with the longest of the outages of writes. `all`: the faults of its run, with itself.
+    /// Returns the record with the longest of the outages of writes. `all`: each fault of the run, this one too.
     pub(super) fn with_outage(
         &self,
         all: &[FaultRecord],
@@ -104,7 +104,7 @@ impl FaultRecord {
         }
     }
 
-    /// Whether no other fault can have caused its write outage. `all`: the faults of its run, with itself.
+    /// Whether no other fault can have caused its write outage. `all`: each fault of the run, this one too.
     #[doc(hidden)]
     pub fn caused_outage_alone(&self, all: &[FaultRecord]) -> bool {
         if let Some(is_shared) = self.is_outage_shared {

@@ -14,7 +14,7 @@ use crate::client::Client;
 use crate::service::{Demand, NextProbe, PROBE_CLIENTS, Prober};
 use crate::workloads::{Generator, Operation};
 
-/// The processes of probes have numbers from here on, between those of the background client and those of audits.
+/// The first process number of probes. The background client has lower numbers, and audits have higher numbers.
 pub const PROBE_PROCESSES: u64 = 920_000_000;
 
 /// Sends the demand for probes to the [`Dispatcher`]. The probes end when it is dropped.

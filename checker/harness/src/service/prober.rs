@@ -94,7 +94,7 @@ pub struct Prober {
     repeatable: Option<Probe>,
     /// The start of each probe that has not ended, by its number.
     pending: BTreeMap<u64, u64>,
-    /// Those of the latest two probes that were served. One alone may have waited for the end of an outage.
+    /// The latencies of the latest two served probes. One alone may have waited for the end of an outage.
     latencies_ns: [u64; 2],
 }
 
@@ -199,7 +199,7 @@ impl Prober {
         self.latencies_ns[0].min(self.latencies_ns[1])
     }
 
-    /// Whether a further probe may start beside those that wait, because none of them is overdue.
+    /// Whether a further probe may start, because few probes are pending and none is overdue.
     fn has_room(&self, view: View<'_>) -> bool {
         self.pending.len() < SIDE_BY_SIDE_MAX
             && self.pending.values().all(|sent_ns| view.now_ns <= sent_ns + view.overdue_ns)
@@ -254,7 +254,7 @@ impl Prober {
         Some(Probe { function, key: key.or(self.key_at_cursor(view)) })
     }
 
-    /// The latest probe, if it has shown nothing because it went to a node that is cut off. A client moves to the next
+    /// The latest probe, if its node is cut off, so that the probe has shown nothing. A client moves to the next
     /// node after each failure, so the same job could otherwise meet that node in each turn.
     fn repetition(&self, view: View<'_>) -> Option<Probe> {
         if self.latest_ns < Some(view.demand.since_ns) {
@@ -266,7 +266,7 @@ impl Prober {
         (evidence_ns(view.service.track(part)) < self.latest_ns).then_some(probe)
     }
 
-    /// Tries the dependent function if it is out or lacks evidence, and if the write before it is likely to succeed.
+    /// Tries a dependent function that is out or lacks evidence, provided that the write of the probe can succeed.
     fn try_dependent(&self, view: View<'_>) -> Option<Probe> {
         let View { service, demand, now_ns, .. } = view;
         let function = self.dependent?;

@@ -16,7 +16,7 @@ pub struct ListedOutage {
     pub function: Function,
     /// The numbers of the keys that were seen to be out, ascending; `None` if no key was served.
     pub keys: Option<Vec<usize>>,
-    /// Its start and its end.
+    /// The start and the end of the outage.
     pub time_ns: Range<u64>,
     /// Whether a success has ended it.
     pub has_ended: bool,
@@ -95,7 +95,7 @@ impl Service {
         attempts.into_iter().filter(|(_, count)| *count >= 2).map(|(key, _)| key).collect()
     }
 
-    /// The long outages of functions, by their starts. Those of single keys are merged where they overlap.
+    /// The long outages of functions, ordered by start. Overlapping outages of single keys are merged.
     pub fn list(&self, now_ns: u64) -> Vec<ListedOutage> {
         let mut outages = self.of_functions(0, now_ns);
         outages.sort_by_key(|outage| outage.time_ns.start);

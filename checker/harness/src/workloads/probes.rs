@@ -6,7 +6,7 @@
 use super::{Draws, Operation, Origin, SeenValues, Workload};
 use crate::load::BACKGROUND_KEYS;
 
-/// The keys of probes start here: after those of the background client, and before those that are deleted.
+/// The first key of probes. The background client uses lower keys, and deletions use higher keys.
 pub(super) const PROBE_KEYS: usize = BACKGROUND_KEYS + 500;
 
 /// Probes take turns among this many locks. At their highest rate, a lease ends long before its lock is tried again.

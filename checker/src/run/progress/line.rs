@@ -1,7 +1,7 @@
 //! Decides one line of a written schedule that waits for writes or states an expectation.
 //!
-//! A line fails only on evidence: an attempt that was not served at its deadline, or a success that it forbids. It
-//! holds only on evidence, too. Without either, it is untested.
+//! A line fails only on evidence: an attempt that was not served at the deadline, or a forbidden success. A line
+//! holds only on evidence, too, and is untested otherwise.
 
 use std::ops::Range;
 
@@ -44,7 +44,7 @@ pub(in crate::run) struct View<'a> {
 pub(super) struct Line {
     number: u32,
     pub condition: Condition,
-    /// When the schedule has reached the line. Its count starts when the faults before it have taken effect.
+    /// When the schedule has reached the line. The count starts later, when the faults have taken effect.
     reached_ns: u64,
     count: CountId,
     /// The leader that must stay, or that must be replaced.
@@ -126,7 +126,7 @@ impl Line {
             && (self.leader.is_none() || now_ns >= service.count(self.count).time_ns.end)
     }
 
-    /// Whether the line has lasted for its duration. It does so even if it has failed earlier.
+    /// Whether the duration of the line has passed. An early failure does not shorten the duration.
     pub fn is_over(&self, service: &Service, now_ns: u64) -> bool {
         let has_started = self.leader.is_some() || self.condition.function().is_some();
         self.condition.duration_ms().is_none()
@@ -180,9 +180,10 @@ impl Line {
     pub fn late_failure(&self, service: &Service, view: &View<'_>) -> Option<Observation> {
         let count = service.count(self.count);
         let limit_ns = self.condition.within_ms()? * NS_PER_MS;
-        let outage = self.too_long(limit_ns, &count, service, view)?;
-        let is_proven = service.is_proven(&outage, view.policy.proof);
-        is_proven.then(|| self.failure(&outage, &count, service, view))
+        let long = self.long_outages(limit_ns, &count, service, view);
+        let outage = longest_sure(&long, service, view)?;
+        let is_proven = service.is_proven(outage, view.policy.proof);
+        is_proven.then(|| self.failure(outage, &count, service, view))
     }
 
     fn poll_within(
@@ -198,7 +199,7 @@ impl Line {
         let is_back = has_all_keys && count.first_ok_ns.is_some();
         let first_ns = count.first_ok_ns.as_ref().map(|first| first.end);
 
-        let too_long = self.too_long(limit_ns, count, service, view);
+        let long = self.long_outages(limit_ns, count, service, view);
         let has_missed =
             count.ok == 0 && now_ns > deadline_ns && was_out_at_deadline(count, service, view);
         // The line waits on, to measure by how much it has failed.
@@ -206,14 +207,11 @@ impl Line {
         let is_stuck = now_ns > deadline_ns.max(self.confirmed_ns) + policy.recovery_ns();
         let outcome = if has_missed && is_measured {
             LineResult::Failed
-        } else if let Some(outage) = too_long
+        } else if let Some(outage) = longest_sure(&long, service, view)
             && is_measured
         {
-            return Some(self.failure(&outage, count, service, view));
-        } else if is_back
-            && count.ok > 0
-            && self.long_outages(limit_ns, count, service, view).is_empty()
-        {
+            return Some(self.failure(outage, count, service, view));
+        } else if is_back && count.ok > 0 && long.is_empty() {
             LineResult::Held
         } else if is_back || is_stuck {
             LineResult::Untested
@@ -239,17 +237,17 @@ impl Line {
         if view.now_ns < count.time_ns.end {
             return None;
         }
-        if let Some(outage) = self.too_long(limit_ns, count, service, view) {
-            return Some(self.failure(&outage, count, service, view));
+        let long = self.long_outages(limit_ns, count, service, view);
+        if let Some(outage) = longest_sure(&long, service, view) {
+            return Some(self.failure(outage, count, service, view));
         }
 
         // A key that has had no turn yet gets one now.
         let is_stuck =
             view.now_ns > self.confirmed_ns.max(count.time_ns.end) + view.policy.recovery_ns();
         // Clients need some time to notice the end of an outage.
-        let has_evidence = count.ok > 0
-            && self.silence_ns_max <= limit_ns * 3 / 2
-            && self.long_outages(limit_ns, count, service, view).is_empty();
+        let has_evidence =
+            count.ok > 0 && self.silence_ns_max <= limit_ns * 3 / 2 && long.is_empty();
         let outcome = match (has_evidence, has_all_keys) {
             (true, true) => LineResult::Held,
             (true, false) if !is_stuck => return None,
@@ -271,18 +269,6 @@ impl Line {
             self.confirmed_ns = view.now_ns;
         }
         self.confirmed == places
-    }
-
-    /// The longest of the long outages that may fail the line.
-    fn too_long(
-        &self,
-        limit_ns: u64,
-        count: &Count,
-        service: &Service,
-        view: &View<'_>,
-    ) -> Option<Outage> {
-        let outages = self.long_outages(limit_ns, count, service, view).into_iter();
-        outages.filter(|outage| is_sure(outage, service, view)).max_by_key(Outage::known_ns)
     }
 
     /// The outages since the schedule has reached the line that are longer than the limit, as far as they count.
@@ -425,6 +411,16 @@ fn was_out_at_deadline(count: &Count, service: &Service, view: &View<'_>) -> boo
     let has_waited = count.first_ok_ns.as_ref().is_some_and(|first| first.start <= deadline_ns)
         && view.policy.probes != Probes::ThroughOnlyClient;
     has_waited || service.outages(deadline_ns, view.now_ns).iter().any(is_near_deadline)
+}
+
+/// The longest of the outages that may fail a line.
+fn longest_sure<'a>(
+    outages: &'a [Outage],
+    service: &Service,
+    view: &View<'_>,
+) -> Option<&'a Outage> {
+    let sure = outages.iter().filter(|outage| is_sure(outage, service, view));
+    sure.max_by_key(|outage| outage.known_ns())
 }
 
 /// Whether an outage may fail a line. The replay of a run without probes has only the evidence of that run.

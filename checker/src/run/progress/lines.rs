@@ -14,7 +14,7 @@ use crate::verdict::observation::{LineResult, Observation};
 pub(in crate::run) struct Lines {
     /// In the order of their lines.
     pub results: Vec<Observation>,
-    /// The line at which the schedule waits, and whether it has its result.
+    /// The line at which the schedule waits, and whether that line is decided.
     pending: Option<(Line, bool)>,
     /// The lines that have held during the present faults, with the positions of their results.
     watched: Vec<(Line, usize)>,

@@ -55,13 +55,13 @@ impl SilenceWatch {
             let access = Access { client: 0, node, is_pinned: true, timeout: READ_TIMEOUT };
             let Ok(mut client) = connector.client(&access) else { return };
             let mut ready = Some(ready);
-            let mut patience = None;
+            let mut silence = None;
             loop {
                 let started = Instant::now();
-                lock(&shared).due = patience.map(|patience| started + patience);
+                lock(&shared).due = silence.map(|silence| started + silence);
                 let is_answered = client.perform(0, &read).is_ok() || client.refusal().is_some();
                 let has_stopped = lock(&shared).add_read(started, is_answered, Instant::now());
-                patience.get_or_insert(SILENCE + 3 * started.elapsed());
+                silence.get_or_insert(SILENCE + 3 * started.elapsed());
                 ready.take();
                 if has_stopped
                     || stopped.recv_timeout(READ_INTERVAL) != Err(RecvTimeoutError::Timeout)

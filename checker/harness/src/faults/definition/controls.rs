@@ -30,9 +30,9 @@ pub enum Command {
 /// What is known about the effect of a command that has succeeded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CommandEffect {
-    /// The command had its effect, or only its exit code can show that.
+    /// The effect was seen, or the exit code is the only evidence for this kind of fault.
     Seen,
-    /// The node was to stop, and has neither answered nor failed to since.
+    /// The node was to stop, and no request to the node has ended since the command.
     Unknown,
     /// The node was to stop, but has answered all the time.
     Absent,

@@ -98,8 +98,9 @@ struct Nemesis<'a> {
     lag_ms: i64,
     /// The time from which the present action has waited.
     since_ms: u64,
-    /// Of the line that is observed, by the clock of the run: when the schedule has reached it, and its whole start.
+    /// When the schedule has reached the observed line, by the clock of the run.
     reached_ms: Option<u64>,
+    /// From that time to the start of the durations of the faults just above the line.
     line_start_ms: Option<Range<u64>>,
     /// While that line awaits turns: the time at which the schedule stands, and its lag before.
     standstill: Option<(u64, i64)>,

@@ -80,7 +80,7 @@ impl Condition {
         }
     }
 
-    /// The time in which its event must come, if it expects one.
+    /// The time limit of an expectation with `within`.
     pub fn within_ms(self) -> Option<u64> {
         match self {
             Condition::WritesWithin { ms }
@@ -90,7 +90,7 @@ impl Condition {
         }
     }
 
-    /// The operations that it is about; `None` if it is about the leader.
+    /// The operations that the condition counts; `None` for a condition on the leader.
     pub fn function(self) -> Option<Function> {
         match self {
             Condition::Writes { .. }
@@ -102,7 +102,7 @@ impl Condition {
         }
     }
 
-    /// Whether it fails if its function is out for too long.
+    /// Whether a long outage fails the condition.
     pub fn expects_service(self) -> bool {
         matches!(
             self,

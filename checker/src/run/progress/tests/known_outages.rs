@@ -57,7 +57,7 @@ struct Load {
 
 struct Client {
     node: u16,
-    /// The end of its operation, with whether that succeeds and its number as a probe.
+    /// The end of the pending operation, whether the operation succeeds, and the number of the probe.
     pending: Option<(u64, bool, u64)>,
     /// The function that follows if the pending write of its probe succeeds.
     dependent: Option<Function>,

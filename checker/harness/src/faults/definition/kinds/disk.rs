@@ -84,7 +84,7 @@ struct FaultyDisk {
     /// Number of the affected calls of nodes that a line has freed.
     #[serde(skip)]
     affected_at_freed: u64,
-    /// Whether it has affected a call of each of its nodes.
+    /// Whether the fault has affected a system call of each target node.
     #[serde(skip)]
     has_reached_all: bool,
 }

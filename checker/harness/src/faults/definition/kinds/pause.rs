@@ -46,7 +46,7 @@ struct Pause {
 }
 
 impl Kind {
-    /// Whether its nodes answer no request while it lasts.
+    /// Whether the target nodes answer no request during a fault of this kind.
     pub fn stops_node(self) -> bool {
         self.restart.is_some() || self == PAUSE
     }
