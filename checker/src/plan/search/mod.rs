@@ -147,6 +147,7 @@ impl<'a> SearchPlanner<'a> {
 
         let random = &mut Rng::with_seed(seed);
         let mut schedule = planner.draw_faults(&mut plan, style, random);
+        planner.vary_faults(&plan, style, &mut schedule, random);
         planner.add_tests_of_claims(&mut plan, style, &mut schedule);
         planner.add_variants(&mut plan, style, &mut schedule, random);
         planner.set_schedule(&mut plan, schedule);

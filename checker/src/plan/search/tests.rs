@@ -9,7 +9,7 @@ use crate::command_line::tests::campaign_of;
 use crate::faults::kinds::disk::{ERROR, FULL};
 use crate::faults::kinds::kill::KILL;
 use crate::faults::kinds::partition::PARTITION;
-use crate::faults::{Aim, Cause, Target, Trigger};
+use crate::faults::{Aim, Cause, Step, Target, Trigger};
 use crate::plan::Failover;
 
 /// The failover of a system that shows all events.
@@ -34,20 +34,41 @@ fn distinct<T: Ord>(seeds: &[Plan], of: impl Fn(&Plan) -> T) -> BTreeSet<T> {
     seeds.iter().map(of).collect()
 }
 
+fn seed_for_claims(options: &str, first: u64) -> Option<u64> {
+    let test = campaign_of("search", options).expect(options).test;
+    let crate::plan::Mode::Search(search) = &test.mode else { panic!("it is a search") };
+    let machine = Machine::default();
+    SearchPlanner::new(&test, search, &machine, test.requested(first)).seed_for_claims(first)
+}
+
 #[test]
 fn each_first_seed_leads_to_a_seed_that_tests_the_claims() {
-    let seed_for_claims = |options: &str, first| {
-        let test = campaign_of("search", options).expect(options).test;
-        let crate::plan::Mode::Search(search) = &test.mode else { panic!("it is a search") };
-        let machine = Machine::default();
-        SearchPlanner::new(&test, search, &machine, test.requested(first)).seed_for_claims(first)
-    };
     assert_eq!(seed_for_claims("--nemesis kill", 1), Some(1));
     assert_eq!(seed_for_claims("--nemesis none", 2), None);
     for first in [0, 2, 1_000, u64::MAX] {
         let seed = seed_for_claims("--nemesis kill", first).expect("it has claims");
         let steps = plans("--nemesis kill", None, seed, 1)[0].schedule.steps.clone();
         assert!(steps.iter().any(|step| step.awaits_progress), "{first}");
+    }
+}
+
+#[test]
+fn no_draw_weakens_the_test_of_a_claim() {
+    let kinds =
+        ["kill,terminate", "pause", "partition", "delay", "disk-slow", "kill,loss,disk-slow"];
+    for options in kinds.map(|kinds| format!("--nemesis {kinds}")) {
+        for first in (0..12).map(|turn| 1_000 * turn) {
+            let seed = seed_for_claims(&options, first).expect("it has claims");
+            let plan = plans(&options, None, seed, 1).remove(0);
+            for claim in plan.claims() {
+                let is_test =
+                    |step: &Step| step.awaits_progress && claim.request.is_met_by(&step.fault);
+                assert!(
+                    plan.schedule.steps.iter().any(is_test),
+                    "{options} --seed {seed}: {claim}"
+                );
+            }
+        }
     }
 }
 

@@ -30,9 +30,11 @@ impl SearchPlanner<'_> {
         }
     }
 
-    pub(super) fn add_variants(
+    /// Turns some kills into orderly stops, and some slow disks into stalls. No system claims to survive a stall, so
+    /// the tests of claims must be added afterwards.
+    pub(super) fn vary_faults(
         &self,
-        plan: &mut Plan,
+        plan: &Plan,
         style: Style,
         schedule: &mut Schedule,
         random: &mut Rng,
@@ -52,20 +54,29 @@ impl SearchPlanner<'_> {
                 stall(plan, step, random);
             }
         }
+    }
 
-        // Chance must not leave them out of a short search.
+    /// Adds a stall and an orderly stop, so that chance cannot leave these out of a short search.
+    pub(super) fn add_variants(
+        &self,
+        plan: &mut Plan,
+        style: Style,
+        schedule: &mut Schedule,
+        random: &mut Rng,
+    ) {
         if self.fixed.time_limit
             || ![Style::Workload(self.base.workload), Style::Spaced].contains(&style)
         {
             return;
         }
+        let kinds = self.allowed(plan, &self.base.nemesis);
         if kinds.contains(&SLOW) {
             let mut step =
                 step_at(plan, SLOW, if random.bool() { Target::All } else { Target::One });
             step.heal_ms = stall(plan, &mut step, random);
             append(plan, schedule, step);
         }
-        if may_stop {
+        if kinds.iter().any(|kind| kind.is_orderly_stop()) {
             // The other replicas would hide what the stop of one node loses.
             let target = if kinds.contains(&RESTART_ALL) { Target::All } else { Target::One };
             append(plan, schedule, step_at(plan, TERMINATE, target));
