@@ -115,6 +115,10 @@ impl Plan {
     /// The functions that probes try beside writes.
     pub(crate) fn probed_functions(&self) -> Vec<Function> {
         let reads = self.has_plain_read().then_some(Function::Reads);
+        // An eventual register may correctly refuse a `cas` that expects the latest write, for any time.
+        if self.has_eventual_registers() {
+            return Vec::from_iter(reads);
+        }
         self.functions().into_iter().filter_map(Function::dependent).chain(reads).collect()
     }
 

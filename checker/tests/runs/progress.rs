@@ -3,6 +3,7 @@
 
 use serde_json::json;
 
+use super::descriptions::Project;
 use super::shell::Shell;
 use super::{read_json, shared};
 
@@ -58,6 +59,26 @@ fn search_tests_the_claims_from_any_first_seed() {
     shell.expect(&format!("{search} --seed 2"), 0, &["adding seed ", "2 seeds: 2 valid"]);
     shell.expect(&format!("{search} --seed 2 --resume"), 0, &["resuming after 2 finished seeds"]);
     shell.expect("checker summary --complete", 0, &["2 seeds: 2 valid"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn correct_refusals_of_cas_are_no_outage() {
+    let (Some(_), Some(project)) = (super::search::store(), Project::new()) else { return };
+    project.write("store.py", include_str!("descriptions/central_store.py"));
+    project.write("schedule.txt", "pause n2 for 12s");
+    for (habit, promise) in [("cas-at-n3", "linearizable"), ("late", "eventual")] {
+        project.describe(&[
+            &format!("run = 'exec PYTHON -S {{{{here | quote}}}}/store.py node {habit}'"),
+            &format!("client = ['PYTHON', '-S', 'store.py', 'client', '{habit}']"),
+            &format!("promises.register = '{promise}'"),
+            "operations = ['read', 'write', 'cas']\nfailover = 0.5\nunfair = 'kill'",
+        ]);
+        let load = "--seed 1 --rate 4 --keys 2 --concurrency 10";
+        let (code, said) =
+            project.checker(&format!("run db.toml --schedule schedule.txt --deterministic {load}"));
+        assert_eq!(code, 0, "{habit}: {said}");
+    }
 }
 
 #[test]

@@ -70,7 +70,7 @@ impl Client for Roaming {
         let completion = connection.perform(process, operation);
         let has_failed = matches!(completion, Completion::NotExecuted(_)) && !self.is_pinned;
         self.refusals = if has_failed { self.refusals + 1 } else { 0 };
-        if has_failed && (!operation.function.may_be_refused || self.refusals == REFUSALS_MAX) {
+        if has_failed && (!operation.may_be_refused() || self.refusals == REFUSALS_MAX) {
             self.leave();
         }
         completion

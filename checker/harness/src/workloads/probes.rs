@@ -33,6 +33,14 @@ impl ProbedKeys {
         ProbedKeys { at: |place, places, seen| seen.round() * places + place, ..ProbedKeys::FIXED };
 }
 
+impl Operation {
+    /// Whether the state of the key may explain a refusal. On the keys of probes, it never does.
+    pub(crate) fn may_be_refused(&self) -> bool {
+        let is_of_probe = (PROBE_KEYS..PROBE_KEYS + PROBE_LOCKS).contains(&self.key);
+        self.function.may_be_refused && !is_of_probe
+    }
+}
+
 impl Workload {
     /// Creates a read that changes nothing, if the workload has one. The final read of a queue would empty it.
     pub fn plain_read(&self) -> Option<fn(usize) -> Operation> {
