@@ -83,6 +83,15 @@ fn correct_refusals_of_cas_are_no_outage() {
 
 #[test]
 #[ignore = "slow"]
+fn probes_do_not_stall_a_store_that_syncs_each_write_by_itself() {
+    let Some(shell) = shell() else { return };
+    shared::example("raft-store");
+    let options = "$SCRIPTS/calibration/raft.toml --deterministic --rate 10 --keys 20 --seed 3";
+    shell.run("disk-slow all/wait 12s", options, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn phases_and_overlaps_are_reported_as_they_happened() {
     let Some(shell) = shell() else { return };
     let lines = "partition constrained for 3s/loss n1 for 4s/loss n2 for 4s/loss n3 for 4s";

@@ -27,7 +27,7 @@ pub struct Dispatcher {
     prober: Prober,
     generator: Generator,
     demand: Option<Demand>,
-    /// The clients that can take a probe. The lowest is preferred, so that it stays at a node which serves.
+    /// The clients that can take a probe.
     free: BTreeSet<usize>,
     /// The nodes that are down or paused.
     stopped: Vec<u16>,
@@ -196,14 +196,16 @@ impl Dispatcher {
     /// Returns the probe that is due, or else the time for the next decision, if no message must come first.
     fn decide(&mut self, shared: &Shared<'_>) -> Result<Job, Option<Instant>> {
         let Shared { recorder, seen_values, .. } = *shared;
-        let (Some(demand), Some(&client)) = (self.demand, self.free.first()) else {
+        let Some(demand) = self.demand else { return Err(None) };
+        if self.free.is_empty() {
             return Err(None);
-        };
+        }
         let key_at = |place| self.generator.key_in_use(place, seen_values);
         match recorder
             .with_service(|service, now_ns| self.prober.next(service, &demand, &key_at, now_ns))
         {
             NextProbe::Send(probe) => {
+                let client = probe.choose_client(self.free.iter().copied()).expect("one is free");
                 self.free.remove(&client);
                 let operations = self.generator.probe(probe, client, seen_values);
                 let latency = Duration::from_nanos(demand.latency_ns);

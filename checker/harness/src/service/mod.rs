@@ -24,6 +24,7 @@ pub(crate) mod table;
 #[cfg(test)]
 mod tests;
 mod track;
+mod window;
 
 pub use claims::{ClaimedOutage, Proof};
 pub use count::{Count, CountId};

@@ -5,12 +5,12 @@
 //! work, the workload's [dependent](Function::dependent) function is tried, too.
 //!
 //! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
-//! once, and the return of the service shows within that time. A system that answers slowly but steadily gets several
-//! probes side by side.
+//! once, and the return of the service shows within that time. In a slow system, the [`Window`] sets the pace.
 
 use std::collections::BTreeMap;
 
 use super::track::Track;
+use super::window::Window;
 use super::{Function, OUTAGE_NS_MIN, Part, STALL_NS_MIN, Service};
 
 /// The number of the reserved clients.
@@ -20,9 +20,6 @@ pub const PROBE_CLIENTS: usize = 6;
 pub const PROBES_PER_SECOND_MAX: u64 = 100;
 
 const PAUSE_NS_MIN: u64 = 1_000_000_000 / PROBES_PER_SECOND_MAX;
-
-/// How many probes may wait side by side for replies that are not overdue. The other clients stay free for an outage.
-const SIDE_BY_SIDE_MAX: usize = PROBE_CLIENTS - 2;
 
 /// The pause after a failure is this share of the age of the outage, within these bounds.
 const RETRIES_PER_AGE: u64 = 30;
@@ -62,6 +59,14 @@ pub struct Probe {
     pub key: Option<usize>,
 }
 
+impl Probe {
+    /// Prefers the same client each time, because that client stays at a node which serves. Another node may serve
+    /// the dependent function, so its probes prefer another client.
+    pub fn choose_client(self, free: impl Iterator<Item = usize>) -> Option<usize> {
+        if self.function.is_dependent() { free.max() } else { free.min() }
+    }
+}
+
 /// The decision of [`Prober::next`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NextProbe {
@@ -92,15 +97,16 @@ pub struct Prober {
     latest_end: Option<ProbeEnd>,
     /// The latest probe, unless it was a repetition.
     repeatable: Option<Probe>,
-    /// The start of each probe that has not ended, by its number.
-    pending: BTreeMap<u64, u64>,
-    /// The latencies of the latest two served probes. One alone may have waited for the end of an outage.
-    latencies_ns: [u64; 2],
+    /// The start and the function of each probe that has not ended, by its number.
+    pending: BTreeMap<u64, (u64, Function)>,
+    window: Window,
+    /// The change of the faults since which the window is measured.
+    window_since_ns: u64,
 }
 
 #[derive(Clone, Copy)]
 enum ProbeEnd {
-    Served,
+    ServedAt(u64),
     FailedAt(u64),
 }
 
@@ -133,7 +139,8 @@ impl Prober {
             latest_end: None,
             repeatable: None,
             pending: BTreeMap::new(),
-            latencies_ns: [0; 2],
+            window: Window::default(),
+            window_since_ns: 0,
         }
     }
 
@@ -145,7 +152,13 @@ impl Prober {
         key_at: &dyn Fn(usize) -> usize,
         now_ns: u64,
     ) -> NextProbe {
-        let view = View { service, demand, key_at, overdue_ns: self.latency_ns() * 3 / 2, now_ns };
+        let changed_ns = service.periods.last().expect("there is one").from_ns;
+        if self.window_since_ns != changed_ns {
+            self.window_since_ns = changed_ns;
+            self.window = Window::default();
+        }
+        let overdue_ns = self.window.latency_ns() * 3 / 2;
+        let view = View { service, demand, key_at, overdue_ns, now_ns };
         let is_out = |function| view.oldest_outage(function).is_some();
         // An attempt that is pending may yet turn out to wait.
         let is_settled = now_ns >= demand.since_ns + STALL_NS_MIN;
@@ -170,7 +183,7 @@ impl Prober {
             self.dependent_ns = now_ns;
         }
         self.count += 1;
-        self.pending.insert(self.count, now_ns);
+        self.pending.insert(self.count, (now_ns, probe.function));
         self.latest_ns = Some(now_ns);
         self.latest_end = None;
         self.repeatable = repetition.is_none().then_some(probe);
@@ -184,25 +197,26 @@ impl Prober {
 
     /// Notes the end of the probe with this number.
     pub fn finish(&mut self, number: u64, is_served: bool, now_ns: u64) {
-        if let Some(sent_ns) = self.pending.remove(&number)
+        if let Some((sent_ns, function)) = self.pending.remove(&number)
             && is_served
+            && sent_ns >= self.window_since_ns
+            && !function.is_dependent()
         {
-            self.latencies_ns = [self.latencies_ns[1], now_ns.saturating_sub(sent_ns)];
+            self.window.record(function, now_ns.saturating_sub(sent_ns));
         }
         if number == self.count {
-            self.latest_end =
-                Some(if is_served { ProbeEnd::Served } else { ProbeEnd::FailedAt(now_ns) });
+            self.latest_end = Some(if is_served {
+                ProbeEnd::ServedAt(now_ns)
+            } else {
+                ProbeEnd::FailedAt(now_ns)
+            });
         }
-    }
-
-    fn latency_ns(&self) -> u64 {
-        self.latencies_ns[0].min(self.latencies_ns[1])
     }
 
     /// Whether a further probe may start, because few probes are pending and none is overdue.
     fn has_room(&self, view: View<'_>) -> bool {
-        self.pending.len() < SIDE_BY_SIDE_MAX
-            && self.pending.values().all(|sent_ns| view.now_ns <= sent_ns + view.overdue_ns)
+        self.pending.len() < self.window.size()
+            && self.pending.values().all(|(sent_ns, _)| view.now_ns <= sent_ns + view.overdue_ns)
     }
 
     /// The earliest time for the next probe.
@@ -212,10 +226,18 @@ impl Prober {
         let due_ns = match self.latest_end {
             _ if latest_ns < since_ns => since_ns,
             None if self.has_room(view) => {
-                latest_ns + self.stagger_ns(view).min(self.latency_ns() / SIDE_BY_SIDE_MAX as u64)
+                let spacing_ns = self.window.latency_ns() / self.window.size() as u64;
+                latest_ns + self.stagger_ns(view).min(spacing_ns)
             }
             None => latest_ns + self.stagger_ns(view),
-            Some(ProbeEnd::Served) => latest_ns,
+            Some(ProbeEnd::ServedAt(served_ns)) => {
+                // A fast read makes no room for another slow write.
+                let newest = self.pending.values().nth_back(self.window.size() - 1);
+                let room_ns = newest.map_or(0, |(sent_ns, _)| sent_ns + self.stagger_ns(view));
+                // A pause would lengthen the measured outage of a key.
+                let pause_ns = if view.has_key_out() { 0 } else { self.window.pause_ns() };
+                room_ns.max(served_ns + pause_ns.min(self.stagger_ns(view)))
+            }
             Some(ProbeEnd::FailedAt(failed_ns)) => {
                 let starts = Function::BASIC.map(|function| view.oldest_outage(function));
                 let start_ns = starts.into_iter().flatten().map(|(start_ns, _)| start_ns).min();
@@ -232,16 +254,22 @@ impl Prober {
     /// The time after a probe without a reply at which the next one starts.
     fn stagger_ns(&self, view: View<'_>) -> u64 {
         let usual_ns = self.timeout_ns / (PROBE_CLIENTS as u64 - 1);
-        let Some(short_ns) = view.demand.stagger_ns_max else { return usual_ns };
+        // In a slow system, a probe without a reply is more likely to wait in a queue than to be lost.
+        let slow_ns = if self.window.is_congested() {
+            self.timeout_ns
+        } else {
+            (2 * self.window.latency_ns()).clamp(usual_ns, self.timeout_ns)
+        };
+        let Some(short_ns) = view.demand.stagger_ns_max else { return slow_ns };
 
         // At the short interval, all clients soon wait. That pays only until the expectation is decided.
         let function = view.demand.function.unwrap_or_default();
         let start_ns = view.oldest_outage(function).map_or(view.now_ns, |(start_ns, _)| start_ns);
         let age_ns = view.now_ns.saturating_sub(start_ns.max(view.demand.since_ns));
         if age_ns <= short_ns * (PROBE_CLIENTS as u64 - 1) {
-            short_ns.min(usual_ns)
+            short_ns.min(slow_ns)
         } else {
-            usual_ns
+            slow_ns
         }
     }
 
@@ -416,6 +444,12 @@ impl View<'_> {
         };
         let keys = service.unserved.range(Part::Key(function, 0)..=Part::Key(function, usize::MAX));
         keys.filter_map(start_of).min().or_else(|| start_of(&Part::AllKeys(function)))
+    }
+
+    fn has_key_out(&self) -> bool {
+        let mut outages =
+            Function::BASIC.into_iter().filter_map(|function| self.oldest_outage(function));
+        outages.any(|(_, part)| part.key().is_some())
     }
 
     /// A key that stays out for the other function, and that this function has not tried since.

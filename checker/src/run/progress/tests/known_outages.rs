@@ -38,6 +38,10 @@ struct System {
     at_lost_node: Trouble,
     /// Of each operation that succeeds during the fault.
     latency_ms: u64,
+    /// Whether only the last node serves the `cas` of a probe.
+    has_cas_at_one_node: bool,
+    /// Whether the system executes one operation at a time during the fault, even after the timeout of the client.
+    is_serial: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -97,6 +101,8 @@ impl System {
             in_outage: troubles[random.usize(..3)],
             at_lost_node: troubles[random.usize(..2)],
             latency_ms: [TICK_MS, TICK_MS, 100, 200][random.usize(..4)],
+            has_cas_at_one_node: random.u8(..4) == 0,
+            is_serial: false,
         }
     }
 
@@ -120,8 +126,11 @@ impl System {
         let is_out = self.outage_ms.contains(&now_ms)
             && self.affects(function)
             && key.map_or(self.keys_out.len() == self.keys, |key| self.keys_out.contains(&key));
+        let is_probe_of_cas = function == Function::Cas && key.is_none();
         let trouble = if node == 1 && FAULT_MS.contains(&now_ms) {
             self.at_lost_node
+        } else if self.has_cas_at_one_node && is_probe_of_cas && node != NODES {
+            Trouble::Refuses
         } else if is_out {
             self.in_outage
         } else {
@@ -156,6 +165,7 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
     let mut lines = Lines::default();
     let mut faults = ActiveFaults::default();
     let mut wanted = None;
+    let mut busy_until_ms = 0;
     let new_client =
         |number| Client { node: number as u16 % NODES + 1, pending: None, dependent: None };
     let mut clients = Vec::from_iter((0..load.clients).chain(0..PROBE_CLIENTS).map(new_client));
@@ -229,11 +239,13 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
         let is_free = |number: &usize| {
             clients[*number].pending.is_none() && calls.iter().all(|call| call.0 != *number)
         };
+        let free = Vec::from_iter((load.clients..clients.len()).filter(is_free));
         if policy.probes != Probes::None
             && let Some(wanted) = &wanted
-            && let Some(free) = (load.clients..clients.len()).find(is_free)
+            && !free.is_empty()
             && let NextProbe::Send(probe) = prober.next(&service, wanted, &|place| place, now_ns)
         {
+            let free = probe.choose_client(free.into_iter()).unwrap();
             clients[free].dependent = probe.function.is_dependent().then_some(probe.function);
             calls.push((free, probe.function.basic(), probe.key, prober.latest()));
         }
@@ -252,8 +264,13 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
                     },
                 ),
             );
-            let (end_ms, is_served) =
+            let (mut end_ms, mut is_served) =
                 system.reply(function, key, clients[number].node, now_ms, load.timeout_ms);
+            if system.is_serial && is_served && FAULT_MS.contains(&now_ms) {
+                busy_until_ms = busy_until_ms.max(now_ms) + system.latency_ms;
+                end_ms = busy_until_ms.min(now_ms + load.timeout_ms);
+                is_served = end_ms == busy_until_ms;
+            }
             clients[number].pending = Some((end_ms, is_served, probe));
         }
     }
@@ -378,6 +395,34 @@ fn slow_system_without_an_outage_is_not_accused() {
         let is_accused = measured.breaks_rule || measured.expectation == LineResult::Failed;
         assert!(!is_accused, "{system:?}\n{load:?}\n{:?}", measured.outages);
     }
+}
+
+#[test]
+fn probes_do_not_overload_a_system_that_copes_with_its_load() {
+    let random = &mut seeded();
+    let mut policy = super::policy();
+    policy.load.written_lines = Some(vec![1]);
+    let mut accused = Vec::new();
+    for _ in 0..system_count() {
+        let timeout_ms = random.u64(1_000..=2_000);
+        let system = System {
+            outage_ms: 0..0,
+            latency_ms: random.u64(20..=timeout_ms / 5),
+            has_cas_at_one_node: false,
+            is_serial: true,
+            ..System::draw(random)
+        };
+        // The load takes up to half of the capacity.
+        let rate = random.u64(0..=500 / system.latency_ms);
+        let load = Load { rate, timeout_ms, ..Load::draw(random) };
+        policy.probed_places = system.keys;
+        let measured = simulate(&system, load, &policy, random);
+        if measured.breaks_rule || measured.has_doubt || measured.expectation != LineResult::Held {
+            let Measured { breaks_rule, has_doubt, expectation, .. } = measured;
+            accused.push(format!("{system:?} {load:?}: {breaks_rule}, {has_doubt}, {expectation}"));
+        }
+    }
+    assert!(accused.is_empty(), "{} systems:\n{}", accused.len(), accused.join("\n"));
 }
 
 #[test]
