@@ -65,6 +65,14 @@ fn two_failures_of_a_key_with_a_long_time_between_them_show_no_outage() {
 }
 
 #[test]
+fn slow_success_does_not_prove_that_its_key_was_out_before_its_turn() {
+    let service = service_of("100-1100 probe read k1 fail; 2700-2900 probe read k1 ok");
+    let outages = service.outages(0, 9_000 * MS);
+    let outage = outages.iter().find(|outage| outage.part.key() == Some(1)).unwrap();
+    assert_eq!((in_ms(&outage.time_ns), outage.known_ns() / MS), (100..2_900, 1_200));
+}
+
+#[test]
 fn outage_counts_for_a_claim_only_while_the_same_nodes_are_lost() {
     for (faults, expected) in [
         ("1000 lost 1", vec![(1_000..9_001, 7_800)]),

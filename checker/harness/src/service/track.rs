@@ -48,7 +48,9 @@ impl Track {
             let own = process.and_then(|process| self.pending.get(&process));
             if let Some(own) = own.filter(|own| own.has_waited(now_ns)) {
                 outage.latency_ns = now_ns - own.invoked_ns;
-                outage.unserved_ns = now_ns;
+                // A key may have returned while it waited for its turn, and a slow system lets each operation wait.
+                let untried_ns = if part.key().is_some() { self.untried_ns() } else { 0 };
+                outage.unserved_ns = now_ns - untried_ns;
             }
             self.returned_ns = now_ns;
         }
@@ -113,6 +115,13 @@ impl Track {
     /// The end of the latest failure, unless an attempt is pending.
     pub fn idle_since_ns(&self) -> Option<u64> {
         if self.pending.is_empty() { Some(self.failed.as_ref()?.failed_ns) } else { None }
+    }
+
+    /// The time between the latest failure and the first pending attempt.
+    fn untried_ns(&self) -> u64 {
+        let Some(failed) = &self.failed else { return 0 };
+        let first_ns = self.pending.values().map(|attempt| attempt.invoked_ns).min();
+        first_ns.unwrap_or(0).saturating_sub(failed.failed_ns)
     }
 
     /// Whether the latest attempt is pending.
