@@ -3,14 +3,17 @@
 # cargo would replace its programs.
 
 # Cargo uses a copy only if its version, features and profile fit. The crates of the project are left out, because
-# cargo compares their sources only by time.
+# cargo compares their sources only by time. The copy holds cargo's lock, because a build removes temporary files.
 copy_built_dependencies() { # copy_built_dependencies FROM TO: directories of a profile, such as target/debug
     [[ -d $1/deps && ! -d $2 ]] || return 0
     mkdir -p "$2"
-    (cd "$1" && find deps build .fingerprint -type f \
-        ! -regex '[^/]*/\(lib\)?\(quorate[_-][a-z]*\|node\|checker\|models\)-.*' \
-        \( -name '*.rlib' -o -name '*.rmeta' -o -name '*.so' -o ! -path 'deps/*' \) -print0) |
-        tar --format=posix -C "$1" -c --null -T - | tar -C "$2" -x
+    {
+        flock 9
+        (cd "$1" && find deps build .fingerprint -type f \
+            ! -regex '[^/]*/\(lib\)?\(quorate[_-][a-z]*\|node\|checker\|models\)-.*' \
+            \( -name '*.rlib' -o -name '*.rmeta' -o -name '*.so' -o ! -path 'deps/*' \) -print0) |
+            tar --format=posix -C "$1" -c --null -T - | tar -C "$2" -x
+    } 9>>"$1/.cargo-lock"
 }
 
 # With these two files as `--config`, the profile slow fits the dependencies in target/slow, but does not optimise the
