@@ -70,6 +70,7 @@ step() { # step TEXT COMMAND...: runs the command, and prints its real and proce
     else
         echo "$text" >>"$logs/failed"
         printf '\n== FAILED: %s\n%s\n\n' "$text" "$(failures_first "$log")"
+        printf '\n== The end of the output of: %s\n%s\n' "$text" "$(tail -n 20 "$log" | cut -c -400)" >>"$logs/endings"
     fi
 }
 
@@ -93,6 +94,8 @@ finish() {
     [ -z "${ALLOWED_SKIPS-}" ] || fail_unexpected_skips
     [ ! -s "$logs/skipped" ] || printf '\n%s\n' "$(sort -u "$logs/skipped")"
     if [ -e "$logs/failed" ]; then
+        # A long log may be cut to its end.
+        [ ! -e "$logs/endings" ] || cat "$logs/endings"
         sed "s/^/${0##*/}: not proved: /" "$logs/failed" >&2
         exit 1
     fi
