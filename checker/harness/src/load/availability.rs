@@ -87,7 +87,8 @@ pub(super) struct Reply<'a> {
     pub is_write: bool,
     /// Whether it takes a lock, which may stay taken for long.
     pub is_lock: bool,
-    pub is_probe: bool,
+    /// See [`Operation::may_be_refused`](crate::workloads::Operation::may_be_refused).
+    pub may_be_refused: bool,
     pub node: Option<NodeId>,
     pub completion: &'a Completion,
     pub refusal: Option<Refusal>,
@@ -150,10 +151,11 @@ impl Tracker {
             self.count_served(time_ns.start, reply);
             return if reply.completion.is_ok() { Evidence::Served } else { Evidence::Answered };
         };
-        // The state of a shared key may explain a refusal, as with a lock that is taken. No probe shares a key.
+        // The state of a shared key may explain a refusal, as with a lock that is taken.
         if is_answered && reply.function.may_be_refused {
             self.refusals += u64::from(!reply.is_lock);
-            let is_unexplained = reply.is_probe || (!reply.is_lock && self.refusals > REFUSALS_MAX);
+            let is_unexplained =
+                !reply.may_be_refused || (!reply.is_lock && self.refusals > REFUSALS_MAX);
             return if is_unexplained { Evidence::Failed(error) } else { Evidence::Unclear };
         }
         self.count_unserved(time_ns.start, reply);
@@ -270,7 +272,7 @@ mod tests {
             function,
             is_write: true,
             is_lock: false,
-            is_probe: false,
+            may_be_refused: function.may_be_refused,
             node,
             completion,
             refusal: None,

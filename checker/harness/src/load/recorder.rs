@@ -388,7 +388,7 @@ impl Recorder {
             function: operation.function,
             is_write,
             is_lock: (operation.workload.hooks.follow_up)(operation).is_some(),
-            is_probe: sender == Some(Sender::Probe),
+            may_be_refused: operation.may_be_refused(),
             node,
             completion,
             refusal,

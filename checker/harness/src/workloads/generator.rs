@@ -221,7 +221,7 @@ impl Generator {
     ) -> Vec<Operation> {
         let workload = self.workload;
         let own_key = PROBE_KEYS + client;
-        match (probe.function, probe.key) {
+        let operations = match (probe.function, probe.key) {
             (Function::Reads, key) => {
                 let read = workload.plain_read().expect("only plain reads are probed");
                 vec![read(key.unwrap_or(0))]
@@ -241,7 +241,8 @@ impl Generator {
             (Function::Dequeues, _) => {
                 vec![self.plain_write(own_key, seen_values), workload.call("dequeue", own_key, ())]
             }
-        }
+        };
+        operations.into_iter().map(|operation| Operation { is_probe: true, ..operation }).collect()
     }
 
     fn plain_write(&mut self, key: usize, seen_values: &SeenValues) -> Operation {

@@ -196,6 +196,7 @@ impl Workload {
             key,
             argument: argument.into(),
             memo: 0,
+            is_probe: false,
             key_prefix: String::new(),
         }
     }

@@ -22,6 +22,7 @@ pub struct Operation {
     pub argument: Json,
     /// A number that only the hooks of its workload read. It is not recorded.
     pub(super) memo: u64,
+    pub(super) is_probe: bool,
     /// The start of the names of its keys; empty unless the store has other users.
     pub(super) key_prefix: String,
 }

@@ -34,10 +34,9 @@ impl ProbedKeys {
 }
 
 impl Operation {
-    /// Whether the state of the key may explain a refusal. On the keys of probes, it never does.
+    /// Whether the state of the key may explain a refusal. A probe fits the state of its key.
     pub(crate) fn may_be_refused(&self) -> bool {
-        let is_of_probe = (PROBE_KEYS..PROBE_KEYS + PROBE_LOCKS).contains(&self.key);
-        self.function.may_be_refused && !is_of_probe
+        self.function.may_be_refused && !self.is_probe
     }
 }
 
