@@ -85,12 +85,9 @@ impl Service {
     /// because their clients may have used a node that is cut off.
     fn proven_from_ns(&self, outage: &Outage, periods: Range<usize>, proof: Proof) -> Option<u64> {
         let failures_min = FAILURES_MIN.max(proof.tries * self.writers.len() as u64);
-        let failures = outage.failures_in(periods);
-        // Only one node may serve a dependent function, and several clients may have to find that node.
-        let is_dependent = outage.part.function().is_some_and(Function::is_dependent);
-        if failures >= failures_min {
+        if outage.failures_in(periods) >= failures_min {
             Some(outage.time_ns.start)
-        } else if proof.has_reserved_clients && (!is_dependent || failures >= 2 * proof.tries) {
+        } else if proof.has_reserved_clients {
             outage.probed_ns
         } else {
             None

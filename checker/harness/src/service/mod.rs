@@ -119,6 +119,8 @@ pub struct Service {
     first_served_ns: BTreeMap<Function, u64>,
     /// The key of the latest success of each function.
     served_keys: BTreeMap<Function, usize>,
+    /// The invocation of the latest probe at a lost node.
+    lost_probe_ns: Option<u64>,
     /// If no probe tries a part for this long, the next failure starts another outage.
     unwatched_ns_max: u64,
     ended_ns: u64,
@@ -146,6 +148,7 @@ impl Default for Service {
             writers: BTreeSet::new(),
             first_served_ns: BTreeMap::new(),
             served_keys: BTreeMap::new(),
+            lost_probe_ns: None,
             unwatched_ns_max: UNWATCHED_NS_MIN,
             ended_ns: u64::MAX,
         }
@@ -212,26 +215,26 @@ impl Service {
             self.writers.insert(client);
         }
 
-        for part in self.parts_at_stake(&attempt) {
-            self.close_if_unwatched(part, now_ns);
-            let is_probe = attempt.sender == Sender::Probe;
-            self.tracks.entry(part).or_default().invoke(process, now_ns, is_probe);
-            self.unserved.insert(part);
+        let is_probe = attempt.sender == Sender::Probe;
+        let lost_nodes = self.periods.last().and_then(|period| period.lost_nodes.as_ref());
+        // A node that is cut off may be the only one that serves, but it need not.
+        if is_probe && lost_nodes.zip(attempt.node).is_some_and(|(lost, node)| lost.contains(&node))
+        {
+            self.lost_probe_ns = Some(now_ns);
+        } else {
+            for part in self.parts_at_stake(&attempt) {
+                self.close_if_unwatched(part, now_ns);
+                self.tracks.entry(part).or_default().invoke(process, now_ns, is_probe);
+                self.unserved.insert(part);
+            }
         }
         self.pending.insert(process, (now_ns, attempt));
     }
 
     /// The parts that have an outage if this attempt is not served.
     fn parts_at_stake(&self, attempt: &Attempt) -> Vec<Part> {
-        let Attempt { function, ref keys, sender, node } = *attempt;
+        let Attempt { function, ref keys, sender, .. } = *attempt;
         let mut parts = Vec::new();
-        // A node that is cut off may be the only one that serves, but it need not.
-        let lost_nodes = self.periods.last().and_then(|period| period.lost_nodes.as_ref());
-        if sender == Sender::Probe
-            && lost_nodes.zip(node).is_some_and(|(lost, node)| lost.contains(&node))
-        {
-            return parts;
-        }
         if sender == Sender::Probe && function.is_dependent() {
             return vec![Part::AllKeys(function)];
         }
@@ -245,10 +248,10 @@ impl Service {
         }
 
         // A key that stays out while other keys are served shows nothing about those.
-        let served_ns = self.track(Part::AllKeys(function)).and_then(|track| track.served_ns);
+        let confirmed_ns = self.track(Part::AllKeys(function)).and_then(|track| track.confirmed_ns);
         let stays_out = |key: &usize| {
             let start_ns = self.track(Part::Key(function, *key)).and_then(Track::start_ns);
-            start_ns.is_some() && start_ns < served_ns
+            start_ns.is_some() && start_ns < confirmed_ns
         };
         if !keys.iter().any(stays_out) {
             parts.push(Part::AllKeys(function));
@@ -273,6 +276,15 @@ impl Service {
                 Evidence::Served => self.serve(part, Some(process), invoked_ns..now_ns, node),
                 Evidence::Failed(error) => self.fail(part, process, Some(error), now_ns),
                 Evidence::Answered | Evidence::Unclear => self.fail(part, process, None, now_ns),
+            }
+        }
+        // The probe of a dependent function starts with a write of its own key.
+        let is_of_dependent = attempt.sender == Sender::Probe
+            && attempt.function != Function::Reads
+            && attempt.keys.is_empty();
+        if is_of_dependent && evidence != Evidence::Served {
+            for part in Function::DEPENDENT.map(Part::AllKeys) {
+                self.tracks.entry(part).and_modify(|track| track.add_tried_node(node));
             }
         }
 

@@ -1,5 +1,6 @@
 //! An outage, and the parts of a system that can have one.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
@@ -42,6 +43,7 @@ pub struct Outage {
     pub time_ns: Range<u64>,
     /// The latest moment at which the part was still out: the invocation of an attempt that was not served, or the end
     /// of a wait for a success. A timeout shows no more, because a request may be lost and the part return just after.
+    /// An attempt that has not failed moves this moment by no more than the length of its wait.
     pub unserved_ns: u64,
     /// The latest success before the outage; 0 if there was none.
     pub served_before_ns: u64,
@@ -59,6 +61,8 @@ pub struct Outage {
     pub(super) waited_ns: u64,
     /// The number of failures in each period of the faults that has any, by the period's position.
     pub(super) failures: Vec<(usize, u64)>,
+    /// For a dependent function: the nodes that have not served a probe. `None`: the client has chosen the node.
+    pub(super) tried_nodes: BTreeSet<Option<u16>>,
 }
 
 /// The end of an [`Outage`].
@@ -76,9 +80,11 @@ impl Function {
     /// The functions that are probed on each key, in that order.
     pub const BASIC: [Function; 2] = [Function::Reads, Function::Writes];
 
+    pub(super) const DEPENDENT: [Function; 2] = [Function::Cas, Function::Dequeues];
+
     /// The *dependent* function with this name in a workload. Its result depends on an earlier write.
     pub fn dependent(name: &str) -> Option<Function> {
-        [Function::Cas, Function::Dequeues].into_iter().find(|function| function.noun() == name)
+        Function::DEPENDENT.into_iter().find(|function| function.noun() == name)
     }
 
     /// The basic function that includes this one.
@@ -150,6 +156,7 @@ impl Outage {
             latency_ns: 0,
             waited_ns: 0,
             failures: Vec::new(),
+            tried_nodes: BTreeSet::new(),
         }
     }
 
@@ -176,7 +183,6 @@ impl Outage {
     /// Adds an attempt that was invoked at this time, and was not served at once.
     pub(super) fn add_attempt(&mut self, invoked_ns: u64, is_probe: bool) {
         self.time_ns.start = self.time_ns.start.min(invoked_ns);
-        self.unserved_ns = self.unserved_ns.max(invoked_ns);
         if is_probe {
             self.probed_ns = Some(self.probed_ns.unwrap_or(invoked_ns).min(invoked_ns));
         }

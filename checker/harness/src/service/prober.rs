@@ -1,8 +1,8 @@
 //! Chooses the probes: attempts on the keys and functions for which the load leaves no recent evidence.
 //!
-//! The probes take turns among three jobs: the oldest outage of writes, that of reads, and a sweep over all keys. One
-//! key that stays out is enough to measure an outage, so the number of keys does not matter for that. While writes
-//! work, the workload's [dependent](Function::dependent) function is tried, too.
+//! The probes take turns among four jobs: the oldest outage of writes, that of reads, a sweep over all keys, and the
+//! workload's [dependent](Function::dependent) function. One key that stays out is enough to measure an outage, so the
+//! number of keys does not matter for that.
 //!
 //! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
 //! once, and the return of the service shows within that time. In a slow system, the [`Window`] sets the pace.
@@ -95,9 +95,8 @@ pub struct Prober {
     count: u64,
     latest_ns: Option<u64>,
     latest_end: Option<ProbeEnd>,
-    /// The latest probe, unless it was a repetition.
-    repeatable: Option<Probe>,
-    /// The start and the function of each probe that has not ended, by its number.
+    latest_probe: Option<Probe>,
+    /// The start and the function of each probe that has not ended, by its number. Leaves out those at lost nodes.
     pending: BTreeMap<u64, (u64, Function)>,
     window: Window,
     /// The change of the faults since which the window is measured.
@@ -137,7 +136,7 @@ impl Prober {
             count: 0,
             latest_ns: None,
             latest_end: None,
-            repeatable: None,
+            latest_probe: None,
             pending: BTreeMap::new(),
             window: Window::default(),
             window_since_ns: 0,
@@ -157,6 +156,9 @@ impl Prober {
             self.window_since_ns = changed_ns;
             self.window = Window::default();
         }
+        if self.has_met_lost_node(service) {
+            self.pending.remove(&self.count);
+        }
         let overdue_ns = self.window.latency_ns() * 3 / 2;
         let view = View { service, demand, key_at, overdue_ns, now_ns };
         let is_out = |function| view.oldest_outage(function).is_some();
@@ -166,13 +168,14 @@ impl Prober {
         if demand.age_ns_max.is_none() && is_settled && !functions.any(is_out) {
             return NextProbe::Done;
         }
-        let due_ns = self.due_ns(view);
+        // After the shortest pause, the node of the latest probe is known.
+        let known_ns = self.latest_ns.map_or(0, |latest_ns| latest_ns + PAUSE_NS_MIN);
+        let due_ns = if now_ns < known_ns { known_ns } else { self.due_ns(view) };
         if now_ns < due_ns {
             return NextProbe::WaitUntil(due_ns);
         }
 
-        let repetition = self.repetition(view);
-        let urgent = self.first_of_line(view).or(repetition).or_else(|| self.try_dependent(view));
+        let urgent = self.first_of_line(view).or_else(|| self.repetition(view));
         let Some(probe) = urgent.or_else(|| self.take_turn(view)) else {
             let poll_ns = demand.age_ns_max.map_or(POLL_NS, |age_ns| age_ns / 8);
             return NextProbe::WaitUntil(
@@ -186,7 +189,7 @@ impl Prober {
         self.pending.insert(self.count, (now_ns, probe.function));
         self.latest_ns = Some(now_ns);
         self.latest_end = None;
-        self.repeatable = repetition.is_none().then_some(probe);
+        self.latest_probe = Some(probe);
         NextProbe::Send(probe)
     }
 
@@ -211,6 +214,11 @@ impl Prober {
                 ProbeEnd::FailedAt(now_ns)
             });
         }
+    }
+
+    /// Whether the latest probe went to a node that is cut off.
+    fn has_met_lost_node(&self, service: &Service) -> bool {
+        service.lost_probe_ns.is_some() && service.lost_probe_ns >= self.latest_ns
     }
 
     /// Whether a further probe may start, because few probes are pending and none is overdue.
@@ -255,11 +263,10 @@ impl Prober {
     fn stagger_ns(&self, view: View<'_>) -> u64 {
         let usual_ns = self.timeout_ns / (PROBE_CLIENTS as u64 - 1);
         // In a slow system, a probe without a reply is more likely to wait in a queue than to be lost.
-        let slow_ns = if self.window.is_congested() {
-            self.timeout_ns
-        } else {
-            (2 * self.window.latency_ns()).clamp(usual_ns, self.timeout_ns)
-        };
+        if self.window.is_congested() {
+            return self.timeout_ns;
+        }
+        let slow_ns = (2 * self.window.latency_ns()).clamp(usual_ns, self.timeout_ns);
         let Some(short_ns) = view.demand.stagger_ns_max else { return slow_ns };
 
         // At the short interval, all clients soon wait. That pays only until the expectation is decided.
@@ -285,27 +292,32 @@ impl Prober {
     /// The latest probe, if its node is cut off, so that the probe has shown nothing. A client moves to the next
     /// node after each failure, so the same job could otherwise meet that node in each turn.
     fn repetition(&self, view: View<'_>) -> Option<Probe> {
-        if self.latest_ns < Some(view.demand.since_ns) {
-            return None;
-        }
-        let probe = self.repeatable?;
-        let part =
-            probe.key.map_or(Part::AllKeys(probe.function), |key| Part::Key(probe.function, key));
-        (evidence_ns(view.service.track(part)) < self.latest_ns).then_some(probe)
+        let has_shown_nothing = self.latest_ns >= Some(view.demand.since_ns)
+            && self.has_met_lost_node(view.service)
+            && !matches!(self.latest_end, Some(ProbeEnd::ServedAt(_)));
+        if has_shown_nothing { self.latest_probe } else { None }
     }
 
     /// Tries a dependent function that is out or lacks evidence, provided that the write of the probe can succeed.
     fn try_dependent(&self, view: View<'_>) -> Option<Probe> {
         let View { service, demand, now_ns, .. } = view;
         let function = self.dependent?;
-        let interval_ns = if view.oldest_outage(function).is_some() {
-            RETRY_NS_MAX.max(2 * self.stagger_ns(view))
-        } else {
-            demand.age_ns_max?
-        };
-        let evidence_ns = evidence_ns(service.track(Part::AllKeys(function))).unwrap_or(0);
-        let since_ns = evidence_ns.max(self.dependent_ns).max(demand.since_ns);
-        let due_ns = since_ns + interval_ns.max(view.overdue_ns) + demand.latency_ns;
+        let is_pending = self.pending.values().any(|(_, pending)| *pending == function);
+        let is_out = view.oldest_outage(function).is_some();
+        let mut since_ns = self.dependent_ns.max(demand.since_ns);
+        // Another node may serve the function, so a refusal is soon followed by the next probe.
+        let mut interval_ns = RETRY_NS_MAX;
+        if is_pending || !is_out {
+            let evidence_ns = evidence_ns(service.track(Part::AllKeys(function)));
+            since_ns = since_ns.max(evidence_ns.unwrap_or(0));
+            let usual_ns = if is_out {
+                RETRY_NS_MAX.max(2 * self.stagger_ns(view))
+            } else {
+                demand.age_ns_max? + 2 * self.window.pause_ns()
+            };
+            interval_ns = usual_ns.max(view.overdue_ns) + demand.latency_ns;
+        }
+        let due_ns = since_ns + interval_ns;
 
         // After a heal, no sweep writes.
         let can_write = demand.age_ns_max.is_none()
@@ -315,13 +327,14 @@ impl Prober {
     }
 
     fn take_turn(&mut self, view: View<'_>) -> Option<Probe> {
-        const JOBS: usize = 3;
+        const JOBS: usize = 4;
         (0..JOBS).find_map(|_| {
             self.turn = (self.turn + 1) % JOBS;
             match self.turn {
                 0 => self.follow(Function::Writes, view),
                 1 => self.sweep(view),
-                _ => self.follow(Function::Reads, view),
+                2 => self.follow(Function::Reads, view),
+                _ => self.try_dependent(view),
             }
         })
     }

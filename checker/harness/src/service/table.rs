@@ -9,7 +9,7 @@ pub(crate) const MS: u64 = 1_000_000;
 /// Events with their times in milliseconds, separated by semicolons:
 ///
 /// ```text
-/// 10-20 write ok          an operation of the load; also read, and fail, mismatch or waits
+/// 10-20 write ok          an operation of the load; also read or cas, and fail, mismatch or waits
 /// 10-20 probe read k1 n2 fail
 /// 30 lost 1 2             a fault with a claim; also: fault, heal, recovers 900, end
 /// ```
@@ -32,6 +32,8 @@ pub(crate) fn events_of(text: &str) -> Vec<(u64, Event<'static>)> {
                 Attempt {
                     function: if words.contains(&"read") {
                         Function::Reads
+                    } else if words.contains(&"cas") {
+                        Function::Cas
                     } else {
                         Function::Writes
                     },

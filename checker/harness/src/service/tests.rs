@@ -65,11 +65,44 @@ fn two_failures_of_a_key_with_a_long_time_between_them_show_no_outage() {
 }
 
 #[test]
-fn slow_success_does_not_prove_that_its_key_was_out_before_its_turn() {
-    let service = service_of("100-1100 probe read k1 fail; 2700-2900 probe read k1 ok");
-    let outages = service.outages(0, 9_000 * MS);
-    let outage = outages.iter().find(|outage| outage.part.key() == Some(1)).unwrap();
-    assert_eq!((in_ms(&outage.time_ns), outage.known_ns() / MS), (100..2_900, 1_200));
+fn slow_attempt_proves_no_more_than_its_wait() {
+    for (events, known_ms) in [
+        ("2700-2900 probe read k1 ok", 200),
+        ("2800 probe read k1 waits", 200),
+        ("2700-2701 probe read k1 fail", 2_600),
+        ("500-2900 probe read k1 ok", 2_400),
+        ("500 probe read k1 waits; 1500 probe read k1 waits; 2000-2900 probe read k1 ok", 2_300),
+    ] {
+        let service = service_of(&format!("100-1100 probe read k1 fail; {events}"));
+        let outages = service.outages(0, 3_000 * MS);
+        let found = outages.iter().map(|outage| (outage.part.key(), outage.known_ns() / MS));
+        let found = BTreeMap::from_iter(found);
+        assert_eq!(found, [(None, known_ms), (Some(1), known_ms)].into(), "{events}");
+    }
+}
+
+#[test]
+fn cas_has_an_outage_only_if_probes_have_tried_each_node() {
+    for (events, proven_ms) in [
+        ("1000-1001 probe cas n2 fail; 2000-2001 probe cas n2 fail", 0),
+        ("1000-1001 probe cas n2 fail; 2000-2001 probe cas n3 fail", 1_000),
+        ("1000-1001 probe cas fail; 2000-2001 probe cas fail", 1_000),
+        (
+            "1000-1001 probe cas n2 fail; 1100-1101 probe read n3 fail; 2000-2001 probe cas n2 fail",
+            0,
+        ),
+        (&[tries("probe cas n2 fail", 1_000..2_200).as_str(); 3].join(";"), 1_000),
+        // Only n2 accepts the write that comes before a cas.
+        (
+            "1000-1001 probe cas n2 fail; 1100-1101 probe write n3 fail; 2000-2001 probe cas n2 fail",
+            1_000,
+        ),
+    ] {
+        let start = "0-1 cas n1 ok; 0-1 write n2 ok; 0-1 write n3 ok; 900 lost 1";
+        let claimed = service_of(&format!("{start}; {events}")).claimed(RESERVED, 0, 2_500 * MS);
+        let outage = claimed.iter().find(|outage| outage.function == Function::Cas);
+        assert_eq!(outage.map_or(0, |outage| outage.proven_ns / MS), proven_ms, "{events}");
+    }
 }
 
 #[test]

@@ -42,15 +42,12 @@ impl Track {
         node: Option<u16>,
     ) -> Option<Outage> {
         let now_ns = time_ns.end;
-        let mut outage = self.outage(part, now_ns);
+        let mut outage = self.outage_until(part, process, now_ns);
         if let Some(outage) = &mut outage {
             outage.end = End::Served(node);
             let own = process.and_then(|process| self.pending.get(&process));
             if let Some(own) = own.filter(|own| own.has_waited(now_ns)) {
                 outage.latency_ns = now_ns - own.invoked_ns;
-                // A key may have returned while it waited for its turn, and a slow system lets each operation wait.
-                let untried_ns = if part.key().is_some() { self.untried_ns() } else { 0 };
-                outage.unserved_ns = now_ns - untried_ns;
             }
             self.returned_ns = now_ns;
         }
@@ -78,6 +75,7 @@ impl Track {
         let first = Outage::new(part, attempt.invoked_ns, self.served_ns.unwrap_or(0));
         let outage = self.failed.get_or_insert(first);
         outage.add_attempt(attempt.invoked_ns, attempt.is_probe);
+        outage.unserved_ns = outage.unserved_ns.max(attempt.invoked_ns);
         outage.failed_ns = now_ns;
 
         let Some(error) = error else { return };
@@ -96,10 +94,24 @@ impl Track {
 
     /// The outage that lasts at `now_ns`.
     pub fn outage(&self, part: Part, now_ns: u64) -> Option<Outage> {
+        self.outage_until(part, None, now_ns)
+    }
+
+    /// `served`: the process whose attempt succeeds at `now_ns`.
+    fn outage_until(&self, part: Part, served: Option<u64>, now_ns: u64) -> Option<Outage> {
+        let mut waiting =
+            Vec::from_iter(self.pending.iter().filter(|(_, attempt)| attempt.has_waited(now_ns)));
+        waiting.sort_by_key(|(_, attempt)| attempt.invoked_ns);
+
         let mut outage = self.failed.clone();
-        for attempt in self.pending.values().filter(|attempt| attempt.has_waited(now_ns)) {
+        for (process, attempt) in waiting {
             let first = || Outage::new(part, attempt.invoked_ns, self.served_ns.unwrap_or(0));
-            outage.get_or_insert_with(first).add_attempt(attempt.invoked_ns, attempt.is_probe);
+            let outage = outage.get_or_insert_with(first);
+            // A slow system lets each attempt wait, and the service may have returned long before this attempt.
+            let shown_ns = outage.unserved_ns + (now_ns - attempt.invoked_ns);
+            let latest_ns = if served == Some(*process) { now_ns } else { attempt.invoked_ns };
+            outage.add_attempt(attempt.invoked_ns, attempt.is_probe);
+            outage.unserved_ns = outage.unserved_ns.max(latest_ns.min(shown_ns));
         }
         let mut outage = outage?;
         outage.time_ns.end = now_ns.max(outage.unserved_ns);
@@ -117,11 +129,11 @@ impl Track {
         if self.pending.is_empty() { Some(self.failed.as_ref()?.failed_ns) } else { None }
     }
 
-    /// The time between the latest failure and the first pending attempt.
-    fn untried_ns(&self) -> u64 {
-        let Some(failed) = &self.failed else { return 0 };
-        let first_ns = self.pending.values().map(|attempt| attempt.invoked_ns).min();
-        first_ns.unwrap_or(0).saturating_sub(failed.failed_ns)
+    /// Notes that a node has not served a probe during the outage, if there is one.
+    pub fn add_tried_node(&mut self, node: Option<u16>) {
+        if let Some(outage) = &mut self.failed {
+            outage.tried_nodes.insert(node);
+        }
     }
 
     /// Whether the latest attempt is pending.

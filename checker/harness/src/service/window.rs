@@ -1,8 +1,8 @@
 //! Congestion control for probes, which must not cause the outage that they measure.
 //!
-//! A system may be slow because its messages travel far, or because it works on one operation at a time. The first kind
-//! needs several probes side by side, or the sweep takes too long. The second kind collapses under several probes: its
-//! queue grows until every operation times out. As in TCP Vegas, a rising latency shows a queue.
+//! A system with long round trips needs several probes side by side, or the sweep takes too long. A system that works on
+//! one operation at a time collapses under several probes, because a queue grows until every operation times out. As
+//! in TCP Vegas, a rising latency shows a queue.
 
 use std::collections::BTreeMap;
 

@@ -165,6 +165,8 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
     let mut lines = Lines::default();
     let mut faults = ActiveFaults::default();
     let mut wanted = None;
+    // As in a run, the prober decides only at this time, after the end of a probe, and if the demand changes.
+    let mut decision_ns = 0;
     let mut busy_until_ms = 0;
     let new_client =
         |number| Client { node: number as u16 % NODES + 1, pending: None, dependent: None };
@@ -207,6 +209,7 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
                 calls.push((number, function, None, probe));
             } else if number >= load.clients {
                 prober.finish(probe, is_served, now_ns);
+                decision_ns = now_ns;
             }
         }
 
@@ -228,7 +231,11 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
             faults = ActiveFaults { changed_ns: now_ns, ..ActiveFaults::default() };
         }
         lines.poll(true, &mut service, &view);
-        wanted = demand(policy, faults, lines.demand(&service), wanted, now_ns);
+        let before = wanted;
+        wanted = demand(policy, faults, lines.demand(&service), before, now_ns);
+        if wanted != before {
+            decision_ns = now_ns;
+        }
 
         let caller = random.usize(..load.clients);
         if random.u64(..1_000 / TICK_MS) < load.rate && clients[caller].pending.is_none() {
@@ -243,11 +250,18 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
         if policy.probes != Probes::None
             && let Some(wanted) = &wanted
             && !free.is_empty()
-            && let NextProbe::Send(probe) = prober.next(&service, wanted, &|place| place, now_ns)
+            && now_ns >= decision_ns
         {
-            let free = probe.choose_client(free.into_iter()).unwrap();
-            clients[free].dependent = probe.function.is_dependent().then_some(probe.function);
-            calls.push((free, probe.function.basic(), probe.key, prober.latest()));
+            match prober.next(&service, wanted, &|place| place, now_ns) {
+                NextProbe::Send(probe) => {
+                    let free = probe.choose_client(free.into_iter()).unwrap();
+                    clients[free].dependent =
+                        probe.function.is_dependent().then_some(probe.function);
+                    calls.push((free, probe.function.basic(), probe.key, prober.latest()));
+                }
+                NextProbe::WaitUntil(time_ns) => decision_ns = time_ns,
+                NextProbe::Done => decision_ns = u64::MAX,
+            }
         }
         for (number, function, key, probe) in calls {
             let sender =
@@ -338,28 +352,33 @@ fn compare(system: &System, load: Load, measured: &Measured) -> Result<(), Strin
     }
 }
 
-fn system_count() -> usize {
-    if std::env::var_os("THOROUGH").is_some() { 1_000 } else { 60 }
+/// The seeds of `count` cases. With THOROUGH, there are twenty times as many.
+fn seeds(count: usize) -> Vec<u64> {
+    let mut random = seeded();
+    let factor = if std::env::var_os("THOROUGH").is_some() { 20 } else { 1 };
+    Vec::from_iter((0..count * factor).map(|_| random.u64(..)))
 }
 
 /// The differences from the truth in the simulations of `systems` systems, each under three loads.
 fn differences(systems: usize, probes: Probes) -> Vec<String> {
-    let random = &mut seeded();
     let mut policy = super::policy();
     policy.load.written_lines = Some(vec![1]);
     policy.probes = probes;
     policy.proof.has_reserved_clients = probes == Probes::Reserved;
 
     let mut differences = Vec::new();
-    for _ in 0..systems {
+    for seed in seeds(systems) {
+        let random = &mut Rng::with_seed(seed);
         let system = System::draw(random);
         policy.probed_places = if probes == Probes::None { 0 } else { system.keys };
         for _ in 0..3 {
             let load = Load::draw(random);
             let measured = simulate(&system, load, &policy, random);
             if let Err(why) = compare(&system, load, &measured) {
-                differences
-                    .push(format!("{why}\n  {system:?}\n  {load:?}\n  {:?}", measured.outages));
+                differences.push(format!(
+                    "{seed}: {why}\n  {system:?}\n  {load:?}\n  {:?}",
+                    measured.outages
+                ));
             }
         }
     }
@@ -368,7 +387,7 @@ fn differences(systems: usize, probes: Probes) -> Vec<String> {
 
 #[test]
 fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load() {
-    let differences = differences(system_count(), Probes::Reserved);
+    let differences = differences(60, Probes::Reserved);
     assert!(
         differences.is_empty(),
         "{} differences:\n{}",
@@ -379,10 +398,10 @@ fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load()
 
 #[test]
 fn slow_system_without_an_outage_is_not_accused() {
-    let random = &mut seeded();
     let mut policy = super::policy();
     policy.load.written_lines = Some(vec![1]);
-    for _ in 0..system_count() {
+    for seed in seeds(60) {
+        let random = &mut Rng::with_seed(seed);
         let system = System {
             keys: random.usize(1..=60),
             outage_ms: 0..0,
@@ -393,17 +412,17 @@ fn slow_system_without_an_outage_is_not_accused() {
         policy.probed_places = system.keys;
         let measured = simulate(&system, load, &policy, random);
         let is_accused = measured.breaks_rule || measured.expectation == LineResult::Failed;
-        assert!(!is_accused, "{system:?}\n{load:?}\n{:?}", measured.outages);
+        assert!(!is_accused, "{seed}: {system:?}\n{load:?}\n{:?}", measured.outages);
     }
 }
 
 #[test]
 fn probes_do_not_overload_a_system_that_copes_with_its_load() {
-    let random = &mut seeded();
     let mut policy = super::policy();
     policy.load.written_lines = Some(vec![1]);
     let mut accused = Vec::new();
-    for _ in 0..system_count() {
+    for seed in seeds(60) {
+        let random = &mut Rng::with_seed(seed);
         let timeout_ms = random.u64(1_000..=2_000);
         let system = System {
             outage_ms: 0..0,
@@ -419,7 +438,9 @@ fn probes_do_not_overload_a_system_that_copes_with_its_load() {
         let measured = simulate(&system, load, &policy, random);
         if measured.breaks_rule || measured.has_doubt || measured.expectation != LineResult::Held {
             let Measured { breaks_rule, has_doubt, expectation, .. } = measured;
-            accused.push(format!("{system:?} {load:?}: {breaks_rule}, {has_doubt}, {expectation}"));
+            accused.push(format!(
+                "{seed}: {system:?} {load:?}: {breaks_rule}, {has_doubt}, {expectation}"
+            ));
         }
     }
     assert!(accused.is_empty(), "{} systems:\n{}", accused.len(), accused.join("\n"));
@@ -428,8 +449,6 @@ fn probes_do_not_overload_a_system_that_copes_with_its_load() {
 #[test]
 fn load_alone_misses_outages() {
     let differences = differences(20, Probes::None);
-    println!("{} of 60 simulations differ", differences.len());
-    assert!(
-        differences.iter().any(|why| why.starts_with("the rule for progress is broken: false"))
-    );
+    println!("{} simulations differ", differences.len());
+    assert!(differences.iter().any(|why| why.contains("the rule for progress is broken: false")));
 }
