@@ -2,6 +2,7 @@
 //! The manual has the same table, with the condition of each rule in words.
 
 use super::Verdict;
+use super::coverage::has_misfired;
 use super::observation::Observation;
 use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
 use crate::plan::{FinalOperations, Policy};
@@ -151,6 +152,10 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         {
             CLIENT_FAILED
         }
+        // The rule for coverage names the fault.
+        Fact::ExpectationFailed(observation) if lacks_its_fault(observation, policy, record) => {
+            return None;
+        }
         Fact::ExpectationFailed(_) => EXPECTATION,
         Fact::NodeExited { .. } => NODE_EXITED,
 
@@ -229,6 +234,13 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::ReplicasCompared => return None,
     };
     Some(rule)
+}
+
+/// Whether an expectation needs a fault, and a fault that was active at its start has misfired.
+fn lacks_its_fault(observation: &Observation, policy: &Policy, record: &RunRecord) -> bool {
+    let start_ns = observation.from_ns..observation.from_ns + 1;
+    let mut active = record.load.faults.iter().filter(|fault| fault.record.overlaps(&start_ns));
+    observation.condition.needs_fault() && active.any(|fault| has_misfired(fault, policy))
 }
 
 /// Whether the client may lack the function of a final operation. No recovery can be expected of a

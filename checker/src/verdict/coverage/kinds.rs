@@ -71,6 +71,13 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     gaps
 }
 
+/// Whether the means of a fault have failed: a node has outlived a user's command, or clients use no links.
+pub(crate) fn has_misfired(injected: &InjectedFault, policy: &Policy) -> bool {
+    !injected.has_struck()
+        && !injected.has_missed
+        && (policy.has_outside_faults || injected.fault.has_clients())
+}
+
 /// The end of the reason for a fault without an effect, if that is a user's command which has succeeded.
 pub(super) fn kept_answering(injected: &InjectedFault, policy: &Policy) -> &'static str {
     if policy.has_outside_faults && !injected.has_missed {

@@ -17,7 +17,7 @@ mod progress;
 pub(super) mod search;
 mod written;
 
-pub(crate) use kinds::{absent_function, left_out};
+pub(crate) use kinds::{absent_function, has_misfired, left_out};
 pub(crate) use progress::{proven_claims, remedy_of_seed, too_long_outage};
 use search::{Covered, Requirements};
 

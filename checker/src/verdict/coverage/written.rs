@@ -1,7 +1,7 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
-use super::kinds::{UNUSED_DISKS, kept_answering, misses_the_data};
+use super::kinds::{UNUSED_DISKS, has_misfired, kept_answering, misses_the_data};
 use super::{Gap, Remedy, absent_function, has_successes, left_out};
 use crate::faults::{Condition, Idle};
 use crate::plan::Policy;
@@ -25,7 +25,8 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let mut add = |rule, reason| gaps.push(Gap { rule, reason, remedy: Remedy::None });
     for (line, fault) in lines.iter().zip(&load.faults) {
         let what = &fault.record.what;
-        if !fault.has_struck() && left_out.iter().all(|(kind, _)| *kind != fault.fault.kind()) {
+        let is_left_out = left_out.iter().any(|(kind, _)| *kind == fault.fault.kind());
+        if has_misfired(fault, policy) || (!fault.has_struck() && !is_left_out) {
             let mut reason = format!("line {line} had no effect, so it has tested nothing: {what}");
             if let Idle::Unused(why) = fault.fault.kind().idle
                 && !fault.has_missed
