@@ -261,6 +261,7 @@ fn run_reserved_clients(
         connect: &connect,
         can_roam: !policy.pins_all_clients,
         connect_early: !policy.load.observed_lines.is_empty(),
+        latency: policy.written_latency,
     };
     dispatcher.run(&reserved, shared)
 }

@@ -92,6 +92,32 @@ fn probes_do_not_stall_a_store_that_syncs_each_write_by_itself() {
 
 #[test]
 #[ignore = "slow"]
+fn first_round_trips_of_a_client_are_no_outage() {
+    let Some(shell) = shell() else { return };
+    for rate in [2, 20] {
+        let options = format!("--deterministic --rate {rate} --seed 1");
+        shell.run("delay clients | leader 200ms/expect writes every 1s for 4s", &options, 0, &[]);
+    }
+    let options = "--deterministic --rate 2 --seed 1";
+    shell.run("delay clients | all 800ms/expect writes within 1s", options, 1, &["line 2 failed"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn expectation_needs_a_fault_that_reaches_the_clients() {
+    let Some(shell) = shell() else { return };
+    let lines = "partition clients | all/expect no writes for 1s";
+    shell.run(lines, "--deterministic --rate 20", 0, &["1 of 1 held"]);
+
+    // The clients of Maelstrom use no links.
+    let program = shared::example("maelstrom-node");
+    let system = format!("maelstrom --set program={} --set arguments=g-set", program.display());
+    let options = format!("{system} --set final_wait=2 --workload g-set --deterministic --rate 20");
+    shell.run(lines, &options, 3, &["line 1 had no effect"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn phases_and_overlaps_are_reported_as_they_happened() {
     let Some(shell) = shell() else { return };
     let lines = "partition constrained for 3s/loss n1 for 4s/loss n2 for 4s/loss n3 for 4s";

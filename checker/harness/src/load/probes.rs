@@ -1,8 +1,10 @@
 //! Sends the probes that the [`Prober`] chooses: through reserved clients, or between the operations of the only
 //! client of a run. Probes are a part of the history, and are checked like all other operations.
 
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::mem;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
@@ -42,6 +44,8 @@ pub struct Reserved<'a> {
     pub can_roam: bool,
     /// Whether all connect at the start, so that no expectation waits for a client program.
     pub connect_early: bool,
+    /// The most that slow links and disks may add to an operation. For those faults, each client has a second connection.
+    pub latency: Duration,
 }
 
 enum Message {
@@ -55,7 +59,8 @@ struct Job {
     /// See [`Prober::latest`].
     number: u64,
     operations: Vec<Operation>,
-    latency: Duration,
+    /// Whether slow links or disks are active.
+    is_slowed: bool,
     stopped: Vec<u16>,
 }
 
@@ -117,31 +122,54 @@ impl Dispatcher {
     pub fn run(mut self, reserved: &Reserved<'_>, shared: &Shared<'_>) -> io::Result<()> {
         self.free.extend(0..PROBE_CLIENTS);
         thread::scope(|scope| {
-            let mut queues: Vec<Sender<Job>> = Vec::new();
             let mut threads = Vec::new();
-            let mut needed = if reserved.connect_early { PROBE_CLIENTS } else { 0 };
-            let mut job: Option<Job> = None;
-            loop {
-                for client in queues.len()..needed {
-                    let (queue, jobs) = mpsc::channel();
-                    let results = self.sender.clone();
-                    let work = move || work(client, jobs, results, reserved, shared);
-                    threads.push(thread::Builder::new().spawn_scoped(scope, work)?);
-                    queues.push(queue);
+            let results = self.sender.clone();
+            let mut start = |client: usize| {
+                let (queue, jobs) = mpsc::channel();
+                let results = results.clone();
+                let work = move || work(client, jobs, results, reserved, shared);
+                threads.push(thread::Builder::new().spawn_scoped(scope, work)?);
+                Ok::<Sender<Job>, io::Error>(queue)
+            };
+            let mut queues = BTreeMap::new();
+            if reserved.connect_early {
+                for client in 0..PROBE_CLIENTS {
+                    queues.insert(client, start(client)?);
                 }
-                if let Some(job) = job {
-                    // A client that has failed stays busy, and its thread returns the error.
-                    let _ = queues[job.client].send(job);
-                }
-                job = self.next_job(None, shared);
-                let Some(job) = &job else { break };
-                needed = job.client + 1;
+            }
+
+            let mut openings = self.openings(reserved, shared);
+            while let Some(job) = openings.pop().or_else(|| self.next_job(None, shared)) {
+                let queue = match queues.entry(job.client) {
+                    Entry::Occupied(entry) => entry.into_mut(),
+                    Entry::Vacant(entry) => entry.insert(start(job.client)?),
+                };
+                // A client that has failed stays busy, and its thread returns the error.
+                let _ = queue.send(job);
             }
             drop(queues);
             threads
                 .into_iter()
                 .try_for_each(|thread| thread.join().expect("a client does not panic"))
         })
+    }
+
+    /// One write for each client, ahead of slow links and disks. A first write may have to find the leader and to open
+    /// a session, and an expectation would count those round trips as an outage.
+    fn openings(&mut self, reserved: &Reserved<'_>, shared: &Shared<'_>) -> Vec<Job> {
+        if !reserved.connect_early || reserved.latency.is_zero() {
+            return Vec::new();
+        }
+        let seen_values = shared.seen_values;
+        let probe = self.prober.first_write(&|place| self.generator.key_in_use(place, seen_values));
+        let job_of = |client| Job {
+            client,
+            number: 0,
+            operations: self.generator.probe(probe, client, seen_values),
+            is_slowed: true,
+            stopped: Vec::new(),
+        };
+        mem::take(&mut self.free).into_iter().map(job_of).collect()
     }
 
     /// Sends probes through a client of the load until `until`, and at least one if one is due.
@@ -208,12 +236,11 @@ impl Dispatcher {
                 let client = probe.choose_client(self.free.iter().copied()).expect("one is free");
                 self.free.remove(&client);
                 let operations = self.generator.probe(probe, client, seen_values);
-                let latency = Duration::from_nanos(demand.latency_ns);
                 Ok(Job {
                     client,
                     number: self.prober.latest(),
                     operations,
-                    latency,
+                    is_slowed: demand.latency_ns > 0,
                     stopped: self.stopped.clone(),
                 })
             }
@@ -262,21 +289,23 @@ fn work(
     reserved: &Reserved<'_>,
     shared: &Shared<'_>,
 ) -> io::Result<()> {
-    let connect = |position, latency| {
-        let session = Session::new((reserved.connect)(position, latency)?, shared.recorder);
-        Ok::<_, io::Error>((session, latency))
+    let connect = |position, is_slowed| {
+        let latency = if is_slowed { reserved.latency } else { Duration::ZERO };
+        Ok::<_, io::Error>(Session::new((reserved.connect)(position, latency)?, shared.recorder))
     };
     let mut processes = processes_of(client);
     let mut position = client;
-    let mut connected = Some(connect(position, Duration::ZERO)?);
+    let mut sessions = BTreeMap::from([(false, connect(position, false)?)]);
+    let mut was_slowed = false;
 
     for job in jobs {
-        let (session, _) = match &mut connected {
-            Some(open) if open.1 == job.latency => open,
-            _ => {
-                processes.retire();
-                connected.insert(connect(position, job.latency)?)
-            }
+        if job.is_slowed != was_slowed || !sessions.contains_key(&job.is_slowed) {
+            processes.retire();
+        }
+        was_slowed = job.is_slowed;
+        let session = match sessions.entry(job.is_slowed) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(connect(position, job.is_slowed)?),
         };
         session.leave(&job.stopped)?;
         // To connect may have taken a whole timeout.
@@ -286,7 +315,7 @@ fn work(
         let is_served = job.perform(session, &mut processes, shared)?;
         if !is_served && !reserved.can_roam {
             position += 1;
-            connected = None;
+            sessions.remove(&job.is_slowed);
         }
         let _ = results.send(Message::Finished { client, number: job.number, is_served });
     }

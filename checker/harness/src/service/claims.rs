@@ -153,7 +153,7 @@ impl Service {
                 .key()
                 .map(|key| self.keys_out(function, &(from_ns..to_ns), &[key], now_ns)),
             time_ns,
-            proven_ns: shown_ns(proof.tries),
+            proven_ns: if self.has_missed_node(outage) { 0 } else { shown_ns(proof.tries) },
             suspect_ns: shown_ns(2).max(waited_ns),
             ends_with_success: matches!(outage.end, End::Served(_)) && to_ns == outage.time_ns.end,
             lost_nodes: last.lost_nodes.clone().unwrap_or_default(),

@@ -238,6 +238,11 @@ impl Service {
         if sender == Sender::Probe && function.is_dependent() {
             return vec![Part::AllKeys(function)];
         }
+        // The only client sends no probe while it waits for an operation of the load.
+        let is_out = self.track(Part::AllKeys(function)).and_then(Track::start_ns).is_some();
+        if function.is_dependent() && is_out && self.writers.len() == 1 {
+            parts.push(Part::AllKeys(function));
+        }
 
         let function = function.basic();
         // The load may never return to a key, and half of its readers stay at a node that may be down.
@@ -307,6 +312,11 @@ impl Service {
         self.close_if_unwatched(part, now_ns);
         let outage = self.tracks.entry(part).or_default().serve(part, process, time_ns, node);
         self.unserved.remove(&part);
+        if outage.as_ref().is_some_and(Outage::has_stopped_dependent_probes) {
+            Function::DEPENDENT
+                .into_iter()
+                .for_each(|function| self.abandon(Part::AllKeys(function), now_ns));
+        }
         // Even a single failure shows which keys a longer outage has included.
         let is_kept = |outage: &Outage| part.key().is_some() || outage.length_ns() >= STALL_NS_MIN;
         self.closed.extend(outage.filter(is_kept).map(|outage| (now_ns, outage)));
@@ -323,11 +333,14 @@ impl Service {
 
     /// Two failures with a long time between them do not show that a part was out in that time.
     fn close_if_unwatched(&mut self, part: Part, now_ns: u64) {
-        if self.is_unwatched(part, now_ns)
-            && let Some(outage) = self.tracks.get_mut(&part).and_then(Track::abandon)
-        {
-            self.closed.push((now_ns, outage));
+        if self.is_unwatched(part, now_ns) {
+            self.abandon(part, now_ns);
         }
+    }
+
+    fn abandon(&mut self, part: Part, now_ns: u64) {
+        let outage = self.tracks.get_mut(&part).and_then(Track::abandon);
+        self.closed.extend(outage.map(|outage| (now_ns, outage)));
     }
 
     fn is_unwatched(&self, part: Part, now_ns: u64) -> bool {

@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::OUTAGE_NS_MIN;
+
 /// The operations that the service consists of.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -173,6 +175,13 @@ impl Outage {
     /// The number of attempts that have failed.
     pub fn failure_count(&self) -> u64 {
         self.failures_in(0..usize::MAX)
+    }
+
+    /// Whether writes were out for so long that no probe has watched the dependent functions.
+    pub(super) fn has_stopped_dependent_probes(&self) -> bool {
+        self.part == Part::AllKeys(Function::Writes)
+            && self.failure_count() > 0
+            && self.probed_ns.is_some_and(|probed_ns| self.failed_ns >= probed_ns + OUTAGE_NS_MIN)
     }
 
     pub(super) fn failures_in(&self, periods: Range<usize>) -> u64 {

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use super::track::Track;
 use super::window::Window;
-use super::{Function, OUTAGE_NS_MIN, Part, STALL_NS_MIN, Service};
+use super::{Function, OUTAGE_NS_MIN, Outage, Part, STALL_NS_MIN, Service};
 
 /// The number of the reserved clients.
 pub const PROBE_CLIENTS: usize = 6;
@@ -96,6 +96,8 @@ pub struct Prober {
     latest_ns: Option<u64>,
     latest_end: Option<ProbeEnd>,
     latest_probe: Option<Probe>,
+    /// How often the latest probe has been repeated.
+    repetitions: u64,
     /// The start and the function of each probe that has not ended, by its number. Leaves out those at lost nodes.
     pending: BTreeMap<u64, (u64, Function)>,
     window: Window,
@@ -137,6 +139,7 @@ impl Prober {
             latest_ns: None,
             latest_end: None,
             latest_probe: None,
+            repetitions: 0,
             pending: BTreeMap::new(),
             window: Window::default(),
             window_since_ns: 0,
@@ -175,7 +178,8 @@ impl Prober {
             return NextProbe::WaitUntil(due_ns);
         }
 
-        let urgent = self.first_of_line(view).or_else(|| self.repetition(view));
+        let repetition = self.repetition(view);
+        let urgent = self.first_of_line(view).or(repetition);
         let Some(probe) = urgent.or_else(|| self.take_turn(view)) else {
             let poll_ns = demand.age_ns_max.map_or(POLL_NS, |age_ns| age_ns / 8);
             return NextProbe::WaitUntil(
@@ -190,10 +194,16 @@ impl Prober {
         self.latest_ns = Some(now_ns);
         self.latest_end = None;
         self.latest_probe = Some(probe);
+        self.repetitions = if repetition.is_some() { self.repetitions + 1 } else { 0 };
         NextProbe::Send(probe)
     }
 
-    /// The number of the latest probe.
+    /// A write for a client that has to open its session. `key_at`: see [`Prober::next`].
+    pub fn first_write(&self, key_at: &dyn Fn(usize) -> usize) -> Probe {
+        Probe { function: Function::Writes, key: (self.places > 0).then(|| key_at(0)) }
+    }
+
+    /// The number of the latest probe. The first one has the number 1.
     pub fn latest(&self) -> u64 {
         self.count
     }
@@ -289,13 +299,27 @@ impl Prober {
         Some(Probe { function, key: key.or(self.key_at_cursor(view)) })
     }
 
-    /// The latest probe, if its node is cut off, so that the probe has shown nothing. A client moves to the next
-    /// node after each failure, so the same job could otherwise meet that node in each turn.
+    /// The latest probe, if another node may serve it: its node is cut off, or is one of the first to refuse. A client
+    /// moves to the next node after each failure, so the same job could otherwise meet the same node in each turn.
     fn repetition(&self, view: View<'_>) -> Option<Probe> {
-        let has_shown_nothing = self.latest_ns >= Some(view.demand.since_ns)
-            && self.has_met_lost_node(view.service)
-            && !matches!(self.latest_end, Some(ProbeEnd::ServedAt(_)));
-        if has_shown_nothing { self.latest_probe } else { None }
+        let View { service, demand, now_ns, .. } = view;
+        let probe = self.latest_probe?;
+        let sent_ns = self.latest_ns.filter(|sent_ns| *sent_ns >= demand.since_ns)?;
+        let part =
+            probe.key.map_or(Part::AllKeys(probe.function), |key| Part::Key(probe.function, key));
+        let node_count = service.nodes().count() as u64;
+        let is_young = |outage: Outage| outage.failure_count() <= node_count;
+        let is_due = match self.latest_end {
+            Some(ProbeEnd::ServedAt(_)) => false,
+            _ if self.has_met_lost_node(service) => true,
+            Some(ProbeEnd::FailedAt(failed_ns)) => {
+                failed_ns < sent_ns + STALL_NS_MIN + view.overdue_ns
+                    && service.failing(part, now_ns).is_some_and(is_young)
+                    && service.failing(Part::AllKeys(probe.function), now_ns).is_none_or(is_young)
+            }
+            None => false,
+        };
+        (is_due && self.repetitions <= node_count).then_some(probe)
     }
 
     /// Tries a dependent function that is out or lacks evidence, provided that the write of the probe can succeed.
@@ -313,7 +337,9 @@ impl Prober {
             let usual_ns = if is_out {
                 RETRY_NS_MAX.max(2 * self.stagger_ns(view))
             } else {
-                demand.age_ns_max? + 2 * self.window.pause_ns()
+                // The write of the probe comes first.
+                demand.age_ns_max?.saturating_sub(self.window.latency_ns())
+                    + 3 * self.window.pause_ns()
             };
             interval_ns = usual_ns.max(view.overdue_ns) + demand.latency_ns;
         }
@@ -381,6 +407,11 @@ impl Prober {
         let likely_out = functions.iter().find_map(|function| view.likely_out(*function));
         likely_out
             .or_else(|| lacking.iter().find_map(|function| view.likely_served(*function)))
+            .or_else(|| {
+                let mut out =
+                    lacking.iter().filter(|function| view.oldest_outage(**function).is_some());
+                out.find_map(|function| self.next_key(&[*function], is_not_out, view))
+            })
             .or_else(|| self.next_key(functions, is_stale, view))
             .or_else(|| self.next_key(lacking.get(..1)?, is_not_out, view))
     }

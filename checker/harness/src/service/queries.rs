@@ -6,8 +6,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    End, Function, IN_FLIGHT_NS, OUTAGE_NS_MIN, Outage, PROBE_CLIENTS, Part, Period, STALL_NS_MIN,
-    Service,
+    End, Function, IN_FLIGHT_NS, OUTAGE_NS_MIN, Outage, Part, Period, STALL_NS_MIN, Service,
 };
 
 /// An outage of a function, with all keys that had one at the same time.
@@ -33,7 +32,7 @@ impl Service {
     }
 
     /// The outages of functions among [`Service::outages`]. Leaves out the start of the system, ordinary
-    /// latency, the search for a node that serves, and the outage of a key that one of all keys includes.
+    /// latency, and the outage of a key that one of all keys includes.
     pub fn of_functions(&self, since_ns: u64, now_ns: u64) -> Vec<Outage> {
         let mut outages = self.outages(since_ns, now_ns);
         outages.retain(|outage| {
@@ -42,7 +41,6 @@ impl Service {
                 if outage.part.key().is_some() { outage.known_ns() } else { outage.length_ns() };
             served_ns.is_some_and(|served_ns| *served_ns <= outage.time_ns.start)
                 && length_ns >= STALL_NS_MIN
-                && !self.has_missed_node(outage)
         });
 
         // The outages of all keys follow each other.
@@ -61,7 +59,7 @@ impl Service {
 
     /// Whether an outage of a dependent function has failures, but a node that might serve has had no probe. Only one
     /// node may serve such a function, and its probes are too rare to find that node soon.
-    fn has_missed_node(&self, outage: &Outage) -> bool {
+    pub(super) fn has_missed_node(&self, outage: &Outage) -> bool {
         let Outage { part, time_ns, tried_nodes, .. } = outage;
         if !part.function().is_some_and(Function::is_dependent)
             || outage.failure_count() == 0
@@ -76,14 +74,15 @@ impl Service {
                 .filter_map(|period| period.lost_nodes.as_ref())
                 .any(|lost| lost.contains(node))
         };
-        let nodes =
-            Vec::from_iter(self.tracks.range(Part::Node(0)..).filter_map(|(part, track)| {
-                let Part::Node(node) = *part else { return None };
-                track.served_ns.map(|_| node)
-            }));
-        // A client moves on after each failure, but a redirect may always lead back to the same node.
-        outage.failure_count() < (PROBE_CLIENTS * nodes.len()) as u64
-            && nodes.iter().any(|node| !was_lost(node) && !tried_nodes.contains(&Some(*node)))
+        // Several clients may try the same nodes, and a redirect may always lead back to one node.
+        outage.failure_count() < 2 * self.nodes().count() as u64
+            && self.nodes().any(|node| !was_lost(&node) && !tried_nodes.contains(&Some(node)))
+    }
+
+    /// The nodes at which an operation has ended.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = u16> {
+        let parts = self.tracks.range(Part::Node(0)..).map(|(part, _)| *part);
+        parts.filter_map(|part| if let Part::Node(node) = part { Some(node) } else { None })
     }
 
     /// The outage of a part that lasts at `now_ns`, if an attempt has failed in it.
@@ -127,6 +126,7 @@ impl Service {
     /// The long outages of functions, ordered by start. Overlapping outages of single keys are merged.
     pub fn list(&self, now_ns: u64) -> Vec<ListedOutage> {
         let mut outages = self.of_functions(0, now_ns);
+        outages.retain(|outage| !self.has_missed_node(outage));
         outages.sort_by_key(|outage| outage.time_ns.start);
 
         let mut list: Vec<ListedOutage> = Vec::new();

@@ -82,7 +82,7 @@ fn slow_attempt_proves_no_more_than_its_wait() {
 }
 
 #[test]
-fn cas_has_an_outage_only_if_probes_have_tried_each_node() {
+fn outage_of_cas_is_only_suspected_until_probes_have_tried_each_node() {
     for (events, proven_ms) in [
         ("1000-1001 probe cas n2 fail; 2000-2001 probe cas n2 fail", 0),
         ("1000-1001 probe cas n2 fail; 2000-2001 probe cas n3 fail", 1_000),
@@ -91,7 +91,7 @@ fn cas_has_an_outage_only_if_probes_have_tried_each_node() {
             "1000-1001 probe cas n2 fail; 1100-1101 probe read n3 fail; 2000-2001 probe cas n2 fail",
             0,
         ),
-        (&[tries("probe cas n2 fail", 1_000..2_200).as_str(); 3].join(";"), 1_000),
+        (&tries("probe cas n2 fail", 1_000..2_200), 1_000),
         // Only n2 accepts the write that comes before a cas.
         (
             "1000-1001 probe cas n2 fail; 1100-1101 probe write n3 fail; 2000-2001 probe cas n2 fail",
@@ -100,9 +100,55 @@ fn cas_has_an_outage_only_if_probes_have_tried_each_node() {
     ] {
         let start = "0-1 cas n1 ok; 0-1 write n2 ok; 0-1 write n3 ok; 900 lost 1";
         let claimed = service_of(&format!("{start}; {events}")).claimed(RESERVED, 0, 2_500 * MS);
-        let outage = claimed.iter().find(|outage| outage.function == Function::Cas);
-        assert_eq!(outage.map_or(0, |outage| outage.proven_ns / MS), proven_ms, "{events}");
+        let outage = claimed.iter().find(|outage| outage.function == Function::Cas).expect(events);
+        assert_eq!((outage.proven_ns / MS, outage.suspect_ns / MS), (proven_ms, 1_000), "{events}");
     }
+}
+
+#[test]
+fn outage_of_writes_does_not_join_two_failures_of_cas() {
+    let writes = "1100-3100 probe write k1 fail; 3200-3201 probe write k1 ok";
+    let service = service_of(&format!(
+        "0-1 cas ok; 900 lost 1; 1000-3000 probe cas fail; {writes}; 4500-4501 probe cas fail; 4600-4601 cas ok"
+    ));
+    let claimed = service.claimed(RESERVED, 0, 9_000 * MS);
+    assert_eq!(Vec::from_iter(claimed.iter().map(|outage| outage.function)), [Function::Writes]);
+}
+
+#[test]
+fn load_of_the_only_client_continues_an_outage_of_cas() {
+    let load = "2000-3000 cas fail; 3000-4000 cas fail; 4000-5000 cas fail";
+    let service = service_of(&format!(
+        "0-1 cas ok; 1000-2000 probe cas fail; {load}; 5000-6000 probe cas fail; 6000-6001 cas ok"
+    ));
+    let list = service.list(9_000 * MS);
+    let outage = list.iter().find(|outage| outage.function == Function::Cas).unwrap();
+    assert_eq!(in_ms(&outage.time_ns), 1_000..6_001);
+}
+
+#[test]
+fn refused_probe_goes_on_to_each_node_before_another_job_has_its_turn() {
+    let mut service = service_of("0-1 write k0 ok; 1000-1001 read k0 ok");
+    let mut prober = Prober::new(&[Function::Reads], 3, 1_000 * MS);
+    let demand = Demand { since_ns: 1_000 * MS, age_ns_max: Some(1_000 * MS), ..Demand::default() };
+    let mut sent = Vec::new();
+    for (number, node) in (1..).zip([1, 2, 3, 4, 5, 1, 2, 3]) {
+        let now_ns = (1_000 + 30 * number) * MS;
+        let next = prober.next(&service, &demand, &|place| place, now_ns);
+        let NextProbe::Send(probe @ Probe { function, key }) = next else { panic!("{next:?}") };
+        let attempt = Attempt {
+            function,
+            keys: Vec::from_iter(key),
+            sender: Sender::Probe,
+            node: Some(node),
+        };
+        service.record(now_ns, Event::Invoked(0, attempt));
+        service.record(now_ns, Event::Completed(0, Some(node), Evidence::Failed("no leader")));
+        prober.finish(number, false, now_ns);
+        sent.push(probe);
+    }
+    assert_eq!(sent[..6], [Probe { function: Function::Writes, key: Some(0) }; 6]);
+    assert!(sent[6..].iter().any(|probe| *probe != sent[0]), "{sent:?}");
 }
 
 #[test]
