@@ -69,9 +69,9 @@ has_seed() { # has_seed PATTERN: whether a journal in these directories has a se
     compgen -G "$1/campaign-*.jsonl" | xargs -r grep -qs '^{"seed"'
 }
 
-# In a process group of its own, as in a terminal.
+# In a process group of its own, as in a terminal. A gate that runs in the background ignores SIGINT.
 set -m
-"${search[@]}" >first.txt 2>&1 &
+env --default-signal=INT "${search[@]}" >first.txt 2>&1 &
 driver=$!
 set +m
 await has_seed 'disk2/*/shards/*'
