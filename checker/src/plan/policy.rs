@@ -60,6 +60,8 @@ pub(crate) struct Policy {
     pub is_search_seed: bool,
     /// Whether the first fault waits for a successful write, before which it could lose nothing.
     pub awaits_first_write: bool,
+    /// Whether the first fault also waits until the load has shown whether several nodes accept writes.
+    pub awaits_writers: bool,
     /// Whether each client stays at its node. Otherwise only every second one does.
     pub pins_all_clients: bool,
     /// Whether some client reaches the leader, whichever node that is.
@@ -190,6 +192,7 @@ impl Policy {
             has_fixed_length: is_maelstrom_test,
             is_search_seed: plan.search.is_some(),
             awaits_first_write: plan.awaits_first_write(),
+            awaits_writers: plan.awaits_writers(),
             pins_all_clients: has_maelstrom_nodes,
             reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
             accepts_causes: !accepted.is_empty(),
@@ -257,6 +260,19 @@ impl Plan {
     pub(super) fn awaits_first_write(&self) -> bool {
         let has_writes = self.workload.final_read.is_some() || !self.workload.is_of_maelstrom();
         self.as_maelstrom.is_none() && self.workload.has_clients() && has_writes
+    }
+
+    pub(super) fn may_have_several_writers(&self) -> bool {
+        self.nodes > 1 && self.profile().serving != Serving::OnlyLeader
+    }
+
+    /// A written schedule keeps its times, and a replay keeps those of its release.
+    fn awaits_writers(&self) -> bool {
+        if let Some(search) = &self.search {
+            return search.awaits_writers;
+        }
+        let has_random_faults = !self.nemesis.is_empty() && !self.has_written_schedule;
+        self.has_probes && has_random_faults && self.may_have_several_writers()
     }
 }
 

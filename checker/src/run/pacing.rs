@@ -104,7 +104,7 @@ impl<'a> Pacing<'a> {
                 self.context.facts.add(Fact::NeverWritten);
                 return self.recovery.result();
             }
-            if plan.search.as_ref().is_some_and(|search| search.awaits_writers) {
+            if policy.awaits_writers {
                 self.recovery.await_writers();
             }
             self.recovery.read_unused_nodes();

@@ -6,7 +6,6 @@ use serde::Serialize;
 use super::{Machine, Test};
 use crate::described::Source;
 use crate::faults::{Needs, Pace, Schedule};
-use crate::nodes::subject::Serving;
 use crate::plan::{Plan, SearchSeed};
 use crate::workloads::Phases;
 
@@ -140,8 +139,7 @@ impl<'a> SearchPlanner<'a> {
 
         let mut plan = planner.blank(seed, planner.failover_ms(style));
         search_of(&mut plan).style = Some(style.name().to_string());
-        search_of(&mut plan).awaits_writers =
-            plan.nodes > 1 && plan.profile().serving != Serving::OnlyLeader;
+        search_of(&mut plan).awaits_writers = plan.may_have_several_writers();
         let load_seed = if self.uses(Technique::Variety) { seed } else { SURVEY_SEED };
         planner.draw_load(&mut plan, style, load_seed);
 
