@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::thread;
 
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::{Value as Json, json};
@@ -25,7 +26,7 @@ fn terminal() -> (File, File) {
 }
 
 /// What a program writes to its terminal, until the program ends.
-fn read_terminal(user: &mut File) -> String {
+fn read_terminal(mut user: File) -> String {
     let mut said = Vec::new();
     // Linux reports the end of the last program on a terminal as an error.
     let _ = user.read_to_end(&mut said);
@@ -182,9 +183,12 @@ fn first_violation_ends_the_load_and_freezes_the_nodes() {
     command.stdin(terminal).stderr(stderr).stdout(Stdio::piped());
     let checker = command.spawn().expect("it runs");
     drop(command); // Closes our copies of the terminal, so that reading from it ends.
+    // The status line fills a terminal that nobody reads, and the checker then waits.
+    let screen = user.try_clone().expect("a descriptor");
+    let reader = thread::spawn(move || read_terminal(screen));
     eventually("three nodes are stopped", || stopped(store.path()) == 3);
     user.write_all(b"\n").expect("the checker reads it");
-    let said = read_terminal(&mut user);
+    let said = reader.join().expect("it reads");
     let output = checker.wait_with_output().expect("it ends");
     let verdict = text(&output);
     assert_eq!(output.status.code(), Some(1), "{verdict}{said}");
