@@ -266,7 +266,7 @@ impl Plan {
         self.nodes > 1 && self.profile().serving != Serving::OnlyLeader
     }
 
-    /// A written schedule keeps its times, and a replay keeps those of its release.
+    /// The wait delays the faults, so written schedules skip it, as do plain runs from before 0.8, which lack probes.
     fn awaits_writers(&self) -> bool {
         if let Some(search) = &self.search {
             return search.awaits_writers;

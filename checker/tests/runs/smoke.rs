@@ -183,7 +183,7 @@ fn first_violation_ends_the_load_and_freezes_the_nodes() {
     command.stdin(terminal).stderr(stderr).stdout(Stdio::piped());
     let checker = command.spawn().expect("it runs");
     drop(command); // Closes our copies of the terminal, so that reading from it ends.
-    // The status line fills a terminal that nobody reads, and the checker then waits.
+    // Without a reader, the status line fills the terminal and blocks the checker.
     let screen = user.try_clone().expect("a descriptor");
     let reader = thread::spawn(move || read_terminal(screen));
     eventually("three nodes are stopped", || stopped(store.path()) == 3);
