@@ -5,15 +5,16 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
+use quorate_harness::internal::nodes::subject::Subject;
+use quorate_harness::internal::workloads::key_number;
+use quorate_terminal::stdio;
 use serde_json::Value as Json;
 
 use crate::error::Error;
-use crate::nodes::subject::Subject;
+use crate::passwords;
 use crate::plan::Plan;
 use crate::storage::HISTORY;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
-use crate::workloads::key_number;
-use crate::{passwords, stdio};
 
 /// Removes the data of the run in `dir`, and prints what that was.
 pub fn clean(dir: &Path) -> Result<(), Error> {

@@ -5,17 +5,18 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::{env, fs};
 
+use quorate_harness::internal::faults::Needs;
+use quorate_harness::internal::nodes::clocks::Library;
+use quorate_lab::disk::Disk;
 use quorate_lab::internal::budget::usable_memory_bytes;
 use quorate_lab::internal::{check_seccomp, check_time, obstacle_to_disks, obstacles_to_hosts};
+use quorate_lab::sandbox;
+use quorate_lab::sandbox::Host;
 use quorate_systems::quorate::program;
+use quorate_terminal::stdio;
 use serde::{Deserialize, Serialize};
 
-use crate::disk::Disk;
-use crate::faults::Needs;
-use crate::nodes::clocks::Library;
 use crate::plan::{Machine, Plan, Test};
-use crate::sandbox::{self, Host};
-use crate::stdio;
 
 /// With this variable, [`doctor`] only prints a [`Probe`] as JSON.
 const PROBING: &str = "CHECKER_PROBING";

@@ -3,15 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
-use crate::nodes::subject;
 use quorate_client::client::ClusterError;
+use quorate_consistency::history::ReadError;
+use quorate_harness::internal::nodes::subject;
+use quorate_harness::internal::{faults, nodes};
 use quorate_lab::internal::budget::Exceeded;
+use quorate_terminal::stdio::located;
 use rustix::io::Errno;
 
-use crate::faults;
-use crate::history::ReadError;
-use crate::nodes;
-use crate::stdio::located;
 use crate::storage;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
@@ -104,7 +103,9 @@ impl fmt::Display for Error {
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
             Error::WithCode(_, message) | Error::Unscheduled(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
-            Error::Cluster(error @ nodes::Error::Sandbox(crate::sandbox::Error::Namespaces(_))) => {
+            Error::Cluster(
+                error @ nodes::Error::Sandbox(quorate_lab::sandbox::Error::Namespaces(_)),
+            ) => {
                 write!(
                     f,
                     "{error}. None are needed for --endpoints, or to kill and pause a single node; see docs/start/install.md"

@@ -66,11 +66,8 @@ pub use program::main;
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };
-use quorate_harness::internal::{assertions, client, faults, load, nodes, service, workloads};
 pub use quorate_harness::{clients, nemesis, process, recorder, workload};
-use quorate_lab::internal::scratch;
 pub use quorate_lab::{disk, guard, proxy, sandbox};
-use quorate_systems::described;
 pub use quorate_terminal::stdio;
 
 /// The examples of the client in the manual must compile. They are tested here, because this crate

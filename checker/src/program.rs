@@ -4,14 +4,17 @@ use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
+use quorate_lab::{guard, sandbox};
+use quorate_systems::described::{Source, TrialError, try_description, write_new};
+use quorate_terminal::stdio;
+
 use crate::campaign::{self, Request};
 use crate::command_line::{self, Command, Given, InternalCommand, MaelstromLine, Stop};
-use crate::described::{Source, TrialError, try_description, write_new};
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, checking, clean, doctor, error, guard, output, passwords, report, sandbox,
-    serve, stdio, storage, summary,
+    benchmark, bundle, checking, clean, doctor, error, output, passwords, report, serve, storage,
+    summary,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.

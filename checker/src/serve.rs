@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use percent_encoding::percent_decode_str;
 use quorate_client::internal::{AddressError, address_argument};
+use quorate_terminal::stdio;
 use tiny_http::{Header, Request, Response, Server};
 
-use crate::{report, stdio, summary};
+use crate::{report, summary};
 
 /// Show past runs and their reports in a browser
 #[derive(Args)]

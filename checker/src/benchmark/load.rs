@@ -183,9 +183,11 @@ impl Target for Pipeline {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use quorate_client::client::{Done, Outcome};
     use std::collections::VecDeque;
+
+    use quorate_client::client::{Done, Outcome};
+
+    use super::*;
 
     const MS: Duration = Duration::from_millis(1);
 

@@ -7,19 +7,18 @@
 //! No operation is in flight while the meters are read. So the counters of nodes and clients cover
 //! the same operations, and each of these has an outcome.
 
-use std::io;
 use std::num::NonZeroU64;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Barrier, Mutex};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use quorate_client::client::{Failure, Outcome, Pipeline, Request, Traffic};
+use quorate_harness::internal::nodes;
 use rustix::thread::set_current_timer_slack;
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::nodes;
 use crate::output::StatusLine;
 use crate::verdict::Verdict;
 

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use quorate_client::client::Traffic;
-use quorate_terminal::counted;
+use quorate_harness::internal::nodes;
+use quorate_terminal::{counted, stdio};
 use serde_json::{Value as Json, json};
 
 use super::baseline::Medians;
 use super::meter::{Counters, Cpu, NodeUsage, Reading};
 use super::tally::{Kind, Tally};
 use super::{Error, MeasuredCluster, Plan};
-use crate::{nodes, stdio};
 
 /// The quantiles of the latency to print, with their names.
 const QUANTILES: [(f64, &str); 4] = [(0.5, "p50"), (0.9, "p90"), (0.99, "p99"), (0.999, "p99.9")];

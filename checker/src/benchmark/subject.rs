@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 
 use quorate_client::client::{Cluster, Secret};
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::Nodes;
+use quorate_lab::internal::scratch::Scratch;
 use quorate_systems::quorate::{LocalCluster, program};
 use rustix::fs::statfs;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Plan};
-use crate::nodes::{self, Nodes};
-use crate::scratch::Scratch;
 use crate::storage::RunDir;
 
 /// A cluster that is ready for the measurement.

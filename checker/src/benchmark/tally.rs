@@ -104,8 +104,9 @@ pub(super) fn times_ns() -> Histogram<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use quorate_client::client::Cause;
+
+    use super::*;
 
     const MS: Duration = Duration::from_millis(1);
 

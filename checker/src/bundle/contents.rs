@@ -8,11 +8,11 @@ use std::{fs, io};
 use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, Source, UNPACKED};
 use quorate_systems::maelstrom::journal;
 use quorate_terminal::printable::printable;
+use quorate_terminal::stdio::located;
 
 use crate::checking::typed;
 use crate::plan::Plan;
 use crate::report::{self, Payloads};
-use crate::stdio::located;
 use crate::storage::{self, REPORT, RESULTS, RunDir, TEST, TIMELINE, TRACE, copy};
 
 /// The directory of the run in a bundle.
@@ -116,7 +116,9 @@ impl Contents {
         let nodes = self.run.nodes();
         // These have the files of the description, perhaps with all of an earlier bundle.
         let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED), self.run.description()];
-        unwanted.extend(plan.ids().into_iter().map(|id| crate::nodes::data(&nodes, id)));
+        unwanted.extend(
+            plan.ids().into_iter().map(|id| quorate_harness::internal::nodes::data(&nodes, id)),
+        );
         // The calls of a replay show the data of all files that it has read or written.
         if !included.contains(&&*Path::new(RUN).join(TRACE)) {
             unwanted.push(root.join(TRACE));

@@ -3,10 +3,10 @@
 
 use std::path::{Path, PathBuf};
 
+use quorate_systems::described::Source;
+
 use crate::campaign::{find_again, plan_replay, replay_quietly};
-use crate::described::Source;
-use crate::plan::Derived;
-use crate::plan::Replay;
+use crate::plan::{Derived, Replay};
 use crate::run::{RunOptions, deterministic};
 use crate::verdict::Verdict;
 

@@ -4,13 +4,15 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use quorate_lab::internal::scratch::Scratch;
+use quorate_terminal::stdio;
+
 use crate::campaign::{plan_replay, shrink};
 use crate::error::Error;
 use crate::plan::{DEFAULT_STORE, Plan, Replay};
-use crate::scratch::Scratch;
 use crate::storage::{self, Results, RunDir};
 use crate::verdict::Verdict;
-use crate::{checking, passwords, stdio};
+use crate::{checking, passwords};
 
 mod contents;
 mod exact;
@@ -139,7 +141,7 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
     let kinds = if plan.nemesis.is_empty() {
         String::from("without faults")
     } else {
-        format!("after {}", crate::faults::Kind::join(&plan.nemesis, ", "))
+        format!("after {}", quorate_harness::internal::faults::Kind::join(&plan.nemesis, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let mut faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));

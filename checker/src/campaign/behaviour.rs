@@ -6,7 +6,9 @@ use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{BufRead, BufReader, Read};
 
-use crate::nodes::{self, CrashPoints};
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::CrashPoints;
+
 use crate::plan::Plan;
 use crate::storage::RunDir;
 

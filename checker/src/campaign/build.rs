@@ -8,9 +8,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use quorate_systems::described::{Omission, READABLE_BY_ALL, Source};
 use serde::{Deserialize, Serialize};
 
-use crate::described::{Omission, READABLE_BY_ALL, Source};
 use crate::plan::Plan;
 use crate::run::deterministic::hash_of_file;
 use crate::storage::{Calls, RunDir};

@@ -1,18 +1,19 @@
 //! The way of one run: from its plan to its record, its verdict and its results.
 
-use quorate_terminal::printable::printable;
-
 use std::time::SystemTime;
+
+use quorate_harness::internal::nodes;
+use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
 
 use crate::error::Error;
 use crate::output::{self, Output};
 use crate::plan::{Plan, Policy, volume};
 use crate::run::{self, FailedRun, Frozen, PerformedRun, RunOptions};
 use crate::storage::{self, Disks, Results, RunDir};
-use crate::verdict::Finding;
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
-use crate::verdict::{BAD_ARGUMENTS, HistoryVerdict, Outcome, Verdict, decide};
-use crate::{checking, clean, nodes, passwords, report, stdio};
+use crate::verdict::{BAD_ARGUMENTS, Finding, HistoryVerdict, Outcome, Verdict, decide};
+use crate::{checking, clean, passwords, report};
 
 pub(super) struct FinishedRun {
     pub dir: RunDir,

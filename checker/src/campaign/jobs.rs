@@ -5,9 +5,10 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_harness::internal::nodes::CrashPoints;
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
-use quorate_terminal::{counted, quoted};
+use quorate_terminal::{counted, quoted, stdio};
 
 use super::build::{Base, Build};
 use super::journal::{FORMAT, Header, Journal};
@@ -20,10 +21,8 @@ use super::single::{hold, print_start};
 use super::worker::SeedResult;
 use super::{Campaign, Seeds, named_files, progress, resume, worker};
 use crate::error::Error;
-use crate::nodes::CrashPoints;
 use crate::plan::{self, Machine, Mode, Plan, SearchPlanner};
 use crate::run::RunOptions;
-use crate::stdio;
 use crate::storage::Calls;
 use crate::verdict::many::{Decision, Requirements, RunResult};
 

@@ -8,6 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use quorate_terminal::stdio::located;
 use serde::{Deserialize, Serialize};
 
 use super::Seeds;
@@ -16,7 +17,6 @@ use super::coverage::SeedCoverage;
 use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::passwords;
-use crate::stdio::located;
 use crate::storage::{RunDir, time_in_name};
 use crate::verdict::many::Requirements;
 

@@ -8,18 +8,18 @@ use std::{fs, io};
 
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, context};
+use quorate_harness::internal::faults::Kind;
 use quorate_lab::internal::lock::lock;
+use quorate_terminal::stdio::located;
 use serde::Serialize;
 
 use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::checking::typed;
 use crate::error::Error;
-use crate::faults::Kind;
 use crate::output::escape_layout_marks;
 use crate::passwords;
 use crate::plan::Plan;
-use crate::stdio::located;
 use crate::storage::{Label, replace_file};
 use crate::verdict::many::Decision;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};

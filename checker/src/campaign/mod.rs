@@ -4,11 +4,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate_terminal::stdio;
+
 use crate::error::Error;
 use crate::plan::{self, Machine, Plan, Planned, Test};
 use crate::run::RunOptions;
 use crate::verdict::BAD_ARGUMENTS;
-use crate::{doctor, output, passwords, report, stdio, summary};
+use crate::{doctor, output, passwords, report, summary};
 
 mod behaviour;
 mod build;

@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
+use quorate_harness::internal::nodes::CrashPoints;
+
 use super::execute::{FinishedRun, execute};
 use crate::error::Error;
-use crate::nodes::CrashPoints;
 use crate::output::print_once;
 use crate::plan::{Derived, Plan};
 use crate::run::{CopyRequest, RunOptions};

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use crate::described::Omission;
+use quorate_systems::described::Omission;
+
 use crate::plan::System;
 use crate::run::deterministic::hash_of_file;
 

@@ -3,14 +3,13 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_terminal::counted;
+use quorate_terminal::{counted, stdio};
 
 use super::execute::{FinishedRun, execute};
 use super::moved_crashes;
 use crate::error::Error;
 use crate::plan::{Derived, Plan, Purpose};
 use crate::run::{RunOptions, deterministic};
-use crate::stdio;
 use crate::storage::{Calls, Results};
 use crate::verdict::Verdict;
 

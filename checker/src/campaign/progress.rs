@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use quorate_terminal::counted;
+use quorate_terminal::{counted, stdio};
 
 use super::row::{Row, State};
 use crate::output::{StatusLine, with_colour};
-use crate::stdio;
 use crate::verdict::Verdict;
 
 /// Interval at which the progress is printed if there is no terminal.

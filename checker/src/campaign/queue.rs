@@ -83,8 +83,9 @@ impl Queue {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::Pace;
+
     use super::*;
-    use crate::faults::Pace;
 
     const ROTATION: [Style; 3] = [Style::Storm(Pace::Relay), Style::Spaced, Style::LongFaults];
 

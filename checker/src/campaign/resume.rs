@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
 
 use super::Seeds;
 use super::build::{Base, Build, Comparison};
@@ -12,7 +13,6 @@ use super::journal::is_journal;
 use super::merge::{Merged, Role, StoredJournal, merge};
 use super::row::Row;
 use crate::output::print_once;
-use crate::stdio;
 use crate::verdict::many::RunResult;
 
 /// The journals of this test in a store, the oldest first. Prints what it cannot use.

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_terminal::stdio;
 use serde::{Deserialize, Serialize};
 
 use super::execute::FinishedRun;
-use crate::stdio;
-use crate::storage::Cause;
-use crate::storage::RunDir;
+use crate::storage::{Cause, RunDir};
 use crate::verdict::Verdict;
 use crate::verdict::many::RunResult;
 

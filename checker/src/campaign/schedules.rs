@@ -1,13 +1,16 @@
 //! `checker run` with several schedules: the campaign of each in turn, with one JUnit file and one exit code.
 
+use quorate_harness::internal::nodes;
+use quorate_terminal::stdio;
+
 use super::junit::JunitFile;
 use super::{Campaign, Prepared};
 use crate::checking::typed;
 use crate::error::Error;
+use crate::output;
 use crate::run::RunOptions;
 use crate::verdict::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
 use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
-use crate::{nodes, output, stdio};
 
 /// Checks all campaigns before the first one runs, and returns the worst exit code. `campaigns`: at least one, with
 /// the same options apart from the schedule and the seed.

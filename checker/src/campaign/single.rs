@@ -3,6 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use quorate_harness::internal::nodes;
+use quorate_terminal::stdio;
+
 use super::execute::execute;
 use super::junit::{Junit, JunitFile, Suite};
 use super::row::{Row, State};
@@ -11,9 +14,8 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::{Plan, Planned, Replay};
 use crate::run::{Frozen, RunOptions};
-use crate::storage;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
-use crate::{doctor, nodes, output, stdio};
+use crate::{doctor, output, storage};
 
 /// The command line of `checker run --replay`.
 pub struct ReplayRequest {

@@ -10,6 +10,10 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::CrashPoints;
+use quorate_lab::guard;
+use quorate_terminal::stdio;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -19,10 +23,8 @@ use super::execute::is_abandoned;
 use super::orders::execute_and_confirm;
 use super::row::{Finished, State};
 use crate::error::Error;
-use crate::nodes::{self, CrashPoints};
 use crate::plan::Plan;
 use crate::run::{CopyReport, Frozen, RunOptions, deterministic};
-use crate::{guard, stdio};
 
 /// The hidden subcommand that reads a plan from its input, and prints a [`SeedResult`].
 pub(crate) const WORKER: &str = "worker";

@@ -12,12 +12,10 @@ use std::fmt::{self, Display};
 mod file;
 mod recorder;
 
-use quorate_client::internal::{Dissection, Importance};
-use quorate_lab::internal::Packet;
-
-use crate::nodes::subject::PacketReader;
-
 pub(crate) use file::{FILE, read};
+use quorate_client::internal::{Dissection, Importance};
+use quorate_harness::internal::nodes::subject::PacketReader;
+use quorate_lab::internal::Packet;
 pub(crate) use recorder::Recorder;
 
 /// The frames of a run, ascending by time.

@@ -5,13 +5,13 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
+use quorate_harness::internal::nodes::subject::PacketReader;
 use quorate_lab::internal::Ranges;
 use quorate_lab::internal::budget::Size;
 use quorate_scheduler::capture::{Event, FileId, Remains};
 use quorate_terminal::counted;
 
 use super::{Capture, Fate, Frame, WriteTarget, file};
-use crate::nodes::subject::PacketReader;
 use crate::plan::Plan;
 
 /// The limit of a capture, and what each frame counts beside its bytes.

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use quorate_consistency::explain::transactions::{Explainer, Explanation};
+use quorate_consistency::history::transactions::{Key, Outcome};
+use quorate_consistency::internal::{LostCommits, keys};
+use quorate_consistency::objects::Row;
+use quorate_consistency::transactions::{Anomaly, Checked, Level, Violation, Why};
 use quorate_terminal::counted;
 
 use super::verdicts::{self, Violations};
-use crate::explain::transactions::{Explainer, Explanation};
-use crate::history::transactions::{Key, Outcome};
-use crate::objects::Row;
-use crate::transactions::{Anomaly, Checked, Level, Violation, Why};
-use quorate_consistency::internal::LostCommits;
-use quorate_consistency::internal::keys;
 
 /// The violations of `level`: first a loss of commits with all that follows from it, then one of each
 /// other kind, the worst one first.

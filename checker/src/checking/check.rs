@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::Settings;
+use quorate_consistency::history::{History, ReadError};
+
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{
-    counting, input, interpretations, models, objects, register_levels, registers, transactions,
+    Settings, counting, input, interpretations, models, objects, register_levels, registers,
+    transactions,
 };
-use crate::history::{History, ReadError};
 use crate::verdict::Verdict;
 
 /// A history with its verdicts.
@@ -124,8 +125,9 @@ fn verdicts(settings: &Settings, history: &mut History) -> Result<Box<dyn Verdic
 
 #[cfg(test)]
 mod tests {
+    use quorate_consistency::history;
+
     use super::*;
-    use crate::history;
 
     /// Checks a history with one event per nanosecond, from 1.
     /// `operations`: the function, and the values of the invocation and of the completion.

@@ -1,13 +1,14 @@
 //! Checks objects that promise less than linearizability.
 
+use quorate_consistency::history::{History, Rank, ReadError, Value};
+use quorate_consistency::internal::{ClassifiedVerdict as OfKey, Tally, Weak, final_reads};
+use quorate_consistency::objects::Kind;
+
 use super::keys::{Keys, Remarks};
 use super::objects::{self, Object};
 use super::verdicts::Verdicts;
 use super::{Model, Settings};
-use crate::history::{History, Rank, ReadError, Value};
-use crate::objects::Kind;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::{ClassifiedVerdict as OfKey, Tally, Weak, final_reads};
 
 /// Checks all objects. Fails if an operation does not fit `model`.
 pub(super) fn check(

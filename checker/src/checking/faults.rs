@@ -1,11 +1,11 @@
 //! Lists the events of the nemesis that may have caused a violation.
 
+use quorate_consistency::history::{Fault, History, Rank};
 use quorate_consistency::internal::{NemesisEvent, faults_around, faults_between, last_proof};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use super::Violation;
-use crate::history::{Fault, History, Rank};
 
 /// Maximum numbers of faults, and of their events, to print for a violation.
 const FAULTS_MAX: usize = 6;

@@ -9,12 +9,12 @@ use std::time::Instant;
 use std::{panic, thread};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use quorate_consistency::history::{History, ReadError};
 use quorate_terminal::printable::printable;
 use serde_json::{Value as Json, json};
 
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{Settings, source};
-use crate::history::{History, ReadError};
 use crate::verdict::Verdict;
 
 /// Size of a file from which reading shows a progress bar.

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use hashbrown::HashSet;
+use quorate_consistency::history::objects::{Data, Function};
+use quorate_consistency::history::{Action, History, Nil, Value};
 
 use super::Settings;
 use super::check::{CheckedFile, check_history};
 use super::terminal::typed;
-use crate::history::objects::{Data, Function};
-use crate::history::{Action, History, Nil, Value};
 use crate::verdict::Verdict;
 
 /// The verdict under `--nil any`, if `checked` is invalid only because of reads of nil.

@@ -2,13 +2,13 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::history::{History, Rank, ReadError};
 use quorate_consistency::internal::faults_between;
+use quorate_consistency::objects::Row;
 use serde_json::{Value as Json, json};
 
 use super::check::CheckedFile;
 use super::{Settings, Violation, notes};
-use crate::history::{History, Rank, ReadError};
-use crate::objects::Row;
 
 /// The verdict on a file, with all violations and undecided keys.
 pub fn line(settings: &Settings, checked: &CheckedFile<'_>) -> Json {

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use quorate_consistency::history::{History, Rank, Shown, Value};
+use quorate_consistency::internal::{Causes, Tally, Weak, prefix};
+use quorate_consistency::linearizability;
+use quorate_consistency::linearizability::{Limit, Unproven, Verdict as OfKey};
 use serde_json::{Value as Json, json};
 
 use super::Model;
 use super::json::{add_loss, write_open};
 use super::verdicts::{Terms, Undecided, Verdicts, Violation, Violations};
-use crate::history::{History, Rank, Shown, Value};
-use crate::linearizability::{self, Limit, Unproven, Verdict as OfKey};
 use crate::verdict::Verdict;
-use quorate_consistency::internal::prefix;
-use quorate_consistency::internal::{Causes, Tally, Weak};
 
 /// A type of object that keys can have. `at` is the index of a key.
 pub(super) trait KeyType {

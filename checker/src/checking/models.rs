@@ -4,14 +4,12 @@ use std::sync::LazyLock;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
-
-use crate::history::transactions::{Access, Objects};
-use crate::history::{History, ReadError};
-use crate::objects::Kind;
-use crate::transactions::Level;
-use crate::workloads;
-use quorate_consistency::internal::Weak;
-use quorate_consistency::internal::Workload;
+use quorate_consistency::history::transactions::{Access, Objects};
+use quorate_consistency::history::{History, ReadError};
+use quorate_consistency::internal::{Weak, Workload};
+use quorate_consistency::objects::Kind;
+use quorate_consistency::transactions::Level;
+use quorate_harness::internal::workloads;
 
 /// The operations of a history, and what they promise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,10 +1,10 @@
 //! Adds to a verdict what the reader decided, and the names of clients.
 
+use quorate_consistency::history::{Events, Shown};
 use quorate_terminal::counted;
 use serde_json::{Value as Json, json};
 
 use super::check::CheckedFile;
-use crate::history::{Events, Shown};
 
 /// Maximum number of ignored fields to name in the text.
 const FIELDS_MAX: usize = 5;

@@ -2,19 +2,16 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::history::objects::{Data, Function};
+use quorate_consistency::history::{History, Rank, ReadError, Value};
+use quorate_consistency::internal::{Classified, ClassifiedVerdict as OfKey, prefix, total};
+use quorate_consistency::linearizability::{Bounds, Limit};
+use quorate_consistency::objects::Kind;
 use serde_json::{Value as Json, json};
 
 use super::json::operation;
 use super::keys::{KeyType, KeyVerdict, Keys, Remarks};
-use super::verdicts;
-use super::{Model, Settings};
-use crate::history::objects::{Data, Function};
-use crate::history::{History, Rank, ReadError, Value};
-use crate::linearizability::{Bounds, Limit};
-use crate::objects::Kind;
-use quorate_consistency::internal::prefix;
-use quorate_consistency::internal::total;
-use quorate_consistency::internal::{Classified, ClassifiedVerdict as OfKey};
+use super::{Model, Settings, verdicts};
 
 /// The keys in [`History::objects`].
 pub(super) struct Object;

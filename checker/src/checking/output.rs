@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::Duration;
 
+use quorate_consistency::history::History;
+use quorate_consistency::internal::timeline;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
@@ -11,9 +13,7 @@ use super::check::CheckedFile;
 use super::terminal::typed;
 use super::verdicts::{Undecided, VIOLATIONS_MAX, Violation};
 use super::{Settings, faults_of, notes};
-use crate::history::History;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::timeline;
 
 /// Width of the output if it is not a terminal.
 const COLUMNS: usize = 100;

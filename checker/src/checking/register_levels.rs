@@ -1,9 +1,9 @@
 //! Checks single operations on registers at a consistency level, such as sequential consistency.
 
-use super::Settings;
+use quorate_consistency::history::{History, ReadError, Transactions};
+
 use super::verdicts::Verdicts;
-use super::{registers, transactions};
-use crate::history::{History, ReadError, Transactions};
+use super::{Settings, registers, transactions};
 use crate::verdict::Verdict;
 
 /// Checks `history` at the level of `settings`. Linearizability is much cheaper to check and implies every

@@ -2,16 +2,16 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::explain::Explainer;
+use quorate_consistency::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
+use quorate_consistency::internal::{check_eventual, narrow_to_missed_writes, observed};
+use quorate_consistency::linearizability;
+use quorate_consistency::linearizability::{Cause, Evidence, Verdict, Violation};
 use serde_json::{Value as Json, json};
 
 use super::json::{event, write_open};
 use super::keys::{KeyType, Keys, Remarks};
-use super::verdicts;
-use super::{Model, Settings};
-use crate::explain::Explainer;
-use crate::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
-use crate::linearizability::{self, Cause, Evidence, Verdict, Violation};
-use quorate_consistency::internal::{check_eventual, narrow_to_missed_writes, observed};
+use super::{Model, Settings, verdicts};
 
 /// The keys in [`History::keys`].
 pub(super) struct Register;

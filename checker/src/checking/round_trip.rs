@@ -2,10 +2,13 @@
 
 use std::fs;
 
-use crate::history::{self, Pairing};
-use crate::recorder::Recorder;
-use crate::workload::{Action, Completion, Operation};
-use crate::{checking, nemesis};
+use quorate_consistency::history;
+use quorate_consistency::history::Pairing;
+use quorate_harness::nemesis;
+use quorate_harness::recorder::Recorder;
+use quorate_harness::workload::{Action, Completion, Operation};
+
+use crate::checking;
 
 #[test]
 fn recorded_history_is_read_back() {

@@ -1,14 +1,14 @@
 //! All options of `checker verify`.
 
-use quorate_consistency::internal::FinalPhase;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use quorate_consistency::history::{Keyed, Pairing};
+use quorate_consistency::internal::{FinalPhase, Skew, Syntax};
+use quorate_consistency::linearizability::Bounds;
+use quorate_consistency::transactions::Level;
+
 use super::Model;
-use crate::history::{Keyed, Pairing};
-use crate::linearizability::Bounds;
-use crate::transactions::Level;
-use quorate_consistency::internal::{Skew, Syntax};
 
 /// The options of `checker verify`.
 #[derive(Clone, Debug, Default)]

@@ -26,7 +26,7 @@ impl<W: Write> Write for Escaping<W> {
 
 /// Prints an error as one line.
 pub fn print_error(error: &str) {
-    crate::stdio::print_error(format_args!("checker: {}", printable(error)));
+    quorate_terminal::stdio::print_error(format_args!("checker: {}", printable(error)));
 }
 
 /// Quotes a word for a shell, on one line and without unprintable characters.

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use quorate_consistency::internal::FinalPhase;
+use quorate_consistency::transactions::Level;
 
 use super::{Model, Settings};
 use crate::plan::Plan;
-use crate::transactions::Level;
 
 /// Maelstrom logs the options of a test at its start.
 const HEAD_BYTES: u64 = 256 << 10;

@@ -2,16 +2,16 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::explain::transactions::Explainer;
+use quorate_consistency::history::{History, Nil, ReadError};
+use quorate_consistency::linearizability::Unproven;
+use quorate_consistency::transactions;
+use quorate_consistency::transactions::{Checked, Level, Moment, Status};
 use serde_json::{Map, Value as Json, json};
 
-use super::Settings;
-use super::anomalies;
 use super::json::{add_loss, write_open};
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
-use crate::explain::transactions::Explainer;
-use crate::history::{History, Nil, ReadError};
-use crate::linearizability::Unproven;
-use crate::transactions::{self, Checked, Level, Moment, Status};
+use super::{Settings, anomalies};
 use crate::verdict::Verdict;
 
 /// The result of the check of transactions.

@@ -2,13 +2,13 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::history::{History, Rank};
+use quorate_consistency::internal::CycleInWords;
+use quorate_consistency::objects::Row;
 use quorate_terminal::counted;
 use serde_json::Value as Json;
 
-use crate::history::{History, Rank};
-use crate::objects::Row;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::CycleInWords;
 
 /// Maximum number of violations to explain. More explanations would hide the first one.
 pub const VIOLATIONS_MAX: usize = 3;

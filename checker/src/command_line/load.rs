@@ -2,12 +2,12 @@
 
 use std::ops::RangeInclusive;
 
+use quorate_harness::internal::workloads::Values;
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::described::VALUE_BYTES_MAX;
 
 use crate::arguments::size_bytes;
-use crate::described::VALUE_BYTES_MAX;
 use crate::plan::Load;
-use crate::workloads::Values;
 
 /// Parses a size such as `4096` or `64k`, or two of them as in `100..1m`.
 pub(super) fn value_size(text: &str) -> Result<RangeInclusive<usize>, &'static str> {

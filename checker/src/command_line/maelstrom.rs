@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
+use quorate_harness::internal::faults::kinds::ALL;
+use quorate_harness::internal::workloads::maelstrom;
 use quorate_terminal::duration::seconds;
-use quorate_terminal::quoted;
+use quorate_terminal::{quoted, stdio};
 
 use super::campaign::CampaignOptions;
 use super::test_options::{Concurrency, TestOptions, concurrency};
 use super::{Given, Stop, manual, typed, unusable};
 use crate::campaign::{OutputOptions, Request};
 use crate::checking::test_options::strongest;
-use crate::faults::kinds::ALL;
 use crate::plan::{AsMaelstrom, BudgetOption, Determinism, Mode, SeedCommand};
-use crate::workloads::maelstrom;
-use crate::{serve, stdio};
+use crate::serve;
 
 #[derive(Subcommand)]
 pub enum MaelstromLine {
@@ -340,9 +340,10 @@ impl OfJepsen {
 #[cfg(test)]
 mod tests {
 
+    use quorate_consistency::transactions::Level;
+
     use super::*;
     use crate::command_line::tests;
-    use crate::transactions::Level;
 
     #[test]
     #[ignore = "slow"]

@@ -4,11 +4,12 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use quorate_lab::{guard, sandbox};
+use quorate_systems::described::Source;
 
 use crate::checking::typed;
-use crate::described::Source;
 use crate::run::deterministic;
-use crate::{benchmark, guard, sandbox, serve, summary};
+use crate::{benchmark, serve, summary};
 
 mod campaign;
 mod causes;

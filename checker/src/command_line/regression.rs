@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use quorate_harness::internal::faults::FaultRequest;
+
 use super::faults::check_aim;
 use super::stop::unusable;
 use super::test_options::TestOptions;
 use super::typed;
-use crate::faults::FaultRequest;
 use crate::passwords::PLACEHOLDER;
 use crate::plan::{self, Mode, Plan, SeedCommand, Test};
 

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use quorate_harness::internal::faults::{Kind, kinds};
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::described::Source;
 use quorate_terminal::duration::seconds;
 
 use super::campaign::CampaignLine;
@@ -15,11 +17,8 @@ use super::schedule::ScheduleFile;
 use super::test_options::{
     Concurrency, NEMESIS, NEMESIS_EMBEDDED, TestOptions, concurrency, workloads,
 };
-use super::{Given, load, manual, unusable};
-use super::{regression, schedule};
+use super::{Given, load, manual, regression, schedule, unusable};
 use crate::campaign::{ReplayRequest, Request};
-use crate::described::Source;
-use crate::faults::{Kind, kinds};
 use crate::plan::{BudgetOption, Mode, Replay, SeedCommand};
 
 /// Test a cluster under load and faults
@@ -329,10 +328,11 @@ impl RunLine {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::Kind;
+
     use crate::campaign::Request;
     use crate::command_line::tests::{campaign, plan_of, requested};
     use crate::command_line::{Command, parse};
-    use crate::faults::Kind;
 
     fn plan(line: &str) -> crate::plan::Plan {
         requested(&line["checker run".len()..])

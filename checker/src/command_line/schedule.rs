@@ -5,14 +5,16 @@ use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
+use quorate_harness::internal::faults::written::{LineError, Vocabulary, WrittenSchedule};
+use quorate_harness::internal::faults::{
+    Aim, Clock, Condition, DirectiveKind, Kind, Needs, Target, kinds, written,
+};
 use quorate_systems::described::decode;
 use quorate_systems::running::FaultFile;
 use quorate_terminal::{counted, stdio};
 
 use super::faults::{check_aim, check_aim_of_own_kind};
 use super::typed;
-use crate::faults::written::{self, LineError, Vocabulary, WrittenSchedule};
-use crate::faults::{Aim, Clock, Condition, DirectiveKind, Kind, Needs, Target, kinds};
 use crate::plan::{SeedCommand, System};
 
 const SIZE_BYTES_MAX: u64 = 1 << 20;

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::described::Source;
 use quorate_terminal::duration::seconds;
 
 use super::campaign::{CampaignLine, CampaignOptions, JOBS_MAX};
 use super::test_options::{Concurrency, TestOptions, concurrency, workloads};
 use super::{Given, determinism, load, manual, typed};
 use crate::campaign::{OutputOptions, Request, Shard};
-use crate::described::Source;
 use crate::plan::{BudgetOption, Determinism, Fixed, Mode, SearchOptions, SeedCommand, Technique};
 
 const USUAL_TIME: Duration = Duration::from_secs(300);

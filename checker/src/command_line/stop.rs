@@ -24,7 +24,9 @@ impl Stop {
         }
         // An error may quote the name of a file, which a shell has put there for `*`.
         let text = crate::passwords::mask(&self.to_string());
-        crate::stdio::print_error(text.split('\n').map(printable).collect::<Vec<_>>().join("\n"));
+        quorate_terminal::stdio::print_error(
+            text.split('\n').map(printable).collect::<Vec<_>>().join("\n"),
+        );
         ExitCode::from(self.code())
     }
 }

@@ -6,20 +6,19 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
+use quorate_harness::internal::faults::{Clock, written};
+use quorate_harness::internal::workloads;
+use quorate_harness::internal::workloads::Workload;
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::described::Source;
 
 use super::faults::Selected;
 use super::running_cluster::{self, RunningClusterLine};
-use super::schedule;
-use super::{load, typed, unusable};
-use crate::described::Source;
-use crate::faults::Clock;
-use crate::faults::written;
+use super::{load, schedule, typed, unusable};
 use crate::plan::{
     BudgetOption, Determinism, Faults, Load, Mode, SeedCommand, System, Test, with_schedule_name,
 };
 use crate::run::deterministic::{clean_values, named_values};
-use crate::workloads::{self, Workload};
 
 /// The defaults of a system without a client. Each of its operations starts a program.
 const CONCURRENCY_OF_COMMANDS: usize = 3;

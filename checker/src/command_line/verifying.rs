@@ -4,14 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_consistency::history;
+use quorate_consistency::history::{FailedCas, Keyed, Nil, Pairing};
+use quorate_consistency::internal::{Skew, Syntax};
+use quorate_consistency::linearizability::Bounds;
+use quorate_consistency::transactions::Level;
 use quorate_terminal::duration::{self, Unit};
 
 use super::{Given, manual, usage};
 use crate::checking::{Model, Settings};
-use crate::history::{self, FailedCas, Keyed, Nil, Pairing};
-use crate::linearizability::Bounds;
-use crate::transactions::Level;
-use quorate_consistency::internal::{Skew, Syntax};
 
 /// Check recorded histories of any system: registers, other objects and transactions
 ///

@@ -40,14 +40,14 @@ pub enum Plan {
     Try(Source),
     /// Lists the features that work on this machine.
     Doctor,
-    /// Runs a program that must end with the checker; see [`guard`](crate::guard).
+    /// Runs a program that must end with the checker; see [`guard`](quorate_lab::guard).
     Guard {
         /// The process id of the checker.
         parent: u32,
         /// The program with its arguments.
         command: Vec<OsString>,
     },
-    /// Runs the processes of a node; see [`sandbox`](crate::sandbox).
+    /// Runs the processes of a node; see [`sandbox`](quorate_lab::sandbox).
     Init {
         /// The name of the host.
         host: String,
@@ -119,7 +119,7 @@ mod tests {
     fn plan_keeps_the_format_and_the_time_limit() {
         let words = "checker verify --format log --max-time-s 3 FILE".split(' ');
         let Ok(Plan::Verify(plan)) = checker(words.map(OsString::from)) else { panic!("no plan") };
-        assert_eq!(plan.format, Some(crate::history::Format::Log));
+        assert_eq!(plan.format, Some(quorate_consistency::history::Format::Log));
         assert_eq!(plan.bounds.time.map(|time| time.as_secs()), Some(3));
     }
 

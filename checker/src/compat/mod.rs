@@ -8,7 +8,8 @@ pub mod verify;
 
 /// `checker bench`: throughput, latency and resource use of a cluster without faults.
 pub mod bench {
-    use super::{exit::Finding, run::Error};
+    use super::exit::Finding;
+    use super::run::Error;
     pub use crate::benchmark::Plan;
 
     /// Measures a cluster and prints the results. Returns [`Finding::Vacuous`] if no operation
@@ -27,10 +28,10 @@ pub mod cluster {
     #[deprecated(note = "use `StatusClient`")]
     pub type Asking = StatusClient;
 
-    /// The earlier path of [`crate::guard`].
+    /// The earlier path of [`quorate_lab::guard`].
     #[deprecated(note = "use `checker::guard`")]
     pub mod guard {
-        pub use crate::guard::{SUBCOMMAND, become_guarded, command};
+        pub use quorate_lab::guard::{SUBCOMMAND, become_guarded, command};
     }
 }
 
@@ -39,14 +40,15 @@ pub mod exit {
     pub use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED as CRASHED, Verdict as Finding};
 }
 
-/// The earlier name of [`stdio`](crate::stdio).
+/// The earlier name of [`stdio`](quorate_terminal::stdio).
 #[deprecated(note = "use `checker::stdio`: `Stdout`, `print` and `print_error`")]
 pub mod say {
-    pub use crate::stdio::{Stdout as Out, print as out, print_error as aside};
+    pub use quorate_terminal::stdio::{Stdout as Out, print as out, print_error as aside};
 }
 
 /// Systems that a description starts, such as etcd.
 pub mod systems {
-    pub use crate::described::{Described, Source, try_system, write_new};
+    pub use quorate_systems::described::{Described, Source, try_system, write_new};
+
     pub use crate::doctor::doctor;
 }

@@ -7,28 +7,31 @@ use std::{fmt, io};
 
 use quorate_client::client::ClusterError;
 use quorate_client::wire::NodeId;
+use quorate_consistency::history::ReadError;
+use quorate_harness::workload::Generator;
+use quorate_harness::{nemesis, workload};
+use quorate_lab::disk;
+use quorate_terminal::stdio;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::cluster::{self, clocks::Library};
+use super::cluster::clocks::Library;
+use super::cluster::{self};
 use super::exit::{BAD_ARGUMENTS, CRASHED, Finding};
 use super::store::{self, RunDir, Test};
 use super::{cli, verify};
 use crate::campaign::{self, OutputOptions, Request};
-use crate::error;
-use crate::history::ReadError;
 pub use crate::plan::DEFAULT_STORE;
 use crate::plan::{self, Machine, OriginalRun};
-use crate::workload::{self, Generator};
-use crate::{disk, doctor, nemesis, stdio};
+use crate::{doctor, error};
 
 /// Records the history of a run.
 #[deprecated(note = "use `checker::recorder::Recorder`")]
-pub type Recorder = crate::recorder::Recorder;
+pub type Recorder = quorate_harness::recorder::Recorder;
 
 /// Numbers of operations.
 #[deprecated(note = "use `checker::recorder::Counts`")]
-pub type Counts = crate::recorder::Counts;
+pub type Counts = quorate_harness::recorder::Counts;
 
 /// The configuration of a run that has not started.
 #[derive(Clone, Debug)]

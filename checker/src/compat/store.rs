@@ -4,18 +4,19 @@
 use std::io;
 use std::path::Path;
 
+use quorate_consistency::transactions::Level;
+use quorate_harness::nemesis;
+use quorate_harness::nemesis::Kind;
+use quorate_harness::recorder::{Counts, Fault};
+use quorate_harness::workload::Workload;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::exit::Finding;
 use super::systems::Source;
-use crate::nemesis::{self, Kind};
 use crate::plan::Plan;
-use crate::recorder::{Counts, Fault};
 use crate::storage::{self, RESULTS, TEST};
 pub use crate::storage::{Error, RunDir};
-use crate::transactions::Level;
-use crate::workload::Workload;
 
 /// The directory of one run.
 #[deprecated(note = "use `RunDir`")]

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
+use quorate_consistency::history::{Format, Pairing};
+use quorate_consistency::linearizability::Bounds;
+use quorate_consistency::objects::Kind;
+use quorate_consistency::transactions::Level;
 
 use crate::checking::{self, Settings};
-use crate::history::{Format, Pairing};
-use crate::linearizability::Bounds;
-use crate::objects::Kind;
-use crate::transactions::Level;
 
 /// A verdict, and its exit code.
 #[deprecated(note = "use `checker::exit::Finding`")]

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use quorate_harness::internal::nodes::{Exit, error_in_tail};
 use quorate_terminal::printable::printable;
 
 use super::Output;
 use super::excerpts::stable_words;
 use crate::checking::{CheckedFile, Violation};
-use crate::nodes::{Exit, error_in_tail};
 use crate::plan::Policy;
 use crate::storage::Cause;
 use crate::verdict::record::{Fact, RunRecord};

@@ -74,7 +74,7 @@ pub(super) fn crash_points(disks: &Disks) -> String {
         return String::new();
     }
     points.sort_by_key(|(_, point)| (Reverse(point.hits() > 0), point.calls()));
-    let line = |(class, point): (&String, &crate::nodes::CrashPoint)| {
+    let line = |(class, point): (&String, &quorate_harness::internal::nodes::CrashPoint)| {
         format!("{class}: {}, {}", counted(point.calls(), "call"), counted(point.hits(), "hit"))
     };
     let mut text = format!("  crash points: {hit} of {} hit\n", points.len());

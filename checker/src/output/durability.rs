@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use quorate_harness::internal::faults::kinds::kill::RESTART_ALL;
+use quorate_harness::internal::faults::{FaultyState, Kind};
+
 use super::Output;
-use crate::faults::kinds::kill::RESTART_ALL;
-use crate::faults::{FaultyState, Kind};
 use crate::verdict::Verdict;
 use crate::verdict::record::{Fact, InjectedFault, RunRecord};
 

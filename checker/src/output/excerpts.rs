@@ -72,9 +72,9 @@ pub(super) fn on_clock_of_history(log_tail: &str, started: SystemTime) -> String
 mod tests {
     use std::collections::BTreeSet;
 
+    use quorate_harness::internal::nodes::{error_in_tail, tail_of_log};
+
     use super::*;
-    use crate::nodes::error_in_tail;
-    use crate::nodes::tail_of_log;
 
     const CLOSED: &str = "the pool is closed";
 
@@ -154,7 +154,7 @@ mod tests {
                 assert_eq!(cause_of(&changed), cause_of(&log), "{changed}");
             }
 
-            let error = crate::nodes::Error::Ended {
+            let error = quorate_harness::internal::nodes::Error::Ended {
                 id: quorate_client::wire::NodeId(1),
                 status: Default::default(),
                 log: format!("{}\n  whole log: node.log", tail_of_log(&log)),

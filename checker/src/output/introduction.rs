@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
+use quorate_harness::internal::faults::{Condition, Directive};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
-use crate::faults::{Condition, Directive};
 use crate::plan::Plan;
 use crate::storage::Label;
 

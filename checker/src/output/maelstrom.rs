@@ -5,12 +5,12 @@ use std::os::unix::fs::symlink;
 use std::{fs, io};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::Totals;
+use quorate_harness::internal::nodes::{Messages, Traffic};
+use quorate_terminal::stdio::located;
 use serde_json::{Value as Json, json};
 
 use super::Output;
-use crate::load::Totals;
-use crate::nodes::{Messages, Traffic};
-use crate::stdio::located;
 use crate::storage::Results;
 use crate::verdict::Verdict;
 

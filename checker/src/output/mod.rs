@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 
 use quorate_lab::internal::lock::lock;
+use quorate_terminal::stdio;
 
 use crate::checking::CheckedFile;
 use crate::plan::{Plan, Policy};
-use crate::stdio;
 use crate::storage::RunDir;
 use crate::verdict::Outcome;
 use crate::verdict::record::RunRecord;

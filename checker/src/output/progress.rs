@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use quorate_harness::internal::service::{ClaimedOutage, Function, ListedOutage};
+
 use super::{Output, seconds};
-use crate::service::{ClaimedOutage, Function, ListedOutage};
 use crate::verdict::observation::of_keys;
 use crate::verdict::rules::{OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
 

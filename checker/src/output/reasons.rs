@@ -3,18 +3,18 @@
 use std::net::SocketAddrV4;
 
 use quorate_consistency::linearizability::Cause;
+use quorate_harness::internal::nodes::most_frequent_trace;
+use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_lab::sandbox;
 use quorate_systems::described::LOCAL_READS_ADVICE;
 use quorate_terminal::counted;
 
 use super::causes::cause_of_fact;
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
-use crate::nodes::most_frequent_trace;
-use crate::sandbox;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding, Verdict, rules};
-use crate::workloads::register::REGISTER;
 
 impl Output<'_> {
     /// The most important reason why the run is not valid.

@@ -3,16 +3,16 @@
 use std::io::{self, Write};
 use std::ops::Range;
 
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::load::StoredOutages;
+use quorate_harness::internal::nodes::subject::Serving;
+use quorate_harness::internal::service::OUTAGE_NS_MIN;
+use quorate_systems::described::Source;
 use quorate_systems::running::RunningSubject;
 
 use super::{Output, seconds};
 use crate::checking::typed;
-use crate::described::Source;
-use crate::faults::Kind;
-use crate::load::StoredOutages;
-use crate::nodes::subject::Serving;
 use crate::plan::Plan;
-use crate::service::OUTAGE_NS_MIN;
 use crate::storage::{Outage, RunDir};
 use crate::verdict::Verdict;
 

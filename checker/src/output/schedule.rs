@@ -1,7 +1,9 @@
 //! The text of `schedule.txt`: the faults of a run in the notation of `--schedule`.
 
+use quorate_harness::internal::faults::written;
+use quorate_harness::internal::faults::written::Hit;
+
 use super::Output;
-use crate::faults::written::{self, Hit};
 use crate::storage::Label;
 use crate::verdict::record::{Fact, InjectedFault};
 

@@ -1,11 +1,10 @@
 //! The sentence for each finding.
 
-use quorate_systems::described::EARLIER_DATA_ADVICE;
+use quorate_harness::internal::nodes::{Exit, error_in_tail};
+use quorate_systems::described::{COMMANDS_LOG, EARLIER_DATA_ADVICE};
 
 use super::excerpts::{QUOTED_CHARS_MAX, on_clock_of_history};
 use super::{Output, seconds};
-use crate::described::COMMANDS_LOG;
-use crate::nodes::{Exit, error_in_tail};
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault, MissingWrite};
 use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};

@@ -4,9 +4,8 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use quorate_harness::internal::load::Recorder;
 use quorate_terminal::stdio;
-
-use crate::load::Recorder;
 
 /// A progress bar on standard error. Does nothing if that is not a terminal.
 pub struct StatusLine(Option<ProgressBar>);

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use quorate_harness::internal::faults::{Directive, Kind};
+use quorate_harness::internal::load::Tally;
+use quorate_harness::internal::nodes::CommandKind;
+use quorate_harness::internal::nodes::subject::Serving;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use super::{Output, disks, fits, folded, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
-use crate::faults::{Directive, Kind};
-use crate::load::Tally;
-use crate::nodes::CommandKind;
-use crate::nodes::subject::Serving;
 use crate::verdict::Verdict;
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::{CommandRecord, Fact, InjectedFault};

@@ -9,12 +9,11 @@ use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::Path;
 use std::sync::Mutex;
 
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::workloads::Workload;
 use quorate_lab::internal::lock::lock;
+use quorate_systems::described::Source;
 use serde_json::Value as Json;
-
-use crate::described::Source;
-use crate::faults::Kind;
-use crate::workloads::Workload;
 
 mod patterns;
 mod plans;

@@ -3,8 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use quorate_harness::internal::nodes;
 use quorate_lab::internal::lock::lock;
+use quorate_systems::described::{Omission, Source};
 use quorate_systems::running::FaultFile;
+use quorate_terminal::stdio::located;
 use serde_json::{Value as Json, json};
 
 use super::patterns::{self, Syntax};
@@ -12,10 +15,7 @@ use super::{
     KNOWN, PLACEHOLDER, change_texts, learn, learn_from_file, learn_from_setting, learn_from_text,
     mask_file, mask_json, read_small, restore,
 };
-use crate::described::{Omission, Source};
-use crate::nodes;
 use crate::plan::Plan;
-use crate::stdio::located;
 use crate::storage::{CHECKPOINTS, RunDir, TEST};
 
 /// The fields of a stored plan that have the user's own text.

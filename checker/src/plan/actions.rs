@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
+use quorate_harness::internal::faults::Action::{At, Await, SetClock};
+use quorate_harness::internal::faults::{Action, Directive, FaultRequest, Schedule, Step, Wait};
+use quorate_systems::described::Source;
+
 use super::Plan;
-use crate::described::Source;
-use crate::faults::Action::{self, At, Await, SetClock};
-use crate::faults::{Directive, FaultRequest, Schedule, Step, Wait};
 
 impl Plan {
     /// The actions until the time limit.

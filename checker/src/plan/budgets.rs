@@ -2,13 +2,13 @@
 
 use std::str::FromStr;
 
+use quorate_harness::internal::workloads::Values;
 use quorate_lab::internal::budget::Budgets;
 use quorate_systems::running::Volume;
 use quorate_terminal::duration::{self, Unit};
 
 use crate::arguments::size_bytes;
 use crate::plan::Plan;
-use crate::workloads::Values;
 
 /// A log gets its budget once for each started period of this many seconds of load.
 const LOG_PERIOD_S: u64 = 600;
@@ -128,7 +128,7 @@ fn peak_rate(plan: &Plan) -> u32 {
 
 /// The probes per second that write: one for each key, and a few for the whole function.
 fn probe_rate(plan: &Plan) -> u64 {
-    (plan.keys as u64 + 4).min(crate::service::PROBES_PER_SECOND_MAX / 2)
+    (plan.keys as u64 + 4).min(quorate_harness::internal::service::PROBES_PER_SECOND_MAX / 2)
 }
 
 /// Estimates the space that a run takes in a running cluster.

@@ -2,12 +2,12 @@
 
 use std::fmt::{self, Display};
 
+use quorate_harness::internal::faults::kinds::disk::FULL;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::internal::faults::{FaultRequest, Kind, Step, Target};
 use serde::{Deserialize, Serialize};
 
 use super::Plan;
-use crate::faults::kinds::disk::FULL;
-use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::{FaultRequest, Kind, Step, Target};
 
 /// Writes succeed during faults of this kind and aim, at this node if there is one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

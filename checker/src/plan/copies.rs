@@ -1,12 +1,12 @@
 //! The crashes that a seed tests on copies of its disks, and the real crash that confirms one.
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::internal::faults::{Aim, Kind, NodeName};
 use quorate_lab::internal::disk::CallId;
 use serde::{Deserialize, Serialize};
 
 use super::Plan;
-use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use crate::faults::{Aim, Kind, NodeName};
 
 /// A crash of one node that the system must survive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes::CrashPoints;
 use quorate_systems::described::Source;
 
 use super::{FinalCrash, OriginalRun, Plan, Purpose, Replay, Test};
-use crate::nodes::CrashPoints;
 
 /// A further run. Its `order` counts the orders of threads from that of the earlier run on.
 pub(crate) enum Derived<'a> {
@@ -186,7 +186,7 @@ impl Plan {
     /// Completes the plan of a user's program, which gets only random faults.
     pub(crate) fn with_drawn_faults(mut self, ids: &[NodeId]) -> Plan {
         if self.is_new() {
-            self.schedule = crate::faults::draw(self.seed, &self.options(ids));
+            self.schedule = quorate_harness::internal::faults::draw(self.seed, &self.options(ids));
         }
         Plan { consistency: self.promised_level(), ..self }
     }

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use quorate_systems::described::Source;
 use serde_json::json;
 
 use super::{BudgetOption, Plan, System, Test};
-use crate::described::Source;
 
 const DIGITS: usize = 16;
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::load::FaultRecord;
 use quorate_systems::described::Documented;
 
 use super::Plan;
-use crate::faults::Kind;
-use crate::load::FaultRecord;
 
 impl Plan {
     /// The entries of `documented` that apply with these kinds of faults.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use quorate_harness::internal::faults::{Kind, Needs};
 use quorate_lab::internal::MessageEvent;
 use serde::{Deserialize, Serialize};
 
 use super::{Plan, Test};
-use crate::faults::{Kind, Needs};
 
 pub(crate) const WITHOUT_SANDBOX: &str = "no sandbox here (see `checker doctor`): the node uses the real ports \
      and the real disk of this machine, and can only be killed or paused";

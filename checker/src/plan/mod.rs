@@ -10,17 +10,17 @@
 use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
+use quorate_consistency::transactions::Level;
+use quorate_harness::internal::faults::{Directive, FaultRequest, HealLines, Kind, Schedule};
+use quorate_harness::internal::nodes::CrashSelection;
+use quorate_harness::internal::workloads::{Phases, Workload};
 use quorate_lab::internal::budget::Budgets;
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::described::Source;
 use quorate_systems::running::RunningCluster;
 use serde::{Deserialize, Serialize};
 
-use crate::described::Source;
 use crate::error::Error;
-use crate::faults::{Directive, FaultRequest, HealLines, Kind, Schedule};
-use crate::nodes::CrashSelection;
-use crate::transactions::Level;
-use crate::workloads::{Phases, Workload};
 
 mod actions;
 mod budgets;

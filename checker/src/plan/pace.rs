@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use super::Plan;
-use super::Purpose;
+use super::{Plan, Purpose};
 
 /// How long a fault waits at most for a rare call to a disk.
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);

@@ -26,7 +26,7 @@ pub struct OriginalRun {
     pub namesake: Option<PathBuf>,
     /// If its results were kept: the causes of its findings, and the calls that its faults have hit.
     pub causes: Vec<String>,
-    pub hits: Vec<crate::nodes::CrashHit>,
+    pub hits: Vec<quorate_harness::internal::nodes::CrashHit>,
     /// Start times of its operations, by client, in nanoseconds since its start.
     pub starts: Arc<[Vec<u64>]>,
 }

@@ -4,19 +4,18 @@
 use std::time::Duration;
 
 use quorate_consistency::internal::Weak;
+use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::internal::faults::{Aim, FaultRequest, Kind, Roles, WORKING_MS};
+use quorate_harness::internal::load::Availability;
+use quorate_harness::internal::nodes::subject::{Profile, Serving};
+use quorate_harness::internal::service::{Function, Proof};
+use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_systems::described::Source;
 use serde::Serialize;
 
 use super::pace::Pace;
-use crate::described::Source;
-use crate::faults::Aim;
-use crate::faults::kinds::kill::POWER_LOSS;
-use crate::faults::{FaultRequest, Kind, Roles, WORKING_MS};
-use crate::load::Availability;
-use crate::nodes::subject::{Profile, Serving};
 use crate::plan::{Claim, Plan};
-use crate::service::{Function, Proof};
 use crate::verdict::rules::VIOLATION;
-use crate::workloads::register::REGISTER;
 
 /// All that a run and its verdict need to know about the test.
 #[derive(Clone, Debug, Serialize)]

@@ -4,24 +4,23 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_consistency::history::Keyed;
 use quorate_consistency::internal::Weak;
+use quorate_consistency::transactions::Level;
+use quorate_harness::internal::faults::{Fault, Kind, Needs, Schedule};
+use quorate_harness::internal::nodes::subject::{Profile, Subject};
+use quorate_harness::internal::service::Function;
+use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_harness::internal::workloads::{Generator, RateLimit, SeenValues, Workload};
+use quorate_systems::described::Source;
 use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
 use quorate_systems::running::RunningSubject;
 
-use super::Purpose;
-use super::System;
+use super::{Purpose, System};
 use crate::checking;
-use crate::described::Source;
-use crate::faults::{Fault, Kind, Needs, Schedule};
-use crate::history::Keyed;
-use crate::nodes::subject::{Profile, Subject};
 use crate::plan::Plan;
-use crate::service::Function;
 use crate::storage::RunDir;
-use crate::transactions::Level;
-use crate::workloads::register::REGISTER;
-use crate::workloads::{Generator, RateLimit, SeenValues, Workload};
 
 /// The default directory for results.
 pub const DEFAULT_STORE: &str = "store";

@@ -13,24 +13,22 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::{Clock, FaultRequest, Needs, Step};
+use quorate_harness::internal::load::BACKGROUND_PROCESSES;
+use quorate_harness::internal::workloads::{Generator, Operation, Origin};
+use quorate_systems::described::VALUE_BYTES_MAX;
 use quorate_systems::running::Risk;
 use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::Derived;
-use super::{BudgetOption, Machine, Planned, budgets, machine};
+use super::{BudgetOption, Derived, Machine, Planned, budgets, machine};
 use crate::bundle::ISSUE;
 use crate::checking::typed;
-use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
-use crate::faults::FaultRequest;
-use crate::faults::{Clock, Needs, Step};
-use crate::load::BACKGROUND_PROCESSES;
 use crate::passwords;
 use crate::plan::{Determinism, Plan};
 use crate::storage::{self, Calls, Disks, RunDir};
-use crate::workloads::{Generator, Operation, Origin};
 
 /// The fields of an invocation that a replay needs.
 #[derive(Deserialize)]

@@ -1,10 +1,11 @@
 //! The faults that take each role of a system down.
 
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::kinds::pause::PAUSE;
+use quorate_harness::internal::faults::{FaultRequest, Kind, Roles, Step};
+
 use super::Plan;
-use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use crate::faults::kinds::partition::PARTITION;
-use crate::faults::kinds::pause::PAUSE;
-use crate::faults::{FaultRequest, Kind, Roles, Step};
 
 /// The least duration of an outage. Client libraries often hide ten seconds behind their retries.
 const OUTAGE_MS_MIN: u64 = 12_000;

@@ -1,12 +1,15 @@
 //! The schedule of a run, which has a fault for every request.
 
+use quorate_harness::internal::faults;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::written::LineError;
+use quorate_harness::internal::faults::{
+    Aim, Condition, Directive, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, aim,
+};
+use quorate_harness::internal::service::Function;
+
 use crate::error::Error;
-use crate::faults::kinds::partition::PARTITION;
-use crate::faults::written::LineError;
-use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, aim};
-use crate::faults::{Condition, Directive};
 use crate::plan::Plan;
-use crate::service::Function;
 use crate::verdict::BAD_ARGUMENTS;
 
 /// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
@@ -164,10 +167,12 @@ pub(super) fn check_expectations(plan: &Plan) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
 
+    use quorate_harness::internal::faults::Step;
+    use quorate_harness::internal::faults::kinds::clock::CLOCK;
+    use quorate_harness::internal::faults::kinds::pause::PAUSE;
+
     use super::*;
     use crate::command_line::tests::{plan_of, requested};
-    use crate::faults::Step;
-    use crate::faults::kinds::{clock::CLOCK, pause::PAUSE};
 
     /// Returns the random schedule of a command line, and its plan.
     fn planned(options: &str) -> (Schedule, Plan) {

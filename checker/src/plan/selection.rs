@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::KILL;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::written::LineError;
+use quorate_harness::internal::faults::{Clock, Kind, Needs, Options};
+use quorate_harness::internal::workloads::Values;
 
 use super::{Machine, Mode, with_schedule_name};
 use crate::error::Error;
-use crate::faults::kinds::{kill::KILL, partition::PARTITION};
-use crate::faults::written::LineError;
-use crate::faults::{Clock, Kind, Needs, Options};
 use crate::plan::Plan;
 use crate::verdict::BAD_ARGUMENTS;
-use crate::workloads::Values;
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
 const UNFAIR: &str =
@@ -232,10 +233,13 @@ impl Plan {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::draw;
+    use quorate_harness::internal::faults::kinds::{
+        ALL, bandwidth, clock, disk, kill, links, member, own,
+    };
+    use quorate_systems::described::Source;
+
     use super::*;
-    use crate::described::Source;
-    use crate::faults::draw;
-    use crate::faults::kinds::{ALL, bandwidth, clock, disk, kill, links, member, own};
 
     const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 

@@ -1,8 +1,9 @@
 //! Makes smaller plans from that of a run. The faults of a plan are numbered from 0, without the steps that
 //! only wait.
 
-use crate::faults::{Condition, GAP_MS, Schedule, Step, Trigger};
-use crate::nodes::CrashHit;
+use quorate_harness::internal::faults::{Condition, GAP_MS, Schedule, Step, Trigger};
+use quorate_harness::internal::nodes::CrashHit;
+
 use crate::plan::Plan;
 use crate::verdict::record::LoadRecord;
 

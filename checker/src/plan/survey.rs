@@ -1,8 +1,9 @@
 //! The plan of the short run that shows which programs a campaign uses.
 
+use quorate_harness::internal::faults::{FaultRequest, Needs, Schedule};
+use quorate_harness::internal::workloads::Phases;
+
 use super::{Derived, Determinism, Machine, Plan, Test};
-use crate::faults::{FaultRequest, Needs, Schedule};
-use crate::workloads::Phases;
 
 /// The duration of the load after its faults. Test commands need longer, until each was drawn.
 const LOAD_MS: u64 = 1_000;

@@ -5,18 +5,17 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::written::WrittenSchedule;
+use quorate_harness::internal::faults::{FaultRequest, Kind, Roles};
+use quorate_harness::internal::nodes::subject::Profile;
+use quorate_harness::internal::workloads::{Phases, Workload};
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::described::Source;
 use quorate_systems::running::RunningCluster;
 use serde::Serialize;
 
-use super::Derived;
 use super::properties::subject_of;
-use super::{AsMaelstrom, BudgetOption, Determinism, Plan, SearchOptions};
-use crate::described::Source;
-use crate::faults::written::WrittenSchedule;
-use crate::faults::{FaultRequest, Kind, Roles};
-use crate::nodes::subject::Profile;
-use crate::workloads::{Phases, Workload};
+use super::{AsMaelstrom, BudgetOption, Derived, Determinism, Plan, SearchOptions};
 
 /// Fields without a comment are those of [`Plan`], here and in the parts of a test.
 #[derive(Clone, Debug)]

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use quorate_harness::internal::workloads::Origin;
+
 use super::leaders::{self, LeaderRecord, Leaders};
 use super::logs::{self, Log};
 use super::operations::{self, Span};
@@ -13,7 +15,6 @@ use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
 use crate::plan::{Plan, Policy};
 use crate::storage::{self, Error, Label, Results};
-use crate::workloads::Origin;
 
 pub(super) struct Contents<'a> {
     pub checked: &'a CheckedFile<'a>,

@@ -3,16 +3,16 @@
 
 use std::io;
 
+use quorate_harness::internal::load::{
+    AUDIT_PROCESSES, BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
+    FaultRecord, PROBE_PROCESSES, probe_client,
+};
 use serde::Serialize;
 
 use super::contents::{Contents, invoked_in};
 use super::leaders::Leaders;
 use super::operations::OperationTexts;
 use super::rates::Rates;
-use crate::load::{
-    AUDIT_PROCESSES, BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
-    FaultRecord, PROBE_PROCESSES, probe_client,
-};
 use crate::output::is_layout_mark;
 use crate::plan::Plan;
 use crate::storage::{Error, Expectation};

@@ -8,11 +8,10 @@
 //! ```
 //! The browser sizes the cells, so texts of any length fit.
 
-use serde::Serialize;
-
-use crate::history::Events;
-use crate::objects::Row;
+use quorate_consistency::history::Events;
 use quorate_consistency::internal::CycleInWords;
+use quorate_consistency::objects::Row;
+use serde::Serialize;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Graph {

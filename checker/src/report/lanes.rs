@@ -8,13 +8,13 @@
 //! The axis keeps the order of the events, but not their times: each event is as far left as the
 //! labels allow. So the picture needs no times, and the shortest operation is legible.
 
+use quorate_consistency::explain::Duration;
+use quorate_consistency::history::{Events, Fault, Rank};
+use quorate_consistency::objects::Row;
 use serde::Serialize;
 
 use super::operation_list::Recorded;
 use super::text::cut;
-use crate::explain::Duration;
-use crate::history::{Events, Fault, Rank};
-use crate::objects::Row;
 
 /// The width of a character of a label, and the space around a label.
 const CHAR_PX: f64 = 7.3;

@@ -16,13 +16,14 @@ use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use contents::Contents;
+use quorate_consistency::history::ReadError;
+use quorate_terminal::stdio;
+
 use crate::checking::{self, CheckedFile};
-use crate::history::ReadError;
 use crate::plan::Plan;
-use crate::stdio;
 use crate::storage::{self, Error, Results};
 use crate::verdict::Verdict;
-use contents::Contents;
 
 mod contents;
 mod embedded;

@@ -1,11 +1,12 @@
 //! Selects the operations and faults that the lanes of a history show.
 
+use quorate_consistency::history::{Fault, History, Rank};
+use quorate_consistency::objects::Row;
+
 use super::lanes::{Entry, Lanes, Role};
 use super::operation_list::{self, Recorded};
 use super::violations::ROWS_MAX;
 use crate::checking::Violation;
-use crate::history::{Fault, History, Rank};
-use crate::objects::Row;
 
 /// The width up to which the first picture of a violation gains neighbours: that of a laptop.
 const CLOSE_PX_MAX: u32 = 1_120;

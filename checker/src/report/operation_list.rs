@@ -2,14 +2,13 @@
 //! only on request, because there may be millions.
 
 use hashbrown::HashSet;
-
-use crate::explain::{self, Explainer};
-use crate::history::objects::{Data, Done, Function};
-use crate::history::transactions::Outcome;
-use crate::history::{History, Operation, Rank, Shown, Value};
-use crate::objects::Row;
-use quorate_consistency::internal::Workload;
-use quorate_consistency::internal::{kafka, watches};
+use quorate_consistency::explain;
+use quorate_consistency::explain::Explainer;
+use quorate_consistency::history::objects::{Data, Done, Function};
+use quorate_consistency::history::transactions::Outcome;
+use quorate_consistency::history::{History, Operation, Rank, Shown, Value};
+use quorate_consistency::internal::{Workload, kafka, watches};
+use quorate_consistency::objects::Row;
 
 /// Number of elements of a large collection to print.
 const ELEMENTS_MAX: usize = 4;

@@ -6,13 +6,13 @@ use std::io::{self, BufRead, BufReader, Read, Seek};
 use std::path::Path;
 
 use hashbrown::HashMap;
+use quorate_consistency::history::Shown;
+use quorate_harness::internal::workloads::commands::RUN_COMMAND;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
-use crate::history::Shown;
 use crate::storage::Error;
-use crate::workloads::commands::RUN_COMMAND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {

@@ -5,18 +5,15 @@ use std::time::SystemTime;
 
 use minijinja::value::Serde;
 use minijinja::{Value as Safe, context};
+use quorate_consistency::explain::Duration;
 use quorate_terminal::counted;
 
 use super::contents::Contents;
-use super::embedded;
 use super::leaders::Leaders;
 use super::operations::Span;
-use super::rates;
 use super::selection::Selection;
-use super::template;
 use super::timeline::View;
-use super::violations;
-use crate::explain::Duration;
+use super::{embedded, rates, template, violations};
 use crate::storage::{Disks, Error};
 use crate::verdict::Verdict;
 

@@ -90,7 +90,7 @@ fn row(store: &Path, dir: &Path) -> Option<Row> {
         verdict: results.as_ref().map_or("unfinished", |results| results.verdict.name()),
         label: Label::of(&test).to_string(),
         nodes: test.nodes,
-        faults: crate::faults::Kind::join(&test.nemesis, ", "),
+        faults: quorate_harness::internal::faults::Kind::join(&test.nemesis, ", "),
         operations: results.map_or(0, |results| results.totals.invoked),
         seed: test.seed,
         reason: reason(dir).unwrap_or_default(),

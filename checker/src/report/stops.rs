@@ -1,10 +1,10 @@
 //! The times in which a node did not run, because a fault had ended or paused it.
 
-use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use crate::faults::kinds::pause::PAUSE;
-use crate::faults::kinds::terminate::TERMINATE;
-use crate::faults::{FaultyState, Phase};
-use crate::load::FaultRecord;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::internal::faults::kinds::pause::PAUSE;
+use quorate_harness::internal::faults::kinds::terminate::TERMINATE;
+use quorate_harness::internal::faults::{FaultyState, Phase};
+use quorate_harness::internal::load::FaultRecord;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Stop {
@@ -64,8 +64,9 @@ fn of_old_text(fault: &FaultRecord, to_ns: u64) -> Vec<Stop> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::kinds::partition::PARTITION;
+
     use super::*;
-    use crate::faults::kinds::partition::PARTITION;
 
     #[test]
     fn only_the_targets_of_kills_and_pauses_are_stopped() {

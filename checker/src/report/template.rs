@@ -4,9 +4,9 @@
 //! scripts get inert JSON (see `embedded.rs`), and scripts set only text, never HTML.
 
 use minijinja::{Environment, HtmlEscape, UndefinedBehavior, Value, escape_formatter};
+use quorate_consistency::explain::Duration;
 
 use super::text::cut;
-use crate::explain::Duration;
 
 /// The style of all pages.
 pub(super) const STYLE: &str =

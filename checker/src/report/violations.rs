@@ -1,12 +1,12 @@
 //! Converts counterexamples to the form in which the page shows them.
 
+use quorate_consistency::history::{History, Rank};
+use quorate_consistency::objects;
 use quorate_terminal::counted;
 use serde::Serialize;
 
 use super::graph::Graph;
 use crate::checking::{self, CheckedFile, Violation};
-use crate::history::{History, Rank};
-use crate::objects;
 
 /// Maximum number of rows per counterexample; `checker verify --proof` has all.
 pub(super) const ROWS_MAX: usize = 40;

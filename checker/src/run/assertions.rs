@@ -2,7 +2,8 @@
 
 use std::time::SystemTime;
 
-use crate::assertions::{Evaluations, Reported};
+use quorate_harness::internal::assertions::{Evaluations, Reported};
+
 use crate::verdict::record::{AssertionRecord, Event, Fact, RunRecord};
 
 /// Call it when the record has its start and its end.

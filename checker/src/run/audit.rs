@@ -7,13 +7,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::Client;
+use quorate_harness::internal::load::{AUDIT_PROCESSES, Process};
+use quorate_harness::internal::nodes::subject::Serving;
+use quorate_harness::internal::workloads::{Completion, Operation};
 
 use super::context::RunContext;
 use super::digests;
-use crate::client::Client;
-use crate::load::{AUDIT_PROCESSES, Process};
-use crate::nodes::subject::Serving;
-use crate::workloads::{Completion, Operation};
 
 /// The timeout of a read.
 const TIMEOUT: Duration = Duration::from_secs(1);

@@ -5,12 +5,13 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{io, thread};
 
+use quorate_harness::internal::assertions::Assertions;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::Nodes;
 use quorate_lab::internal::budget::{FILE_BYTES, Meter, Watched};
 use quorate_scheduler::isolation;
 
-use crate::assertions::Assertions;
 use crate::error::Error;
-use crate::nodes::{self, Nodes};
 use crate::plan::Plan;
 use crate::storage::RunDir;
 

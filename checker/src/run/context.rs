@@ -8,7 +8,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::assertions::Assertions;
+use quorate_harness::internal::client::{Access, Client};
+use quorate_harness::internal::load::{Padded, Recorder, Sizes};
+use quorate_harness::internal::nodes::subject::Profile;
+use quorate_harness::internal::nodes::{Exit, Nodes};
 use quorate_lab::internal::budget::Meter;
+use quorate_lab::proxy::Proxy;
 
 use super::digests::Digests;
 use super::facts::Facts;
@@ -16,13 +22,7 @@ use super::known::AcceptedExits;
 use super::narrator::Narrator;
 use super::observer::Leaders;
 use super::test_commands::CommandRunner;
-use crate::assertions::Assertions;
-use crate::client::{Access, Client};
-use crate::load::{Padded, Recorder, Sizes};
-use crate::nodes::subject::Profile;
-use crate::nodes::{Exit, Nodes};
 use crate::plan::{Plan, Policy};
-use crate::proxy::Proxy;
 use crate::verdict::record::Fact;
 
 pub(super) struct RunContext<'a> {

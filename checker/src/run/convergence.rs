@@ -4,15 +4,15 @@
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::Client;
+use quorate_harness::internal::load::LastWrite;
+use quorate_harness::internal::nodes::subject::Serving;
+use quorate_harness::internal::workloads::{Completion, key_name, register};
 use serde_json::Value as Json;
 
 use super::context::RunContext;
 use super::settling::Pause;
-use crate::client::Client;
-use crate::load::LastWrite;
-use crate::nodes::subject::Serving;
 use crate::verdict::record::{Fact, MissingWrite};
-use crate::workloads::{Completion, key_name, register};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,6 +1,7 @@
 //! Names the targets of a fault: its nodes, and which nodes it cuts off from which.
 
-use crate::faults::{Aim, Roles, Sides, node_names};
+use quorate_harness::internal::faults::{Aim, Roles, Sides, node_names};
+
 use crate::verdict::record::InjectedFault;
 
 /// A fault with its present targets: `kill one: n1 (db)`.
@@ -56,10 +57,10 @@ mod tests {
     use std::collections::BTreeSet;
 
     use quorate_client::wire::NodeId;
+    use quorate_harness::internal::faults::Shape;
+    use quorate_lab::proxy::Link;
 
     use super::*;
-    use crate::faults::Shape;
-    use crate::proxy::Link;
 
     fn text(shape: Shape, order: &[u16]) -> String {
         let links = shape.cuts(&Vec::from_iter(order.iter().copied().map(NodeId)));

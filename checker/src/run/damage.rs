@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
-
-use crate::faults::{Blocked, Effect};
+use quorate_harness::internal::faults::{Blocked, Effect};
 
 /// The nodes that do not work, and the cut links by their senders and receivers.
 #[derive(Default)]
@@ -69,9 +68,10 @@ impl Damage {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::Fault;
+    use quorate_lab::proxy::Link;
+
     use super::*;
-    use crate::faults::Fault;
-    use crate::proxy::Link;
 
     #[test]
     fn quorum_needs_working_nodes_and_links_in_both_directions() {

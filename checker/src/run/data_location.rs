@@ -7,16 +7,16 @@ use std::io;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
+use quorate_harness::internal::workloads::Completion;
 use quorate_scheduler::guest;
 
 use super::context::RunContext;
 use super::final_files::{DiskStates, FinalFiles, restore_disks, save_disks};
-use crate::faults::kinds::kill::POWER_LOSS;
 use crate::interrupts::Interrupts;
-use crate::load::FINAL_VALUE_PREFIX;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;
-use crate::workloads::Completion;
 
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(2);
 

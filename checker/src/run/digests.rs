@@ -6,10 +6,10 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes::{Digest, Replica};
 use quorate_lab::internal::lock::lock;
 
 use super::context::RunContext;
-use crate::nodes::{Digest, Replica};
 use crate::verdict::record::Fact;
 
 /// The most positions that are remembered. Replicas are seldom far apart.

@@ -4,11 +4,12 @@
 use std::cmp::Reverse;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes;
+use quorate_terminal::stdio;
 
 use super::context::RunContext;
 use super::early;
 use crate::storage::{Disks, PowerLoss, RunDir};
-use crate::{nodes, stdio};
 
 /// A reply may arrive this long after the power loss that has interrupted its node.
 const LATE_REPLY_NS: u64 = 50_000_000;

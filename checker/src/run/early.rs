@@ -12,9 +12,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_consistency::internal::last_proof;
+use quorate_harness::internal::load::Recorder;
 
 use crate::checking;
-use crate::load::Recorder;
 
 /// Shortest time from one check to the next.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -112,8 +112,9 @@ fn check(
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::workloads::{Completion, register};
+
     use super::*;
-    use crate::workloads::{Completion, register};
 
     #[test]
     fn violation_is_found_while_the_history_grows() {
@@ -145,7 +146,8 @@ mod tests {
         let recorder = Recorder::create(&file).expect("a file");
         for function in ["dequeue", "enqueue"] {
             let element = (function == "enqueue").then_some("1.1");
-            let operation = crate::workloads::queue::QUEUE.call(function, 0, element);
+            let operation =
+                quorate_harness::internal::workloads::queue::QUEUE.call(function, 0, element);
             recorder.invoke(1, &operation);
             recorder.complete(1, &operation, &Completion::DONE);
         }

@@ -3,10 +3,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use quorate_harness::internal::load::Recorder;
+use quorate_harness::internal::nodes::{Exit, NodeEvent, error_in_tail};
 use quorate_lab::internal::lock::lock;
 
-use crate::load::Recorder;
-use crate::nodes::{Exit, NodeEvent, error_in_tail};
 use crate::verdict::record::{Event, Fact};
 
 /// A node without clients may still be starting for this long after the load has begun.

@@ -3,19 +3,20 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::{
+    Blocked, Effect, Event, EventKind, Fault, FaultyState, Idle, Phase, Step, Struck, node_names,
+};
+use quorate_harness::internal::load::{FaultRecord, Recorder, Tally};
+use quorate_harness::internal::service;
+use quorate_harness::internal::service::{CountId, Function};
+use quorate_lab::proxy::Triggered;
 
 use super::cuts;
 use super::damage::Damage;
 use super::narrator::Narrator;
 use super::progress::{self, ActiveFaults};
-use crate::faults::kinds::partition::PARTITION;
-use crate::faults::{
-    Blocked, Effect, Event, EventKind, Fault, FaultyState, Idle, Phase, Step, Struck, node_names,
-};
-use crate::load::{FaultRecord, Recorder, Tally};
 use crate::plan::{Plan, Policy, latency_of_operation};
-use crate::proxy::Triggered;
-use crate::service::{self, CountId, Function};
 use crate::verdict::record::{InjectedFault, WritesDuringFault};
 
 /// A power loss that undoes nothing reports no effect, but has killed its nodes after this time.
@@ -499,9 +500,10 @@ impl<'a> FaultLog<'a> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::kinds::pause::PAUSE;
+    use quorate_harness::internal::workloads::{Completion, register};
+
     use super::*;
-    use crate::faults::kinds::pause::PAUSE;
-    use crate::workloads::{Completion, register};
 
     #[test]
     fn successes_before_a_remote_command_has_ended_do_not_count_for_its_fault() {

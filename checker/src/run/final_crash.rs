@@ -6,12 +6,11 @@
 use std::io;
 use std::sync::{Arc, OnceLock};
 
+use quorate_harness::internal::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
 use quorate_lab::internal::disk::Watch;
 
 use super::context::RunContext;
-use crate::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
-use crate::plan::FinalCrash;
-use crate::plan::Purpose;
+use crate::plan::{FinalCrash, Purpose};
 use crate::verdict::record::InjectedFault;
 
 pub(super) struct DiskWatch<'a> {

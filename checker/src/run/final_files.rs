@@ -5,9 +5,10 @@ use std::fs::File;
 use std::io;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::Nodes;
 use quorate_lab::internal::disk::DiskState;
 
-use crate::nodes::{self, Nodes};
 use crate::storage::RunDir;
 
 pub(super) type DiskStates = BTreeMap<NodeId, DiskState>;

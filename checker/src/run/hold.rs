@@ -5,12 +5,12 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{process, thread};
 
+use quorate_harness::internal::nodes::Nodes;
 use quorate_terminal::quoted;
 
 use super::deterministic;
 use super::local::Cluster;
 use crate::interrupts::Interrupts;
-use crate::nodes::Nodes;
 
 /// Stopped nodes. They end on drop.
 pub(crate) enum Frozen {

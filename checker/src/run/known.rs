@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::Exit;
 use quorate_lab::internal::lock::lock;
 
 use super::context::RunContext;
-use crate::nodes;
-use crate::nodes::Exit;
 use crate::output::cause_so_far;
 use crate::verdict::record::Fact;
 

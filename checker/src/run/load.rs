@@ -6,22 +6,25 @@ use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::{Access, Client};
+use quorate_harness::internal::load;
+use quorate_harness::internal::load::{
+    Background, ClientLoad, Dispatcher, ProbeControl, Reserved, Shared,
+};
+use quorate_harness::internal::service::Prober;
+use quorate_harness::internal::workloads::Generator;
+use quorate_terminal::stdio;
 
 use super::alarms::Alarms;
 use super::context::RunContext;
 use super::final_crash::DiskWatch;
 use super::monitor;
 use super::pacing::Pacing;
-use crate::client::{Access, Client};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::load::{self, Background, ClientLoad, Dispatcher, ProbeControl, Reserved, Shared};
 use crate::plan::{Probes, is_pinned};
-use crate::service::Prober;
-use crate::stdio;
 use crate::verdict::coverage;
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord};
-use crate::workloads::Generator;
 
 /// Timeout of an operation: longer than some elections, but shorter than a fault, so that some
 /// client always continues.

@@ -5,7 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
+use quorate_harness::internal::assertions::Assertions;
+use quorate_harness::internal::load::Recorder;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::Nodes;
+use quorate_harness::internal::nodes::clocks::Library;
+use quorate_harness::internal::nodes::subject::{Serving, Site};
 use quorate_lab::internal::budget::Meter;
+use quorate_lab::proxy::Proxy;
+use quorate_systems::described::COMMANDS_LOG;
+use quorate_terminal::stdio;
 
 use super::alarms::{self, Alarms};
 use super::assertions::add_to_record;
@@ -18,18 +27,9 @@ use super::test_commands::CommandRunner;
 use super::{
     CopyReport, FailedRun, RunOptions, budgets, copies, disks, final_checks, load, seccomp,
 };
-use crate::assertions::Assertions;
-use crate::described::COMMANDS_LOG;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::load::Recorder;
-use crate::nodes::clocks::Library;
-use crate::nodes::subject::Serving;
-use crate::nodes::subject::Site;
-use crate::nodes::{self, Nodes};
 use crate::plan::{Plan, Policy};
-use crate::proxy::Proxy;
-use crate::stdio;
 use crate::storage::RunDir;
 use crate::verdict::BAD_ARGUMENTS;
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};

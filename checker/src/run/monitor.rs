@@ -5,6 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
 
 use super::alarms::Alarms;
 use super::context::RunContext;
@@ -14,7 +15,6 @@ use super::final_crash::DiskWatch;
 use super::overload::Overload;
 use crate::interrupts::Interrupts;
 use crate::output::{StatusLine, load_state};
-use crate::stdio;
 use crate::verdict::record::Fact;
 
 const ALARM_INTERVAL: Duration = Duration::from_millis(500);

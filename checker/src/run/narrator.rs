@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::Recorder;
+use quorate_harness::internal::nodes::Ballot;
+use quorate_harness::internal::service::{End, Function, Outage, Part, Service};
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
-use crate::load::Recorder;
-use crate::nodes::Ballot;
 use crate::output::folded_narration;
-use crate::service::{End, Function, Outage, Part, Service};
 use crate::verdict::observation::of_keys;
 
 /// A shorter outage gets lines only if it is one of all writes, and starts at a step. A busy machine has many.

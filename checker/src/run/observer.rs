@@ -18,13 +18,13 @@ use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes::{Ballot, Nodes, Replica, StatusReader};
 use quorate_lab::internal::lock::lock;
 use serde_json::json;
 
 use super::context::RunContext;
 use super::digests::Digests;
 use super::narrator::Narrator;
-use crate::nodes::{Ballot, Nodes, Replica, StatusReader};
 
 /// A new leader of etcd reports the term of its predecessor for a moment. Its claim waits this long for its own term.
 const OLD_TERM_NS_MAX: u64 = 500_000_000;
@@ -209,7 +209,9 @@ mod tests {
     #[test]
     fn narration_has_each_new_leader_but_neither_an_old_reply_nor_an_old_term() {
         let dir = tempfile::tempdir().expect("a directory");
-        let recorder = crate::load::Recorder::create(&dir.path().join("history")).expect("ours");
+        let recorder =
+            quorate_harness::internal::load::Recorder::create(&dir.path().join("history"))
+                .expect("ours");
         let narrator = Arc::new(Narrator::new(true, false, false));
         let leaders = Leaders::new(recorder.started(), Some(narrator.clone()));
         for (node, at_s, term) in [(2, 1, "3"), (2, 0, "2"), (3, 2, "3"), (3, 3, "4"), (3, 4, "4")]

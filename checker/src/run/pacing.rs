@@ -8,6 +8,14 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults;
+use quorate_harness::internal::faults::{
+    Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle, LineState,
+    Run, RunClock, Schedule, Step, Wait,
+};
+use quorate_harness::internal::load::{ProbeControl, Tally};
+use quorate_harness::internal::service::Demand;
+use quorate_harness::internal::workloads::SeenValues;
 
 use super::audit::Auditor;
 use super::context::RunContext;
@@ -15,16 +23,9 @@ use super::faults::FaultLog;
 use super::recovery::{POLL_INTERVAL, Recovery};
 use super::schedule_lines::ScheduleLines;
 use super::{progress, starvation};
-use crate::faults::{
-    self, Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle,
-    LineState, Run, RunClock, Schedule, Step, Wait,
-};
-use crate::load::{ProbeControl, Tally};
 use crate::plan::Claim;
-use crate::service::Demand;
 use crate::verdict::coverage::{self, Remedy};
 use crate::verdict::record::{Fact, LoadRecord, Waits};
-use crate::workloads::SeenValues;
 
 /// How long the first fault waits for a successful write.
 const FIRST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);

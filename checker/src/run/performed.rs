@@ -1,9 +1,10 @@
 //! The results of performing a run, in real or in virtual time.
 
+use quorate_harness::internal::nodes;
+
 use super::Frozen;
 use super::local::Cluster;
 use crate::error::Error;
-use crate::nodes;
 use crate::storage::Calls;
 use crate::verdict::record::{Fact, RunRecord};
 

@@ -9,20 +9,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::StaleWatches;
+use quorate_harness::internal::nodes::Health;
+use quorate_harness::internal::service::{Event, Function, Outage, Part};
+use quorate_harness::internal::workloads::Values;
+use quorate_harness::internal::{load, nodes};
 use quorate_lab::internal::Bottleneck;
 
 use super::context::RunContext;
-use super::convergence;
 use super::faults::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
 use super::progress::{self, Deadlines, Next};
-use super::settling;
-use crate::load::{self, StaleWatches};
-use crate::nodes::{self, Health};
-use crate::service::{Event, Function, Outage, Part};
+use super::{convergence, settling};
 use crate::verdict::coverage::absent_function;
 use crate::verdict::record::Fact;
-use crate::workloads::Values;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

@@ -3,15 +3,15 @@
 use std::ops::Range;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::{Condition, LineState};
+use quorate_harness::internal::service::{Demand, Service};
+use quorate_harness::internal::workloads::SeenValues;
 
 use super::context::RunContext;
 use super::progress::{ActiveFaults, Lines, View};
 use super::starvation;
-use crate::faults::{Condition, LineState};
-use crate::service::{Demand, Service};
 use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::Fact;
-use crate::workloads::SeenValues;
 
 pub(super) struct ScheduleLines<'a> {
     context: &'a RunContext<'a>,

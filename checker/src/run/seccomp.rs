@@ -1,12 +1,14 @@
 //! Power losses and clock faults are fair to an unknown system only if the checker answers some of its
 //! system calls. This module arranges that, and records the faults for which the machine forbids it.
 
+use quorate_harness::internal::faults::kinds::ALL;
+use quorate_harness::internal::faults::kinds::clock::CLOCK;
+use quorate_harness::internal::faults::{Clock, Kind, Needs};
+use quorate_harness::internal::nodes::Nodes;
+use quorate_terminal::stdio;
+
 use super::context::RunContext;
-use crate::faults::kinds::{ALL, clock::CLOCK};
-use crate::faults::{Clock, Kind, Needs};
-use crate::nodes::Nodes;
 use crate::plan::Plan;
-use crate::stdio;
 use crate::verdict::record::Fact;
 
 /// Prepares the hosts for the faults of `plan`, and prints the limits on this machine. Call it before

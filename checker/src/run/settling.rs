@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::Addition;
+use quorate_harness::internal::workloads::{Completion, key_name};
 
 use super::context::RunContext;
-use crate::load::Addition;
 use crate::verdict::record::Fact;
-use crate::workloads::{Completion, key_name};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const FRESH_WRITE_TIMEOUT: Duration = Duration::from_secs(3);

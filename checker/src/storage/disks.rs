@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use quorate_harness::internal::nodes::{CrashHit, CrashPoints};
 use quorate_lab::internal::disk::Undone;
 use serde::{Deserialize, Serialize};
 
 use super::RESULTS;
 use super::error::read;
-use crate::nodes::{CrashHit, CrashPoints};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]

@@ -24,11 +24,11 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use quorate_client::wire::NodeId;
+use quorate_terminal::stdio::located;
 use serde::{Deserialize, Serialize};
 
 use crate::passwords;
 use crate::plan::Plan;
-use crate::stdio::located;
 
 mod copy;
 mod determinism;
@@ -46,8 +46,9 @@ pub use error::Error;
 pub(crate) use error::FULL_STORE_REMEDY;
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
-pub(crate) use results::{Cause, Expectation};
-pub(crate) use results::{Outage, RESULTS, Results, ServiceOutage, StoredFinding, UsedWaiver};
+pub(crate) use results::{
+    Cause, Expectation, Outage, RESULTS, Results, ServiceOutage, StoredFinding, UsedWaiver,
+};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
@@ -109,7 +110,7 @@ impl RunDir {
     /// Deletes the data directories of all nodes, but not their logs.
     pub(crate) fn remove_data(&self, ids: &[NodeId]) -> io::Result<()> {
         ids.iter().try_for_each(|id| {
-            let data = crate::nodes::data(&self.nodes(), *id);
+            let data = quorate_harness::internal::nodes::data(&self.nodes(), *id);
             match fs::remove_dir_all(&data) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
                 removed => removed.map_err(located(&data)),

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
+use quorate_harness::internal::faults::kinds::cpu::CPU;
+use quorate_harness::internal::faults::{Aim, Condition, Directive};
 use serde_json::Value as Json;
 
 use super::error::{Error, read};
-use crate::faults::kinds::cpu::CPU;
-use crate::faults::{Aim, Condition, Directive};
 use crate::plan::Plan;
 
 pub const TEST: &str = "test.json";

@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use quorate_harness::internal::load::{FaultRecord, Tally, Totals};
+use quorate_harness::internal::service::{Function, ListedOutage};
+use quorate_harness::internal::workloads::key_name;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::error::{Error, read};
-use crate::load::{FaultRecord, Tally, Totals};
-use crate::service::{Function, ListedOutage};
 use crate::verdict::Verdict;
 use crate::verdict::observation::{LineResult, Observation};
-use crate::verdict::record::LoadRecord;
-use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart};
-use crate::workloads::key_name;
+use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart, LoadRecord};
 
 pub const RESULTS: &str = "results.json";
 

@@ -4,15 +4,15 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
+use quorate_terminal::{counted, stdio};
 
 use crate::campaign::{Role, Suite, write_suites};
 use crate::plan::Plan;
+use crate::report;
 use crate::storage::{self, Error, Label, Results, replace_file};
 use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
 use crate::verdict::{CHECKER_FAILED, Verdict};
-use crate::{report, stdio};
 
 mod campaigns;
 mod found;
@@ -341,9 +341,10 @@ impl fmt::Display for Summary {
 mod tests {
     use std::fs;
 
+    use quorate_harness::internal::faults::kinds::kill::KILL;
+    use quorate_harness::internal::load::{FaultRecord, Totals};
+
     use super::*;
-    use crate::faults::kinds::kill::KILL;
-    use crate::load::{FaultRecord, Totals};
     use crate::verdict::BAD_ARGUMENTS;
 
     fn leave(store: &Path, name: &str, verdict: Verdict, faults: &[(&str, u64, u64)]) {
@@ -417,7 +418,8 @@ mod tests {
     fn row_has_the_workload_and_the_given_settings_on_one_line() {
         let store = tempfile::tempdir().expect("a directory");
         let set = ["reads=serializable", "flags=--a\n--b"].map(String::from);
-        let system = Some(crate::described::Source::read("etcd", &set).expect("it is built in"));
+        let system =
+            Some(quorate_systems::described::Source::read("etcd", &set).expect("it is built in"));
         let test =
             Plan::default().with(serde_json::json!({"workload": "append"})).with_system(system);
         let json = test.json();

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::workloads::Workload;
 use quorate_terminal::counted;
 
 use super::Run;
-use crate::faults::Kind;
 use crate::output::{fits, folded};
 use crate::storage::Results;
-use crate::workloads::Workload;
 
 pub(super) struct Table<'a>(pub &'a [&'a Run]);
 

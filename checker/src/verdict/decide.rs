@@ -2,13 +2,14 @@
 
 use std::cmp::Reverse;
 
+use quorate_harness::internal::service::ClaimedOutage;
+
 use super::coverage::{self, Gap};
 use super::record::{Fact, RunRecord};
 use super::rules::{self, Rule};
 use super::waivers::{self, UsedWaiver};
 use super::{Verdict, consequences};
 use crate::plan::Policy;
-use crate::service::ClaimedOutage;
 
 /// The result of checking the history of a run.
 #[derive(Clone, Copy, Debug)]

@@ -2,12 +2,11 @@
 
 use std::fmt::{self, Display};
 
+use quorate_harness::internal::faults::Condition;
+use quorate_harness::internal::service::{Function, IN_FLIGHT_NS, ListedOutage};
+use quorate_harness::internal::workloads::key_name;
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
-
-use crate::faults::Condition;
-use crate::service::{Function, IN_FLIGHT_NS, ListedOutage};
-use crate::workloads::key_name;
 
 /// The most keys that a sentence names.
 const NAMED_KEYS_MAX: usize = 4;

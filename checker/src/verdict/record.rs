@@ -6,19 +6,18 @@ use std::ops::Range;
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::assertions::Assertion;
+use quorate_harness::internal::client::Mistake;
+use quorate_harness::internal::faults::{Effect, Fault, Idle, Kind, Step, Struck};
+use quorate_harness::internal::load::{Availability, FaultRecord, Tally, Totals};
+use quorate_harness::internal::nodes::{CommandKind, Exit, Messages, error_in_tail};
+use quorate_harness::internal::service::{ClaimedOutage, ListedOutage};
 use quorate_lab::internal::{Bottleneck, MessageEvent};
 use quorate_scheduler::connections::End;
 use serde::{Deserialize, Serialize};
 
 use super::observation::Observation;
-use crate::assertions::Assertion;
-use crate::client::Mistake;
 use crate::error::Error;
-use crate::faults::Idle;
-use crate::faults::{Effect, Fault, Kind, Step, Struck};
-use crate::load::{Availability, FaultRecord, Tally, Totals};
-use crate::nodes::{CommandKind, Exit, Messages, error_in_tail};
-use crate::service::{ClaimedOutage, ListedOutage};
 use crate::storage::Disks;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::service::{Attempt, Event, Evidence, Function, Sender, Service};
+use super::{Attempt, Event, Evidence, Function, Sender, Service};
 
 pub(crate) const MS: u64 = 1_000_000;
 

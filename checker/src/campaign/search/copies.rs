@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
 
 use crate::campaign::row::{Finished, State};
 use crate::campaign::worker::{self, SeedResult};
 use crate::plan::{Derived, Plan};
 use crate::run::{CopyReport, CopyRequest, Hint, RunOptions};
-use crate::stdio;
 use crate::verdict::Verdict;
 
 /// The most time of all tests, as a share of that of the seeds, beyond a first credit. False hints count against it.

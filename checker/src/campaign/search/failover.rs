@@ -4,12 +4,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use quorate_harness::internal::load::FaultRecord;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::build::{Base, Build, Comparison};
 use crate::campaign::coverage::SeedCoverage;
 use crate::campaign::row::Row;
-use crate::load::FaultRecord;
 use crate::plan::{Failover, Plan};
 use crate::storage::{Results, replace_file};
 use crate::verdict::Verdict;
@@ -130,8 +130,9 @@ impl Cache {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::faults::kinds::partition::PARTITION;
+
     use super::*;
-    use crate::faults::kinds::partition::PARTITION;
 
     #[test]
     fn survey_of_0_5_is_read() {

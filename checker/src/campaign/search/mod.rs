@@ -7,15 +7,17 @@
 
 use std::time::Duration;
 
+use quorate_terminal::stdio;
+
 use super::coverage::{Coverage, SeedCoverage};
 use super::jobs::Jobs;
 use super::row::{Finished, Row, State};
 use super::shrink::shrink_finding;
 use super::{plan_replay, print_pages};
 use crate::error::Error;
+use crate::output;
 use crate::plan::{Plan, Replay, SearchPlanner, Technique};
 use crate::verdict::Verdict;
-use crate::{output, stdio};
 
 mod copies;
 mod failover;

@@ -13,7 +13,9 @@ use std::path::Path;
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use quorate_harness::internal::nodes::most_frequent_trace;
 use quorate_lab::internal::lock::lock;
+use quorate_terminal::stdio;
 
 use super::failover::{Cache, Measurement};
 use crate::campaign::coverage::SeedCoverage;
@@ -21,10 +23,8 @@ use crate::campaign::jobs::Jobs;
 use crate::campaign::row::{Row, State};
 use crate::campaign::{Build, worker};
 use crate::error::Error;
-use crate::nodes::most_frequent_trace;
 use crate::plan::{Failover, Machine, Plan, SearchPlanner};
 use crate::run::RunOptions;
-use crate::stdio;
 use crate::storage::Calls;
 use crate::verdict::Verdict;
 use crate::verdict::rules::{DESCRIPTION_WRONG, NEVER_SERVED};

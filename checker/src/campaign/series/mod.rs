@@ -2,14 +2,16 @@
 
 use std::time::Instant;
 
+use quorate_terminal::stdio;
+
 use super::jobs::Jobs;
 use super::results::{describe_gaps, summary_line};
 use super::row::Row;
 use super::table::Table;
 use super::{causes, print_pages};
 use crate::error::Error;
+use crate::output;
 use crate::storage::Label;
-use crate::{output, stdio};
 
 mod survey;
 

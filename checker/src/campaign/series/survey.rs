@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
 
 use crate::campaign::build::Build;
 use crate::campaign::execute::{FinishedRun, execute};
@@ -14,7 +15,6 @@ use crate::campaign::row::{Finished, Row, State};
 use crate::error::Error;
 use crate::plan::{self, Plan};
 use crate::run::RunOptions;
-use crate::stdio;
 use crate::verdict::record::Fact;
 use crate::verdict::{Verdict, rules};
 

@@ -14,13 +14,13 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_consistency::internal::smallest::smallest;
+use quorate_terminal::stdio;
 
 use super::execute::{FinishedRun, execute};
 use super::row::Finished;
 use crate::error::Error;
 use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
-use crate::stdio;
 use crate::storage::{Calls, Results};
 use crate::verdict::Verdict;
 

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::faults::Step;
+use quorate_harness::internal::faults::Step;
+
 use crate::plan::Plan;
 use crate::plan::smaller::{self, is_background};
 

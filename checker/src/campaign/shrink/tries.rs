@@ -1,11 +1,12 @@
 //! Runs the plans of the shrinker, and keeps the smallest run that has the cause.
 
+use quorate_terminal::stdio;
+
 use super::{Reproduction, Shrinker, text};
 use crate::campaign::execute::{FinishedRun, execute};
 use crate::error::Error;
 use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
-use crate::stdio;
 
 /// In real time, chance decides which of these violations a missed write causes first. So they are one cause.
 const SIGNS_OF_MISSED_WRITE: [&str; 5] =

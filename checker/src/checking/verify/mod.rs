@@ -4,10 +4,11 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Instant;
 
+use quorate_consistency::history::ReadError;
+use quorate_terminal::stdio;
+
 use crate::checking::terminal::{self, Escaping};
 use crate::checking::{CheckedFile, Settings, check_file, json, output, source, test_options};
-use crate::history::ReadError;
-use crate::stdio;
 use crate::verdict::Verdict;
 
 mod proofs;

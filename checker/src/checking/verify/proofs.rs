@@ -5,10 +5,11 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use quorate_terminal::stdio::located;
+
 use crate::checking::CheckedFile;
 use crate::checking::notes::name_clients;
 use crate::checking::terminal::Escaping;
-use crate::stdio::located;
 
 /// A file with one line per history. All errors name the file.
 pub(super) struct Proofs<'a> {

@@ -4,11 +4,12 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
 
+use quorate_consistency::history::ReadError;
+use quorate_terminal::stdio::located;
+
 use super::proofs::{is_history, is_same};
 use crate::checking::{CheckedFile, Settings, json, output};
-use crate::history::ReadError;
 use crate::report::Histories;
-use crate::stdio::located;
 
 /// A page for all histories. An earlier page stays until this one is complete. All errors name the
 /// file.

@@ -3,17 +3,17 @@
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
+use quorate_harness::internal::faults;
+use quorate_harness::internal::faults::kinds::bandwidth::BANDWIDTH;
+use quorate_harness::internal::faults::kinds::disk::{ERROR, FULL};
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::internal::faults::kinds::links::DELAY;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::{
+    CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm, draw_weighted,
+};
 
 use super::{SearchPlanner, Style, Technique, failover_of, search_of};
-use crate::faults::kinds::bandwidth::BANDWIDTH;
-use crate::faults::kinds::disk::{ERROR, FULL};
-use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::kinds::links::DELAY;
-use crate::faults::kinds::partition::PARTITION;
-use crate::faults::{
-    self, CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm,
-    draw_weighted,
-};
 use crate::plan::Plan;
 
 /// The number of storms in a seed, and the duration of each in failover times.

@@ -6,13 +6,13 @@
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
+use quorate_harness::internal::faults::{Pace, choose_weighted, draw_logarithmic, draw_weighted};
+use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_harness::internal::workloads::{Values, Workload};
+use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Style, Technique, failover_of, position, search_of};
-use crate::described::Source;
-use crate::faults::{Pace, choose_weighted, draw_logarithmic, draw_weighted};
 use crate::plan::Plan;
-use crate::workloads::register::REGISTER;
-use crate::workloads::{Values, Workload};
 
 /// The step by which the positions of consecutive seeds advance, in 2^-64: the root of 2. So even a few seeds
 /// have each workload in about its share.

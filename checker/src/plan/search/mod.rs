@@ -1,13 +1,13 @@
 //! The plan of a search. Each seed is another test, with its own style, nodes, load and faults.
 
 use fastrand::Rng;
+use quorate_harness::internal::faults::{Needs, Pace, Schedule};
+use quorate_harness::internal::workloads::Phases;
+use quorate_systems::described::Source;
 use serde::Serialize;
 
 use super::{Machine, Test};
-use crate::described::Source;
-use crate::faults::{Needs, Pace, Schedule};
 use crate::plan::{Plan, SearchSeed};
-use crate::workloads::Phases;
 
 mod faults;
 mod load;

@@ -1,14 +1,15 @@
 //! The styles of the seeds of a search. Consecutive seeds take them in rotation, so that each gets its turn
 //! early. The style of a seed follows from its number, on which all shards agree.
 
+use quorate_consistency::transactions::Level;
+use quorate_harness::internal::faults::{Kind, Pace};
+use quorate_harness::internal::workloads::Workload;
+use quorate_harness::internal::workloads::bank::BANK;
+use quorate_harness::internal::workloads::transactions::APPEND;
+use quorate_systems::described::Source;
+
 use super::{SearchPlanner, Technique};
-use crate::described::Source;
-use crate::faults::{Kind, Pace};
 use crate::plan::{Claim, Plan};
-use crate::transactions::Level;
-use crate::workloads::Workload;
-use crate::workloads::bank::BANK;
-use crate::workloads::transactions::APPEND;
 
 /// What a seed is to test.
 #[derive(Clone, Copy, PartialEq, Debug)]

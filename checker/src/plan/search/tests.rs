@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use quorate_harness::internal::faults::kinds::disk::{ERROR, FULL};
+use quorate_harness::internal::faults::kinds::kill::KILL;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::{Aim, Cause, Step, Target, Trigger};
 use quorate_lab::internal::MessageEvent;
 
 use super::*;
 use crate::command_line::tests::campaign_of;
-use crate::faults::kinds::disk::{ERROR, FULL};
-use crate::faults::kinds::kill::KILL;
-use crate::faults::kinds::partition::PARTITION;
-use crate::faults::{Aim, Cause, Step, Target, Trigger};
 use crate::plan::Failover;
 
 /// The failover of a system that shows all events.

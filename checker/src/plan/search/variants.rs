@@ -2,12 +2,15 @@
 //! they take no weight from the other kinds.
 
 use fastrand::Rng;
+use quorate_harness::internal::faults::kinds::disk::{SLOW, stalling};
+use quorate_harness::internal::faults::kinds::kill::{KILL, RESTART_ALL};
+use quorate_harness::internal::faults::kinds::terminate;
+use quorate_harness::internal::faults::kinds::terminate::TERMINATE;
+use quorate_harness::internal::faults::{
+    FaultRequest, Kind, Pace, Schedule, Step, Target, WORKING_MS,
+};
 
 use super::{SearchPlanner, Style, failover_of, search_of};
-use crate::faults::kinds::disk::{SLOW, stalling};
-use crate::faults::kinds::kill::{KILL, RESTART_ALL};
-use crate::faults::kinds::terminate::{self, TERMINATE};
-use crate::faults::{FaultRequest, Kind, Pace, Schedule, Step, Target, WORKING_MS};
 use crate::plan::Plan;
 
 /// Some systems end a node on purpose if its disk stalls for much longer.

@@ -5,11 +5,11 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use quorate_client::internal::Dissection;
 use quorate_lab::internal::Packet;
+use quorate_lab::sandbox;
 
 use super::{CLIENTS, Kind, Row, Timeline};
 use crate::capture::{Capture, Frame};
 use crate::report::contents::Contents;
-use crate::sandbox;
 
 impl Timeline {
     /// `origin_ns`: the start of the history, since 1970.

@@ -7,10 +7,10 @@
 //!   capture, journal ─┘                                        └─► the page       those that fit
 //! ```
 
-use quorate_client::internal::Importance;
-
 use std::path::Path;
 use std::time::UNIX_EPOCH;
+
+use quorate_client::internal::Importance;
 
 use super::contents::Contents;
 use crate::capture::{self, Fate};

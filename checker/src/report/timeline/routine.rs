@@ -5,10 +5,10 @@
 //! often, and so is each message on which its receiver may have acted. If the system has words for its
 //! messages, it also says which are always routine, and which only if they repeat word for word.
 
-use quorate_client::internal::Importance;
-
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
+
+use quorate_client::internal::Importance;
 
 use super::{Kind, Row, payload};
 use crate::capture::Fate;

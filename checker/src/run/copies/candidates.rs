@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use fastrand::Rng;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
 use quorate_lab::internal::disk::{DiskCopy, DiskState};
 
 use super::CopyRequest;
-use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::plan::{Crash, FinalCrash};
 use crate::run::context::RunContext;
 

@@ -4,21 +4,20 @@
 //! This runs in the sandbox and the virtual time of the seed, but after its record has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::time::Duration;
+use std::{fs, io};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::faults::kinds::kill::KILL;
+use quorate_harness::internal::nodes::{Exit, LoneStart};
 use quorate_lab::internal::disk::DiskState;
 use quorate_scheduler::guest;
 use serde::{Deserialize, Serialize};
 
 use super::context::RunContext;
 use super::final_files::{DiskStates, FinalFiles};
-use crate::faults::Kind;
-use crate::faults::kinds::kill::KILL;
 use crate::interrupts::Interrupts;
-use crate::nodes::{Exit, LoneStart};
 use crate::plan::FinalCrash;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;

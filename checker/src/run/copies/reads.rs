@@ -4,13 +4,13 @@ use std::time::Duration;
 use std::{fs, io};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::{FINAL_READERS, Process, Recorder};
+use quorate_harness::internal::workloads::Operation;
 use serde_json::Value as Json;
 
-use crate::load::{FINAL_READERS, Process, Recorder};
 use crate::plan::FinalOperations;
 use crate::run::context::RunContext;
 use crate::run::early;
-use crate::workloads::Operation;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -6,10 +6,9 @@ use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
-use quorate_systems::described::Omission;
+use quorate_systems::described::{Omission, Source};
 
 use super::inputs;
-use crate::described::Source;
 use crate::plan::Plan;
 
 pub(super) type Environment = BTreeMap<OsString, OsString>;

@@ -13,16 +13,17 @@ use clap::Args;
 use quorate_scheduler::capture::Capture;
 use quorate_scheduler::isolation::{self, DIR};
 use quorate_scheduler::{Options, Summary, guest};
+use quorate_systems::described::Source;
+use quorate_terminal::stdio;
+use quorate_terminal::stdio::located;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::watchdog::{HEARTBEAT, RUN_OVER};
 use crate::capture::Recorder;
-use crate::described::Source;
 use crate::error::with_remedy;
 use crate::plan::Plan;
 use crate::run::{CopyReport, FailedRun, RunOptions, budgets, copies, local};
-use crate::stdio::{self, located};
 use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy};
 use crate::verdict::CHECKER_FAILED;
 use crate::verdict::record::RunRecord;
@@ -114,8 +115,9 @@ pub fn schedule(line: &ScheduleLine) -> u8 {
 }
 
 fn enter(turn: usize) -> io::Result<()> {
-    isolation::enter(turn)
-        .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
+    isolation::enter(turn).map_err(|error| {
+        io::Error::other(quorate_lab::sandbox::Error::Namespaces(error).to_string())
+    })?;
     Command::new(std::env::current_exe()?).args(std::env::args_os().skip(1)).status().map(drop)
 }
 
@@ -126,11 +128,13 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     options.expected = line.repeats.as_ref().and_then(|dir| fs::read(dir.join(CHECKPOINTS)).ok());
     options.trace = line.trace.as_ref().map(File::create).transpose()?;
     options.stop_at_ns = line.stop_at_ns;
-    options.line_buffered_dir = Some(RunDir::at(inside).nodes().join(crate::assertions::DIR));
+    options.line_buffered_dir =
+        Some(RunDir::at(inside).nodes().join(quorate_harness::internal::assertions::DIR));
     options.heartbeat = Some(|| print_byte(HEARTBEAT));
     let plan = line.dir.is_some().then(read_plan).transpose()?;
-    isolation::prepare()
-        .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
+    isolation::prepare().map_err(|error| {
+        io::Error::other(quorate_lab::sandbox::Error::Namespaces(error).to_string())
+    })?;
     let subject = plan.as_ref().map(Plan::subject);
     let recorder = Rc::new(RefCell::new(None));
     if let Some((plan, dir)) = plan.zip(line.dir.as_deref()) {

@@ -8,10 +8,10 @@ use std::process::{Child, ChildStdout};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 
+use quorate_harness::internal::nodes;
 use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::nodes;
 use crate::plan::Plan;
 use crate::run::RunOptions;
 use crate::storage::{HISTORY, RunDir, copy};

@@ -4,13 +4,13 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::{Retried, Retries};
+use quorate_harness::internal::load::{FINAL_READERS, Process};
+use quorate_harness::internal::workloads::{Completion, Operation};
 
 use super::{FinalChecks, TIMEOUT};
-use crate::client::{Retried, Retries};
 use crate::error::Error;
-use crate::load::{FINAL_READERS, Process};
 use crate::verdict::record::FinalFailure;
-use crate::workloads::{Completion, Operation};
 
 pub(super) struct FinalClient<'a> {
     checks: &'a FinalChecks<'a>,

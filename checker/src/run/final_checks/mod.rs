@@ -7,17 +7,17 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes;
+use quorate_harness::internal::service::Part;
+use quorate_harness::internal::workloads::counter::COUNTER;
+use quorate_terminal::stdio;
 
 use super::context::RunContext;
-use super::convergence;
-use super::settling;
+use super::{convergence, settling};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::FinalOperations;
-use crate::service::Part;
 use crate::verdict::record::{CheckerPart, Fact};
-use crate::workloads::counter::COUNTER;
-use crate::{nodes, stdio};
 
 mod client;
 mod operations;

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
+use quorate_harness::internal::workloads::{Operation, Origin};
 
 use super::FinalChecks;
 use super::client::FinalClient;
 use crate::error::Error;
-use crate::load::FINAL_VALUE_PREFIX;
 use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
-use crate::workloads::{Operation, Origin};
 
 /// The most keys that get a final write, besides one of each group.
 const WRITTEN_KEYS_MAX: usize = 32;

@@ -5,9 +5,9 @@ use std::thread;
 use std::time::Instant;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes::Replica;
 
 use super::{FinalChecks, POLL_INTERVAL, TIMEOUT};
-use crate::nodes::Replica;
 use crate::run::digests::Digests;
 use crate::verdict::record::Fact;
 

@@ -2,11 +2,11 @@
 //! Otherwise these reads would test only the memory of the nodes.
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::internal::faults::{Aim, Kind, NodeName, Target};
 
 use super::FinalChecks;
 use crate::error::Error;
-use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::{Aim, Kind, NodeName, Target};
 use crate::plan::Plan;
 use crate::run::context::RunContext;
 use crate::run::seccomp;

@@ -3,13 +3,14 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_harness::internal::workloads::maelstrom::{FinalPolls, Progress};
+use quorate_harness::internal::workloads::{Completion, Operation, Settling};
+
 use super::FinalChecks;
 use super::client::FinalClient;
 use crate::error::Error;
 use crate::run::context::RunContext;
 use crate::verdict::record::{Fact, FinalFailure};
-use crate::workloads::maelstrom::{FinalPolls, Progress};
-use crate::workloads::{Completion, Operation, Settling};
 
 /// How often a series starts again because its process has retired, and has forgotten its position.
 const TRIES: usize = 3;

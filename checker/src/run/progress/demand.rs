@@ -1,7 +1,8 @@
 //! Decides when a run needs probes, and how recent their evidence must be.
 
+use quorate_harness::internal::service::Demand;
+
 use crate::plan::Policy;
-use crate::service::Demand;
 
 /// How old the evidence of a key may be.
 pub(super) const AGE_NS_MAX: u64 = 1_000_000_000;

@@ -6,16 +6,16 @@
 use std::ops::Range;
 
 use quorate_client::wire::NodeId;
-
-use super::demand::AGE_NS_MAX;
-use crate::faults::Condition;
-use crate::faults::written::LEADER_TIMEOUT_MS;
-use crate::nodes::Ballot;
-use crate::plan::{Policy, Probes};
-use crate::service::{
+use quorate_harness::internal::faults::Condition;
+use quorate_harness::internal::faults::written::LEADER_TIMEOUT_MS;
+use quorate_harness::internal::nodes::Ballot;
+use quorate_harness::internal::service::{
     Count, CountId, Demand, Function, IN_FLIGHT_NS, ListedOutage, OUTAGE_NS_MIN, Outage, Part,
     Service,
 };
+
+use super::demand::AGE_NS_MAX;
+use crate::plan::{Policy, Probes};
 use crate::verdict::observation::{LineResult, Observation};
 
 const NS_PER_MS: u64 = 1_000_000;

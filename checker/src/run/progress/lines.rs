@@ -5,9 +5,10 @@
 
 use std::ops::Range;
 
+use quorate_harness::internal::faults::Condition;
+use quorate_harness::internal::service::{Demand, Service};
+
 use super::line::{Leader, Line, View};
-use crate::faults::Condition;
-use crate::service::{Demand, Service};
 use crate::verdict::observation::{LineResult, Observation};
 
 #[derive(Default)]

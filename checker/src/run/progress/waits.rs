@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
-use crate::load::Availability;
+use quorate_harness::internal::load::Availability;
+use quorate_harness::internal::service::{ClaimedOutage, Count, Function, Outage, Part, Service};
+
 use crate::plan::Policy;
-use crate::service::{ClaimedOutage, Count, Function, Outage, Part, Service};
 
 /// Fewer failures do not show an outage, and fewer successes do not show that writes work.
 const OPERATIONS_MIN: u64 = 3;

@@ -3,8 +3,9 @@
 //! Source: Antithesis' reference of test commands. One `eventually_` or `finally_` command ends a timeline, and
 //! may destroy its state. The first kills the commands that still run; the second needs them all to have ended.
 
+use quorate_harness::internal::nodes::CommandKind::{Eventually, Finally};
+
 use super::CommandRunner;
-use crate::nodes::CommandKind::{Eventually, Finally};
 use crate::verdict::record::CommandRecord;
 
 impl CommandRunner<'_> {

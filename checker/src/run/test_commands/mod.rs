@@ -11,14 +11,14 @@ use std::thread::{self, Scope};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
+use quorate_harness::internal::assertions::Assertions;
+use quorate_harness::internal::load::Recorder;
+use quorate_harness::internal::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
 use quorate_lab::internal::Job;
 use quorate_lab::internal::lock::lock;
 
 use super::facts::Facts;
-use crate::assertions::Assertions;
 use crate::error::Error;
-use crate::load::Recorder;
-use crate::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
 use crate::plan::Plan;
 use crate::verdict::record::{CommandRecord, Fact};
 

@@ -8,14 +8,14 @@ use std::os::unix::process::CommandExt;
 use std::process::{ChildStderr, ExitStatus};
 use std::sync::Arc;
 
+use quorate_harness::internal::assertions::AssertionFiles;
+use quorate_harness::internal::load::COMMAND_PROCESSES;
+use quorate_harness::internal::workloads::{Completion, commands};
 use quorate_lab::internal::Job;
 use quorate_scheduler::guest;
 
 use super::{CommandRunner, State};
-use crate::assertions::AssertionFiles;
-use crate::load::COMMAND_PROCESSES;
 use crate::verdict::record::Fact;
-use crate::workloads::{Completion, commands};
 
 /// The end of the output that a finding shows.
 const TAIL_LINES: usize = 5;

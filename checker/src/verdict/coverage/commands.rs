@@ -1,7 +1,8 @@
 //! What the user's own commands must cover. A command may last as long as its run, so one success counts.
 
+use quorate_harness::internal::nodes::CommandKind;
+
 use super::{Gap, Remedy};
-use crate::nodes::CommandKind;
 use crate::plan::Policy;
 use crate::verdict::record::{CommandRecord, RunRecord};
 use crate::verdict::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, KIND_UNTESTED};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use quorate_harness::internal::faults::{FaultRequest, Idle, Kind};
+use quorate_harness::internal::load::Tally;
+
 use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy, has_successes, shortage};
-use crate::faults::{FaultRequest, Idle, Kind};
-use crate::load::Tally;
 use crate::plan::Policy;
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};

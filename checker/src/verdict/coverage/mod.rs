@@ -1,15 +1,15 @@
 //! The minimum coverage of a valid run, and what a run still lacks of it. The load continues until
 //! it lacks nothing; a gap that remains makes the run vacuous.
 
+use quorate_harness::internal::faults::{Fault, FaultRequest};
+use quorate_harness::internal::load::Tally;
+use quorate_harness::internal::workloads::key_name;
 use quorate_terminal::counted;
 
 use super::many;
 use super::record::{Fact, LoadRecord, RunRecord};
 use super::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, NO_OVERLAP, Rule, UNWRITTEN_KEY};
-use crate::faults::{Fault, FaultRequest};
-use crate::load::Tally;
 use crate::plan::{Claim, Policy};
-use crate::workloads::key_name;
 
 mod commands;
 mod kinds;

@@ -1,10 +1,11 @@
 //! The one rule for progress: while the active faults are among those that the system claims to survive, no outage of
 //! a function may be too long, on any key. Each claim also needs a fault that has lasted long enough to show that.
 
+use quorate_harness::internal::faults::FaultRequest;
+use quorate_harness::internal::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
+
 use super::{Gap, QUORUM_NS_MIN, Remedy, left_out};
-use crate::faults::FaultRequest;
 use crate::plan::{Claim, Policy};
-use crate::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{AIM_UNTESTED, OUTAGE, OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
 

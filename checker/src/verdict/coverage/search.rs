@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_harness::internal::faults::{FaultRequest, Kind, Needs};
+use quorate_harness::internal::nodes::CommandKind;
+use quorate_systems::described::Source;
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
-use crate::described::Source;
-use crate::faults::{FaultRequest, Kind, Needs};
-use crate::nodes::CommandKind;
 use crate::plan::{Claim, Plan};
 use crate::verdict::coverage::OK_MIN;
 use crate::verdict::many::rules::{self, Rule};

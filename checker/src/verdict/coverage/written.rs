@@ -1,9 +1,10 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
+use quorate_harness::internal::faults::{Condition, Idle};
+
 use super::kinds::{UNUSED_DISKS, has_misfired, kept_answering, misses_the_data};
 use super::{Gap, Remedy, absent_function, has_successes, left_out};
-use crate::faults::{Condition, Idle};
 use crate::plan::Policy;
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;

@@ -6,8 +6,9 @@ use super::{CHECKER_FAILED, Verdict, coverage};
 
 pub(super) mod rules;
 
-pub(crate) use super::coverage::search::{Covered, Requirements};
 use rules::Rule;
+
+pub(crate) use super::coverage::search::{Covered, Requirements};
 
 /// All that the verdict on many runs depends on. None of it depends on their order.
 #[derive(Default)]

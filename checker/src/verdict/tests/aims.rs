@@ -1,10 +1,11 @@
 //! Writes during each aim of a fault, and the nodes that must serve.
 
+use quorate_harness::internal::load::Availability;
+use quorate_harness::internal::nodes::subject::Serving;
+use quorate_harness::internal::service::ClaimedOutage;
+
 use super::*;
-use crate::load::Availability;
-use crate::nodes::subject::Serving;
 use crate::plan::Claim;
-use crate::service::ClaimedOutage;
 use crate::verdict::coverage::{Remedy, load_gaps};
 
 fn without_writes(aim: &str) -> InjectedFault {

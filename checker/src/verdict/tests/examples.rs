@@ -1,9 +1,10 @@
 //! Records with known verdicts.
 
-use super::*;
-use crate::load::Failures;
-use crate::verdict::record::CheckerPart;
 use Verdict::{Crashed, Invalid, Unknown, Unproven, Vacuous, Valid};
+use quorate_harness::internal::load::Failures;
+
+use super::*;
+use crate::verdict::record::CheckerPart;
 
 /// Facts about a node, each with the verdict of a run that is otherwise valid.
 pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {

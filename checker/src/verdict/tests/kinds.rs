@@ -1,8 +1,9 @@
 //! The coverage of each kind of fault.
 
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::faults::kinds::disk;
+
 use super::*;
-use crate::faults::Kind;
-use crate::faults::kinds::disk;
 use crate::verdict::coverage::{Remedy, load_gaps};
 
 const IDLE_MAX: usize = 3;

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::internal::faults::{Fault, FaultRequest};
+use quorate_harness::internal::load::{FaultRecord, Tally};
+
 use super::record::{Event, Fact, FinalFailure, InjectedFault, LoadRecord, RunRecord};
 use super::{HistoryVerdict, Outcome, Verdict, decide};
 use crate::command_line::tests::plan_of;
-use crate::faults::kinds::kill::POWER_LOSS;
-use crate::faults::{Fault, FaultRequest};
-use crate::load::{FaultRecord, Tally};
 use crate::plan::Policy;
 use crate::verdict::record::WritesDuringFault;
 
@@ -121,7 +122,7 @@ pub(crate) fn exited(node: u16) -> Fact {
 }
 
 pub(crate) fn disk_failed(node: u16) -> Fact {
-    Fact::DiskFailed { node, cause: crate::faults::kinds::disk::ERROR }
+    Fact::DiskFailed { node, cause: quorate_harness::internal::faults::kinds::disk::ERROR }
 }
 
 fn failure(function: &str) -> FinalFailure {

@@ -4,15 +4,15 @@
 use std::ops::Range;
 
 use fastrand::Rng;
-
-use super::super::{ActiveFaults, Lines, View, demand};
-use super::MS;
-use crate::faults::Condition;
-use crate::plan::{Policy, Probes};
-use crate::service::{
+use quorate_harness::internal::faults::Condition;
+use quorate_harness::internal::service::{
     Attempt, Event, Evidence, Function, ListedOutage, NextProbe, PROBE_CLIENTS,
     PROBES_PER_SECOND_MAX, Prober, Sender, Service,
 };
+
+use super::super::{ActiveFaults, Lines, View, demand};
+use super::MS;
+use crate::plan::{Policy, Probes};
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
 use crate::verdict::tests::{has_too_long_outage, seeded};

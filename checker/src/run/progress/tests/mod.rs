@@ -1,13 +1,16 @@
 //! Tables of events for each kind of line and wait. `known_outages` has the seeded check of all of them together.
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::Condition;
+use quorate_harness::internal::faults::Condition::*;
+use quorate_harness::internal::nodes::Ballot;
+use quorate_harness::internal::service::{
+    Attempt, Demand, Event, Evidence, Function, Sender, Service,
+};
 
 use super::*;
 use crate::command_line::tests::plan_of;
-use crate::faults::Condition::{self, *};
-use crate::nodes::Ballot;
 use crate::plan::{Policy, Probes};
-use crate::service::{Demand, Function, Service};
 use crate::verdict::observation::LineResult::{self, Failed, Held, Untested};
 
 mod known_outages;
@@ -269,7 +272,7 @@ fn fault_awaits_a_second_of_service_on_all_keys() {
         (&format!("1100-1101 write k0 ok; {one_out}; 4000-4001 write k1 ok"), 5_100, true),
     ] {
         let service = service_of(&format!("0-1 write ok; 1000 lost 1; {events}"));
-        let writes = crate::service::Count {
+        let writes = quorate_harness::internal::service::Count {
             first_ok_ns: Some(1_100 * MS..1_101 * MS),
             ..Default::default()
         };
@@ -279,7 +282,7 @@ fn fault_awaits_a_second_of_service_on_all_keys() {
 
 #[test]
 fn load_shows_a_stall_only_by_three_failures_since_the_heal() {
-    let mut availability = crate::load::Availability::default();
+    let mut availability = quorate_harness::internal::load::Availability::default();
     availability.writes.served = 3;
     for (until_ms, expected) in [(2_300, false), (2_500, true)] {
         let service = service_of(&format!(
