@@ -8,7 +8,7 @@ use rustix::time::{ClockId, clock_gettime};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use signal_hook::{flag, low_level};
 
-use crate::verdict::CHECKER_FAILED;
+use crate::exit_code::CHECKER_FAILED;
 
 /// Signals within this time count as one. The program `timeout` sends each signal twice.
 const REPETITION_MS: u64 = 100;

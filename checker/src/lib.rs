@@ -35,34 +35,28 @@
 //! 9. [`mod@bench`]: throughput and latency of a cluster without faults;
 //! 10. [`verify`], [`cli`], [`exit`] and [`stdio`]: the program.
 
-mod arguments;
-mod benchmark;
-mod bundle;
 mod campaign;
 mod capture;
 mod checking;
-mod clean;
-mod command_line;
+mod commands;
 mod compat;
-mod doctor;
 mod error;
+mod exit_code;
 mod interrupts;
+mod machine;
 mod output;
-mod passwords;
 mod plan;
-mod program;
 pub mod report;
 pub mod run;
-mod serve;
 mod storage;
-pub mod summary;
+mod terminal;
 mod verdict;
 
+#[doc(hidden)]
+pub use commands::main;
 #[allow(deprecated, reason = "only its users are to be warned")]
 pub use compat::say;
-pub use compat::{bench, cli, cluster, exit, store, systems, verify};
-#[doc(hidden)]
-pub use program::main;
+pub use compat::{bench, cli, cluster, exit, store, summary, systems, verify};
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };

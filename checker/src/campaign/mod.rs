@@ -7,55 +7,42 @@ use std::time::Duration;
 use quorate_terminal::stdio;
 
 use crate::error::Error;
+use crate::exit_code::BAD_ARGUMENTS;
 use crate::plan::{self, Machine, Plan, Planned, Test};
 use crate::run::RunOptions;
-use crate::verdict::BAD_ARGUMENTS;
-use crate::{doctor, output, passwords, report, summary};
+use crate::storage::passwords;
+use crate::{machine, output, report};
 
-mod behaviour;
-mod build;
-mod causes;
-mod coverage;
 mod execute;
-mod findings;
 mod jobs;
 mod journal;
-mod junit;
-mod merge;
-mod moved_crashes;
-mod named_files;
-mod orders;
-mod progress;
-mod queue;
 mod results;
-mod resume;
-mod row;
 mod schedules;
 mod search;
 mod seeds;
 mod series;
 mod shrink;
 mod single;
-mod table;
+pub(crate) mod summary;
 #[cfg(test)]
 mod tests;
-mod worker;
 
-pub(crate) use build::Build;
-pub(crate) use coverage::{AssertionCoverage, Coverage};
-pub(crate) use findings::Cause;
+pub(crate) use execute::clean::clean;
+pub(crate) use execute::orders::{find_again, replay_quietly};
+pub(crate) use execute::worker::{WORKER, WorkerLine, work};
 use jobs::Jobs;
-pub(crate) use journal::{Header, is_journal};
-use junit::{Junit, JunitFile};
-pub(crate) use junit::{Suite, write_suites};
-pub(crate) use merge::{Merged, Role, StoredJournal, merge};
-pub(crate) use orders::{find_again, replay_quietly};
-pub(crate) use row::Row;
-use row::State;
+pub(crate) use journal::Header;
+pub(crate) use journal::build::Build;
+pub(crate) use journal::merge::{Merged, Role, StoredJournal};
+pub(crate) use results::coverage::{AssertionCoverage, Coverage};
+pub(crate) use results::findings::Cause;
+use results::junit::{Junit, JunitFile};
+pub(crate) use results::junit::{Suite, write_suites};
+pub(crate) use results::row::Row;
+use results::row::State;
 pub(crate) use seeds::{Seeds, Shard};
 pub(crate) use shrink::{TRIES, shrink};
 pub(crate) use single::{ReplayRequest, plan_replay, run_once};
-pub(crate) use worker::{WORKER, WorkerLine, work};
 
 /// The runs of one command line.
 pub enum Request {
@@ -128,7 +115,7 @@ impl Campaign {
         let first = Row::planned(*seed, requested.command.clone());
         junit.start(std::slice::from_ref(&first))?;
 
-        let machine = doctor::machine_for_test(test);
+        let machine = machine::machine_for_test(test);
         let planned = plan::outline(test, &machine, *seed);
         let checked =
             planned.and_then(|planned| check_running_cluster(&planned.plan).map(|()| planned));
@@ -201,7 +188,7 @@ fn check_running_cluster(plan: &Plan) -> Result<(), Error> {
 fn print_pages(store: &Path, seeds: Seeds) {
     // A thousand shards in one store must not each read the results of all.
     if seeds.shard().count > 1 {
-        let store = crate::checking::typed(&store.to_string_lossy());
+        let store = crate::terminal::typed(&store.to_string_lossy());
         stdio::print_error(format_args!("to merge the shards: checker summary --complete {store}"));
     } else {
         match summary::write_page(store) {

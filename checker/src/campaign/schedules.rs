@@ -3,13 +3,13 @@
 use quorate_harness::internal::nodes;
 use quorate_terminal::stdio;
 
-use super::junit::JunitFile;
+use super::results::junit::JunitFile;
 use super::{Campaign, Prepared};
-use crate::checking::typed;
 use crate::error::Error;
-use crate::output;
+use crate::exit_code::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
 use crate::run::RunOptions;
-use crate::verdict::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
+use crate::terminal;
+use crate::terminal::typed;
 use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
 
 /// Checks all campaigns before the first one runs, and returns the worst exit code. `campaigns`: at least one, with
@@ -53,7 +53,7 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
     }
     text += &format!("{} · the worst of {} schedules", decision.word(), campaigns.len());
     text += if is_interrupted { " · interrupted\n" } else { "\n" };
-    stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
+    stdio::print(terminal::with_colour(&text)).map_err(Error::io("standard output"))?;
     Ok(decision.code())
 }
 

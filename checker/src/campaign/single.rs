@@ -6,16 +6,16 @@ use std::time::{Duration, Instant};
 use quorate_harness::internal::nodes;
 use quorate_terminal::stdio;
 
-use super::execute::execute;
-use super::junit::{Junit, JunitFile, Suite};
-use super::row::{Row, State};
-use super::{OutputOptions, check_running_cluster, shrink, worker};
+use super::execute::{execute, worker};
+use super::results::junit::{Junit, JunitFile, Suite};
+use super::results::row::{Row, State};
+use super::{OutputOptions, check_running_cluster, shrink};
 use crate::error::Error;
+use crate::exit_code::{BAD_ARGUMENTS, Verdict};
 use crate::interrupts::Interrupts;
 use crate::plan::{Plan, Planned, Replay};
 use crate::run::{Frozen, RunOptions};
-use crate::verdict::{BAD_ARGUMENTS, Verdict};
-use crate::{doctor, output, storage};
+use crate::{machine, output, storage, terminal};
 
 /// The command line of `checker run --replay`.
 pub struct ReplayRequest {
@@ -63,8 +63,8 @@ impl ReplayRequest {
 
 /// Plans a replay on this machine, and prints the remarks.
 pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
-    let Planned { plan, remarks } = replay.plan(doctor::machine_for)?;
-    remarks.into_iter().for_each(output::print_once);
+    let Planned { plan, remarks } = replay.plan(machine::machine_for)?;
+    remarks.into_iter().for_each(terminal::print_once);
     Ok(plan)
 }
 
@@ -81,7 +81,7 @@ pub(super) fn run(plan: &Plan, options: &RunOptions, junit: &Junit<'_>) -> Resul
     let written = junit.write(|name| Suite::of_rows(name, std::slice::from_ref(&row)));
     match row.state {
         State::Finished(run) => {
-            stdio::print(output::with_colour(&run.text)).map_err(Error::io("standard output"))?;
+            stdio::print(terminal::with_colour(&run.text)).map_err(Error::io("standard output"))?;
             hold(result.frozen, &options.interrupts)?;
             written.map(|()| if run.is_accepted { 0 } else { run.verdict.code() })
         }

@@ -6,12 +6,14 @@ use std::path::Path;
 use fastrand::Rng;
 use serde_json::json;
 
-use super::coverage::SeedCoverage;
+use super::jobs::resume;
+use super::journal::merge::merge;
 use super::journal::{FORMAT, Header, Journal};
 use super::results::CampaignResults;
-use super::row::{Row, State};
-use super::{Seeds, Shard, StoredJournal, merge, resume};
-use crate::verdict::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
+use super::results::coverage::SeedCoverage;
+use super::results::row::{Row, State};
+use super::{Seeds, Shard, StoredJournal};
+use crate::exit_code::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
 use crate::verdict::many::RunResult;
 use crate::verdict::tests::seeded;
 

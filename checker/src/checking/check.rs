@@ -10,7 +10,7 @@ use super::{
     Settings, counting, input, interpretations, models, objects, register_levels, registers,
     transactions,
 };
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// A history with its verdicts.
 pub struct CheckedFile<'a> {

@@ -8,7 +8,7 @@ use super::keys::{Keys, Remarks};
 use super::objects::{self, Object};
 use super::verdicts::Verdicts;
 use super::{Model, Settings};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// Checks all objects. Fails if an operation does not fit `model`.
 pub(super) fn check(

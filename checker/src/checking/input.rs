@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{Settings, source};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// Size of a file from which reading shows a progress bar.
 const PROGRESS_BYTES_MIN: u64 = 32 << 20;

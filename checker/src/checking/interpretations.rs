@@ -8,8 +8,8 @@ use quorate_consistency::history::{Action, History, Nil, Value};
 
 use super::Settings;
 use super::check::{CheckedFile, check_history};
-use super::terminal::typed;
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
+use crate::terminal::typed;
 
 /// The verdict under `--nil any`, if `checked` is invalid only because of reads of nil.
 /// `took`: the time of the first check, which bounds the second.

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 use super::Model;
 use super::json::{add_loss, write_open};
 use super::verdicts::{Terms, Undecided, Verdicts, Violation, Violations};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// A type of object that keys can have. `at` is the index of a key.
 pub(super) trait KeyType {

@@ -18,17 +18,12 @@ mod registers;
 mod round_trip;
 mod settings;
 pub mod source;
-pub mod terminal;
-pub mod test_options;
 mod transactions;
 mod verdicts;
-mod verify;
 
 pub use check::{CheckedFile, check_file, check_history};
 pub use faults::{faults_of, last_sign_of_data};
 pub use models::Model;
 pub use output::explain;
 pub use settings::Settings;
-pub use terminal::typed;
 pub use verdicts::Violation;
-pub use verify::verify;

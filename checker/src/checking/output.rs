@@ -10,21 +10,21 @@ use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use super::check::CheckedFile;
-use super::terminal::typed;
 use super::verdicts::{Undecided, VIOLATIONS_MAX, Violation};
 use super::{Settings, faults_of, notes};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
+use crate::terminal::typed;
 
 /// Width of the output if it is not a terminal.
 const COLUMNS: usize = 100;
 
 pub fn write(
-    out: &mut super::terminal::Escaping<impl Write>,
+    out: &mut crate::terminal::Escaping<impl Write>,
     settings: &Settings,
     checked: &CheckedFile<'_>,
 ) -> io::Result<()> {
     write!(out, "{}: ", printable(checked.name))?;
-    write!(out.0, "{}", crate::output::coloured(checked.verdict))?;
+    write!(out.0, "{}", crate::terminal::coloured(checked.verdict))?;
     writeln!(out, " · {}", facts(settings, checked))?;
     if let Some(summary) = checked.verdicts.summary() {
         writeln!(out, "  {summary}")?;
@@ -117,7 +117,7 @@ pub fn explain(out: &mut impl Write, checked: &CheckedFile<'_>) -> io::Result<()
 /// Prints one violation for each of the first causes, and the number of further violations.
 fn write_violations(out: &mut impl Write, checked: &CheckedFile<'_>) -> io::Result<()> {
     let (shown, more) = checked.violations().shown();
-    let columns = crate::output::columns().map_or(COLUMNS, |columns| columns.max(60));
+    let columns = crate::terminal::columns().map_or(COLUMNS, |columns| columns.max(60));
     for (index, violation) in shown.iter().enumerate() {
         match &violation.text {
             Some(text) => write_paragraph(out, text)?,

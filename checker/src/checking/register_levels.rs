@@ -4,7 +4,7 @@ use quorate_consistency::history::{History, ReadError, Transactions};
 
 use super::verdicts::Verdicts;
 use super::{Settings, registers, transactions};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// Checks `history` at the level of `settings`. Linearizability is much cheaper to check and implies every
 /// level, so only other histories are converted to transactions. Fails if the keys are not registers.

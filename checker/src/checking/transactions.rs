@@ -12,7 +12,7 @@ use serde_json::{Map, Value as Json, json};
 use super::json::{add_loss, write_open};
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{Settings, anomalies};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// The result of the check of transactions.
 pub(super) struct Found {

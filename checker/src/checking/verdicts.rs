@@ -8,7 +8,7 @@ use quorate_consistency::objects::Row;
 use quorate_terminal::counted;
 use serde_json::Value as Json;
 
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// Maximum number of violations to explain. More explanations would hide the first one.
 pub const VIOLATIONS_MAX: usize = 3;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use super::systems::Source;
 use super::{bench, exit, run, verify};
-pub use crate::command_line::Stop;
-use crate::command_line::{Command, InternalCommand, parse, usage};
+pub use crate::commands::line::Stop;
+use crate::commands::line::{Command, InternalCommand, parse, usage};
 
 /// The exit code for a failure of the checker.
 #[deprecated(note = "use `checker::exit::CRASHED`")]
@@ -68,7 +68,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         Command::Doctor => Some(Plan::Doctor),
         Command::Bench(plan) => Some(Plan::Bench(plan)),
         Command::Report { dir } => Some(Plan::Report(dir)),
-        Command::Summary(crate::summary::Options { dir, .. }) => Some(Plan::Summary(dir)),
+        Command::Summary(crate::commands::summary::Options { dir, .. }) => Some(Plan::Summary(dir)),
         Command::Internal(InternalCommand::Guard { parent, command }) => {
             Some(Plan::Guard { parent, command })
         }

@@ -10,12 +10,12 @@ pub mod verify;
 pub mod bench {
     use super::exit::Finding;
     use super::run::Error;
-    pub use crate::benchmark::Plan;
+    pub use crate::commands::benchmark::Plan;
 
     /// Measures a cluster and prints the results. Returns [`Finding::Vacuous`] if no operation
     /// succeeded. Call it only from the main thread, because nodes end with the thread that starts them.
     pub fn run(plan: &Plan) -> Result<Finding, Error> {
-        crate::benchmark::run(plan).map_err(Error::of)
+        crate::commands::benchmark::run(plan).map_err(Error::of)
     }
 }
 
@@ -37,7 +37,7 @@ pub mod cluster {
 
 /// Verdicts and exit codes.
 pub mod exit {
-    pub use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED as CRASHED, Verdict as Finding};
+    pub use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED as CRASHED, Verdict as Finding};
 }
 
 /// The earlier name of [`stdio`](quorate_terminal::stdio).
@@ -50,5 +50,18 @@ pub mod say {
 pub mod systems {
     pub use quorate_systems::described::{Described, Source, try_system, write_new};
 
-    pub use crate::doctor::doctor;
+    pub use crate::commands::doctor::doctor;
+}
+
+/// `checker summary`: a table of many runs.
+pub mod summary {
+    use std::path::Path;
+
+    use super::exit::Finding;
+    use super::store::Error;
+
+    /// Prints the tables of the runs at or below this directory. Returns the worst verdict of all.
+    pub fn print(dir: &Path) -> Result<Finding, Error> {
+        crate::campaign::summary::print(dir, false, None)
+    }
 }

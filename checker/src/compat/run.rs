@@ -23,7 +23,7 @@ use super::{cli, verify};
 use crate::campaign::{self, OutputOptions, Request};
 pub use crate::plan::DEFAULT_STORE;
 use crate::plan::{self, Machine, OriginalRun};
-use crate::{doctor, error};
+use crate::{error, machine};
 
 /// Records the history of a run.
 #[deprecated(note = "use `checker::recorder::Recorder`")]
@@ -100,7 +100,7 @@ pub enum Error {
 /// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
 /// because nodes end with the thread that starts them.
 pub fn run(plan: &Plan) -> Result<Finding, Error> {
-    let machine = doctor::machine_for(&plan.current());
+    let machine = machine::machine_for(&plan.current());
     let complete = plan::complete(plan.select_faults(&machine)?, &[], &machine);
     campaign::run_once(&complete, &plan.store).map_err(Error::of)
 }
@@ -169,7 +169,7 @@ impl Plan {
         let machine = Machine {
             obstacle_to_disks: (!disk::is_supported()).then(|| String::from("needs /dev/fuse")),
             // The caller may lack the subcommand that probes the sandbox.
-            ..doctor::machine(&self.current(), false)
+            ..machine::machine(&self.current(), false)
         };
         let plan = self.select_faults(&machine)?.with_drawn_faults(ids);
         let library = if plan.sets_rates() { Library::find() } else { None };

@@ -62,7 +62,14 @@ pub fn verify(plan: &Plan) -> io::Result<super::exit::Finding> {
         plan.clone();
     let (format, model) = (format.map(Into::into), model.map(Model::current));
     let settings = Settings { files, format, model, initial, pairing, ..Settings::default() };
-    crate::checking::verify(&Settings { consistency, bounds, json, proof, switches, ..settings })
+    crate::commands::verify::verify(&Settings {
+        consistency,
+        bounds,
+        json,
+        proof,
+        switches,
+        ..settings
+    })
 }
 
 impl Plan {

@@ -7,7 +7,7 @@ use quorate_lab::internal::disk::Rules;
 use quorate_terminal::counted;
 
 use crate::plan::Plan;
-use crate::storage::{Disks, PowerLoss};
+use crate::verdict::disks::{Disks, PowerLoss};
 
 /// The most lines of each list in the output. `results.json` has all.
 const LINES_MAX: usize = 8;

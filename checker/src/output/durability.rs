@@ -7,7 +7,7 @@ use quorate_harness::internal::faults::kinds::kill::RESTART_ALL;
 use quorate_harness::internal::faults::{FaultyState, Kind};
 
 use super::Output;
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 use crate::verdict::record::{Fact, InjectedFault, RunRecord};
 
 impl Output<'_> {

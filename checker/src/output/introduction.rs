@@ -19,7 +19,7 @@ pub(crate) fn introduction(plan: &Plan) -> String {
     if starts_quorate && plan.is_new() && Path::new("cluster.json").is_file() {
         text += "\nthe nodes of ./cluster.json are not tested; to test those, add --cluster cluster.json";
     }
-    super::folded(&text, 2)
+    crate::terminal::folded(&text, 2)
 }
 
 /// The first line of a search, whose faults are all possible. `budget`: its time, if that is limited.

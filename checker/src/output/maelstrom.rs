@@ -11,8 +11,8 @@ use quorate_terminal::stdio::located;
 use serde_json::{Value as Json, json};
 
 use super::Output;
+use crate::exit_code::Verdict;
 use crate::storage::Results;
-use crate::verdict::Verdict;
 
 pub(super) fn messages_line(Messages { clients, servers }: Messages, totals: &Totals) -> String {
     format!(

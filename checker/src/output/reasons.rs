@@ -12,9 +12,10 @@ use quorate_terminal::counted;
 use super::causes::cause_of_fact;
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
+use crate::exit_code::Verdict;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
-use crate::verdict::{Evidence, Finding, Verdict, rules};
+use crate::verdict::{Evidence, Finding, rules};
 
 impl Output<'_> {
     /// The most important reason why the run is not valid.

@@ -11,10 +11,10 @@ use quorate_systems::described::Source;
 use quorate_systems::running::RunningSubject;
 
 use super::{Output, seconds};
-use crate::checking::typed;
+use crate::exit_code::Verdict;
 use crate::plan::Plan;
 use crate::storage::{Outage, RunDir};
-use crate::verdict::Verdict;
+use crate::terminal::typed;
 
 /// The most outages in one line; `results.json` has all.
 const LISTED_MAX: usize = 6;

@@ -4,9 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::*;
+use crate::exit_code::Verdict;
+use crate::verdict::decide;
 use crate::verdict::record::Fact;
 use crate::verdict::tests::{changed, disk_failed, exited, fault, history, policy, record, tally};
-use crate::verdict::{Verdict, decide};
 
 /// The reasons, the remark on overload and the waivers of a run whose history is valid.
 fn lines(record: &RunRecord) -> Vec<String> {

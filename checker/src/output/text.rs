@@ -10,9 +10,10 @@ use quorate_harness::internal::nodes::subject::Serving;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
-use super::{Output, disks, fits, folded, maelstrom, seconds};
+use super::{Output, disks, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
+use crate::terminal::{fits, folded};
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::{CommandRecord, Fact, InjectedFault};
 
@@ -319,7 +320,7 @@ impl Output<'_> {
         let level = plan.consistency.map(|level| format!(" --consistency {}", level.name()));
         let model = plan.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
-        let history = crate::checking::typed(&dir.history().to_string_lossy());
+        let history = crate::terminal::typed(&dir.history().to_string_lossy());
         if self.policy.has_client {
             writeln!(out, "  check again: checker verify{option} {history}")?;
         }

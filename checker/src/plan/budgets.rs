@@ -7,7 +7,6 @@ use quorate_lab::internal::budget::Budgets;
 use quorate_systems::running::Volume;
 use quorate_terminal::duration::{self, Unit};
 
-use crate::arguments::size_bytes;
 use crate::plan::Plan;
 
 /// A log gets its budget once for each started period of this many seconds of load.
@@ -149,9 +148,24 @@ pub(crate) fn volume(plan: &Plan) -> Volume {
     Volume { written_bytes, live_bytes }
 }
 
+/// Parses a number of bytes such as `4096`, `64k` or `2GiB`.
+pub fn size_bytes(text: &str) -> Option<u64> {
+    let text = text.to_lowercase();
+    let digits = text.trim_end_matches(char::is_alphabetic);
+    let shift = match &text[digits.len()..] {
+        "" | "b" => 0,
+        "k" | "kb" | "kib" => 10,
+        "m" | "mb" | "mib" => 20,
+        "g" | "gb" | "gib" => 30,
+        "t" | "tb" | "tib" => 40,
+        _ => return None,
+    };
+    digits.parse::<u64>().ok()?.checked_mul(1 << shift)
+}
+
 #[cfg(test)]
 mod tests {
-    use crate::command_line::tests::{campaign, requested};
+    use crate::commands::line::tests::{campaign, requested};
 
     #[test]
     fn defaults_grow_with_the_load_and_shrink_with_the_memory() {

@@ -22,15 +22,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 
-mod actions;
 mod budgets;
-mod claims;
-mod copies;
 mod derive;
-mod identity;
-mod known;
+mod faults;
 mod machine;
-mod pace;
 mod parts;
 #[cfg(test)]
 mod pinned;
@@ -38,18 +33,15 @@ mod policy;
 mod properties;
 mod purpose;
 mod replay;
-mod roles;
-mod schedule;
 mod search;
-mod selection;
-pub(crate) mod smaller;
-mod survey;
 mod test;
 
-pub(crate) use budgets::{BudgetOption, volume};
-pub(crate) use claims::Claim;
-pub(crate) use copies::{Crash, FinalCrash};
-pub(crate) use derive::Derived;
+pub(crate) use budgets::{BudgetOption, size_bytes, volume};
+pub(crate) use derive::survey::survey;
+pub(crate) use derive::{Derived, smaller};
+pub(crate) use faults::claims::Claim;
+pub(crate) use faults::copies::{Crash, FinalCrash};
+use faults::{draw, selection};
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
 pub(crate) use parts::{AsMaelstrom, Determinism, OriginalRun, SearchSeed, is_default};
 pub(crate) use policy::{FinalOperations, Policy, Probes};
@@ -58,7 +50,6 @@ pub(crate) use properties::{is_pinned, latency_of_operation};
 pub(crate) use purpose::Purpose;
 pub(crate) use replay::{Replay, check_stored, read_finding};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
-pub(crate) use survey::survey;
 pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test, with_schedule_name};
 
 /// All that a run is to do. A field that an earlier release did not store needs a default.
@@ -213,7 +204,7 @@ pub(crate) fn plan(test: &Test, machine: &Machine, seed: u64) -> Result<Planned,
 /// As [`plan`], without the schedule and the budgets. Its kinds of faults are the same for all seeds.
 pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Planned, Error> {
     let mut plan = test.requested(seed);
-    schedule::check_expectations(&plan)?;
+    draw::check_expectations(&plan)?;
     let mut remarks = if plan.is_new() {
         machine::fit(&mut plan, test, machine)
     } else {
@@ -238,7 +229,7 @@ pub(crate) fn select_faults(mut plan: Plan, machine: &Machine) -> Result<Planned
 /// Adds to an outline what follows from its faults. A replay, a search and `--schedule` bring their own schedules.
 pub(crate) fn complete(mut plan: Plan, budgets: &[BudgetOption], machine: &Machine) -> Plan {
     if plan.is_new() && plan.search.is_none() && !plan.has_written_schedule {
-        schedule::draw(&mut plan);
+        draw::draw(&mut plan);
     }
     plan.consistency = plan.promised_level();
     plan.budgets = Some(budgets::of(&plan, budgets, machine.memory_bytes));

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Derived, Machine, Policy, Replay};
-use crate::command_line::tests::campaign_of;
+use crate::commands::line::tests::campaign_of;
 use crate::plan::Plan;
 
 const FILE: &str = "tests/plans/pinned.tsv";

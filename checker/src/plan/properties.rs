@@ -300,7 +300,7 @@ impl Plan {
 
     /// Returns the command that replays the run whose results are in `dir`.
     pub fn replay_command(&self, dir: &RunDir, store: &Path) -> String {
-        let path = |path: &Path| crate::checking::typed(&path.to_string_lossy());
+        let path = |path: &Path| crate::terminal::typed(&path.to_string_lossy());
         let mut command = format!("checker run --replay {}", path(dir.path()));
         if store != Path::new(DEFAULT_STORE) {
             command += &format!(" --store {}", path(store));

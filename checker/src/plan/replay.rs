@@ -23,12 +23,12 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::{BudgetOption, Derived, Machine, Planned, budgets, machine};
-use crate::bundle::ISSUE;
-use crate::checking::typed;
 use crate::error::Error;
-use crate::passwords;
 use crate::plan::{Determinism, Plan};
-use crate::storage::{self, Calls, Disks, RunDir};
+use crate::storage;
+use crate::storage::{Calls, ISSUE, RunDir, passwords};
+use crate::terminal::typed;
+use crate::verdict::disks::Disks;
 
 /// The fields of an invocation that a replay needs.
 #[derive(Deserialize)]
@@ -267,7 +267,7 @@ impl Invocation {
 /// Fails with a reason if `test` contains a value that `checker run` would not write.
 pub(crate) fn check_stored(test: &Plan) -> Result<(), String> {
     let fields = [
-        ("nodes", u64::from(test.nodes), super::roles::NODES_MAX.into()),
+        ("nodes", u64::from(test.nodes), super::faults::roles::NODES_MAX.into()),
         ("time_limit_ms", test.time_limit_ms, 86_400_000),
         ("concurrency", test.concurrency as u64, 32_000),
         ("keys", test.keys as u64, 100_000),

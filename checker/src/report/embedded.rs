@@ -13,9 +13,9 @@ use super::contents::{Contents, invoked_in};
 use super::leaders::Leaders;
 use super::operations::OperationTexts;
 use super::rates::Rates;
-use crate::output::is_layout_mark;
 use crate::plan::Plan;
 use crate::storage::{Error, Expectation};
+use crate::terminal::is_layout_mark;
 
 /// Returns JSON in which `<` is escaped as `\u003c`. It can only occur in strings. Marks of text
 /// direction are spelled out, as in the templates, because scripts show these strings.

@@ -10,7 +10,7 @@ use super::lanes::Lanes;
 use super::violations::{self, ViolationView};
 use super::{neighbours, operation_list, template};
 use crate::checking::CheckedFile;
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
 
 /// Maximum number of histories with pictures. The others have only their verdicts.
 const DRAWN_MAX: usize = 20;

@@ -21,9 +21,9 @@ use quorate_consistency::history::ReadError;
 use quorate_terminal::stdio;
 
 use crate::checking::{self, CheckedFile};
+use crate::exit_code::Verdict;
 use crate::plan::Plan;
 use crate::storage::{self, Error, Results};
-use crate::verdict::Verdict;
 
 mod contents;
 mod embedded;

@@ -14,8 +14,9 @@ use super::operations::Span;
 use super::selection::Selection;
 use super::timeline::View;
 use super::{embedded, rates, template, violations};
-use crate::storage::{Disks, Error};
-use crate::verdict::Verdict;
+use crate::exit_code::Verdict;
+use crate::storage::Error;
+use crate::verdict::disks::Disks;
 
 /// Maximum number of faults in the table; `results.json` has all.
 const FAULTS_MAX: usize = 500;

@@ -13,8 +13,7 @@ use serde_json::Value as Json;
 use super::template;
 use super::text::cut;
 use crate::plan::Plan;
-use crate::storage::{Label, REPORT, RESULTS, Results, replace_file};
-use crate::summary;
+use crate::storage::{Found, Label, REPORT, RESULTS, Results, SUMMARY, replace_file};
 
 /// The most runs in the list; the latest ones.
 const RUNS_MAX: usize = 500;
@@ -53,7 +52,7 @@ struct Group<'a> {
 
 /// Returns the page as HTML. Leaves out runs that cannot be read. `has_summary`: whether it can link to that.
 pub fn list_runs(store: &Path, has_summary: bool) -> String {
-    let mut found = summary::Found::default();
+    let mut found = Found::default();
     let error = found.add(store).err().map(|error| error.to_string());
     let has_campaigns = !found.journals.is_empty();
     let mut dirs = found.runs;
@@ -71,7 +70,7 @@ pub fn list_runs(store: &Path, has_summary: bool) -> String {
 /// Writes the page into the store, and returns its path.
 pub(crate) fn write_list(store: &Path) -> io::Result<PathBuf> {
     let file = store.join(INDEX);
-    replace_file(&file, &list_runs(store, store.join(summary::PAGE).exists())).map(|()| file)
+    replace_file(&file, &list_runs(store, store.join(SUMMARY).exists())).map(|()| file)
 }
 
 /// The address of a path below `store`, for a page in that directory.

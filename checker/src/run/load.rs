@@ -15,11 +15,11 @@ use quorate_harness::internal::service::Prober;
 use quorate_harness::internal::workloads::Generator;
 use quorate_terminal::stdio;
 
-use super::alarms::Alarms;
 use super::context::RunContext;
-use super::final_crash::DiskWatch;
-use super::monitor;
-use super::pacing::Pacing;
+use super::disks::final_crash::DiskWatch;
+use super::nemesis::Pacing;
+use super::watch;
+use super::watch::alarms::Alarms;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::{Probes, is_pinned};
@@ -75,7 +75,7 @@ pub(super) fn run(
             .map_err(Error::io("a client's thread"))?;
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
             let _end_of_load = EndOnDrop(is_over);
-            monitor::watch(context, interrupts, is_over, alarms, disk_watch);
+            watch::watch(context, interrupts, is_over, alarms, disk_watch);
             context.nodes.stop_waiting_for_calls();
         });
         let monitor = monitor.map_err(Error::io("a thread"))?;

@@ -10,50 +10,27 @@
 
 // The code below only records facts. It never names a verdict; `tests/runs/borders.rs` checks that.
 
+use quorate_lab::sandbox::{self, Host};
+
 use crate::plan;
 use crate::storage::{RunDir, TEST};
 
-mod alarms;
-mod assertions;
-mod audit;
-mod budgets;
 mod context;
-mod convergence;
-mod copies;
-mod cuts;
-mod damage;
-mod data_location;
 pub(crate) mod deterministic;
-mod digests;
 mod disks;
-mod early;
-mod facts;
-mod faults;
 mod final_checks;
-mod final_crash;
-mod final_files;
-mod floods;
-mod hold;
-mod known;
 mod load;
 mod local;
-mod monitor;
-mod narrator;
-mod observer;
+mod nemesis;
 mod options;
-mod overload;
-mod pacing;
 mod performed;
 mod progress;
-mod recovery;
-mod schedule_lines;
-mod seccomp;
-mod settling;
-mod starvation;
+mod replicas;
 mod test_commands;
+mod watch;
 
-pub(crate) use copies::{CopyReport, CopyRequest, Hint};
-pub(crate) use hold::Frozen;
+pub(crate) use disks::copies::{CopyReport, CopyRequest, Hint};
+pub(crate) use local::hold::Frozen;
 pub(crate) use options::RunOptions;
 pub(crate) use performed::{FailedRun, PerformedRun};
 
@@ -78,4 +55,12 @@ pub(crate) fn perform(
         }
     })?;
     Ok(PerformedRun { cluster: Some(cluster), ..PerformedRun::of_record(record) })
+}
+
+/// Starts a process on a host of its own, as a run does.
+pub(crate) fn start_host() -> Result<(), String> {
+    sandbox::enter().map_err(|error| error.to_string())?;
+    let (host, _tun) = Host::create(1).map_err(|error| error.to_string())?;
+    host.check_proc().map_err(|error| error.to_string())?;
+    host.run("true", std::path::Path::new(".")).map(drop)
 }

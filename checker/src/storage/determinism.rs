@@ -5,8 +5,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::RESULTS;
-use super::error::read;
+use super::{RESULTS, read};
 
 /// The file with two bytes of the hash after each call.
 pub const CHECKPOINTS: &str = "calls.bin";

@@ -15,7 +15,7 @@
 //!                           nodes/N/        log, cluster file and data of node N, and the rate of
 //!                                           its clock, if the run could set clocks
 //!   store/latest            link to the newest of these directories
-//!   store/campaign-*.jsonl  the journal of a campaign: see `campaign/journal.rs`
+//!   store/campaign-*.jsonl  the journal of a campaign: see `campaign/journal`
 //! ```
 
 use std::os::unix::fs::symlink;
@@ -25,30 +25,30 @@ use std::{fs, io};
 
 use quorate_client::wire::NodeId;
 use quorate_terminal::stdio::located;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::passwords;
 use crate::plan::Plan;
 
 mod copy;
 mod determinism;
-mod disks;
-mod error;
 mod final_restarts;
+mod found;
 mod label;
+pub(crate) mod passwords;
 mod plan_file;
 mod results;
 
 pub(crate) use copy::copy;
 pub(crate) use determinism::{CHECKPOINTS, Calls, TRACE};
-pub(crate) use disks::{Disks, PowerLoss};
-pub use error::Error;
-pub(crate) use error::FULL_STORE_REMEDY;
+pub(crate) use found::{Found, is_journal, journal_name};
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
 pub(crate) use results::{
     Cause, Expectation, Outage, RESULTS, Results, ServiceOutage, StoredFinding, UsedWaiver,
 };
+
+pub use crate::error::FileError as Error;
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
@@ -57,6 +57,12 @@ pub(crate) const SCHEDULE: &str = "schedule.txt";
 const RECORD: &str = "record.json";
 pub(crate) const REPORT: &str = "report.html";
 pub(crate) const TIMELINE: &str = "timeline.txt";
+
+/// The page of all campaigns in a store.
+pub(crate) const SUMMARY: &str = "summary.html";
+
+/// The text of a bundle, which lies beside its run.
+pub(crate) const ISSUE: &str = "ISSUE.md";
 
 /// The directory of one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -199,6 +205,12 @@ pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
     }
 }
 
+/// Reads a file of JSON.
+fn read<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
+    let text = fs::read(file).map_err(|error| Error::io(file, error))?;
+    serde_json::from_slice(&text).map_err(|error| Error::malformed(file, error))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -207,7 +219,7 @@ mod tests {
     fn settings_of_0_4_are_read_whole() {
         for sample in ["storm", "commands", "running", "search/bank-search/20261229T175011.036Z"] {
             let dir = Path::new("tests/releases/0.4").join(sample);
-            let stored: serde_json::Value = error::read(&dir.join(TEST)).expect("it is there");
+            let stored: serde_json::Value = read(&dir.join(TEST)).expect("it is there");
             let written = Plan::read(&dir).expect("it is valid").json();
             for (key, value) in stored.as_object().expect("a map") {
                 assert!(key == "version" || written[key] == *value, "{sample}: {key}");

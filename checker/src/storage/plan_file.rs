@@ -6,7 +6,7 @@ use quorate_harness::internal::faults::kinds::cpu::CPU;
 use quorate_harness::internal::faults::{Aim, Condition, Directive};
 use serde_json::Value as Json;
 
-use super::error::{Error, read};
+use super::{Error, read};
 use crate::plan::Plan;
 
 pub const TEST: &str = "test.json";

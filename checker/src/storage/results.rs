@@ -9,8 +9,9 @@ use quorate_harness::internal::workloads::key_name;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::error::{Error, read};
-use crate::verdict::Verdict;
+use super::{Error, read};
+use crate::exit_code::Verdict;
+use crate::verdict::disks::Disks;
 use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart, LoadRecord};
 
@@ -220,5 +221,12 @@ impl Results {
             json["faults"][index]["ok_meanwhile"] = listed(&fault.ok);
         }
         json
+    }
+}
+
+impl Disks {
+    /// Empty if the run in `dir` has no such record.
+    pub fn read(dir: &Path) -> Disks {
+        read(&dir.join(RESULTS)).unwrap_or_default()
     }
 }

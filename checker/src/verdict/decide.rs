@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 
 use quorate_harness::internal::service::ClaimedOutage;
 
+use super::consequences;
 use super::coverage::{self, Gap};
 use super::record::{Fact, RunRecord};
 use super::rules::{self, Rule};
 use super::waivers::{self, UsedWaiver};
-use super::{Verdict, consequences};
+use crate::exit_code::Verdict;
 use crate::plan::Policy;
 
 /// The result of checking the history of a run.

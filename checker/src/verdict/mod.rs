@@ -1,4 +1,4 @@
-//! Verdicts and exit codes, and how the verdict of a run is decided.
+//! How the verdict of a run is decided.
 //!
 //! ```text
 //!   policy ──┐
@@ -8,11 +8,10 @@
 //! `many/` decides for a campaign, a search or a summary.
 //! Nothing here reads a file, a clock or a node.
 
-use serde::{Deserialize, Serialize};
-
 mod consequences;
 pub(crate) mod coverage;
 mod decide;
+pub(crate) mod disks;
 pub(crate) mod many;
 pub(crate) mod observation;
 pub(crate) mod record;
@@ -22,62 +21,3 @@ pub(crate) mod tests;
 mod waivers;
 
 pub(crate) use decide::{Evidence, Finding, HistoryVerdict, Outcome, decide};
-pub use quorate_terminal::BAD_ARGUMENTS;
-
-/// The program or the machine failed.
-pub const CHECKER_FAILED: u8 = 255;
-
-/// The verdict on a file or a run, from the best to the worst. Several files or runs together have
-/// the worst of their verdicts.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Verdict {
-    /// Some legal order explains all results, or the transactions are possible at the requested
-    /// level.
-    Valid,
-    /// The file or run proves nothing: too few operations succeeded, or a fault had no effect.
-    Vacuous,
-    /// Some part was not decided within the bounds, and no part is invalid.
-    Unknown,
-    /// A file cannot be read or is not a history, or the file for the proofs cannot be created.
-    Unreadable,
-    /// A node ended unexpectedly, the system did not recover from faults, or the run did not end.
-    Crashed,
-    /// No legal order explains the results, or replicas differ.
-    Invalid,
-    /// The proof of a verdict is wrong, which is a bug of the checker.
-    Unproven,
-}
-
-impl Verdict {
-    /// Whether this verdict states that the system has a bug.
-    pub(crate) fn is_accusation(self) -> bool {
-        matches!(self, Verdict::Invalid | Verdict::Crashed)
-    }
-
-    /// The exit code of this verdict.
-    pub fn code(self) -> u8 {
-        match self {
-            Verdict::Valid => 0,
-            Verdict::Invalid => 1,
-            Verdict::Unknown => 2,
-            Verdict::Vacuous => 3,
-            Verdict::Unreadable => BAD_ARGUMENTS,
-            Verdict::Crashed => 4,
-            Verdict::Unproven => CHECKER_FAILED,
-        }
-    }
-
-    /// The name of this verdict, which is also its form in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Verdict::Valid => "valid",
-            Verdict::Vacuous => "vacuous",
-            Verdict::Unknown => "unknown",
-            Verdict::Unreadable => "unreadable",
-            Verdict::Crashed => "crashed",
-            Verdict::Invalid => "invalid",
-            Verdict::Unproven => "unproven",
-        }
-    }
-}

@@ -16,9 +16,9 @@ use quorate_lab::internal::{Bottleneck, MessageEvent};
 use quorate_scheduler::connections::End;
 use serde::{Deserialize, Serialize};
 
+use super::disks::Disks;
 use super::observation::Observation;
 use crate::error::Error;
-use crate::storage::Disks;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RunRecord {

@@ -1,10 +1,10 @@
 //! The table of rules. Each rule turns what a run has seen, or lacks, into a finding with a verdict.
 //! The manual has the same table, with the condition of each rule in words.
 
-use super::Verdict;
 use super::coverage::has_misfired;
 use super::observation::Observation;
 use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
+use crate::exit_code::Verdict;
 use crate::plan::{FinalOperations, Policy};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,13 +1,13 @@
 //! The table of waivers. A waiver weakens an accusation whose cause may not be the system. It rests
 //! on a fact, and applies only from the time of that fact. No waiver applies to missing evidence.
 
-use super::Verdict;
 use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
 use super::rules::{
     COMMAND, CONGESTION_COLLAPSE, EXPECTATION, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER,
     NODE_EXITED, NODE_SILENT, OUTAGE, REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
 };
+use crate::exit_code::Verdict;
 
 #[derive(Debug)]
 pub(crate) struct Waiver {

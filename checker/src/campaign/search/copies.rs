@@ -8,11 +8,12 @@ use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 
-use crate::campaign::row::{Finished, State};
-use crate::campaign::worker::{self, SeedResult};
+use crate::campaign::execute::worker;
+use crate::campaign::execute::worker::SeedResult;
+use crate::campaign::results::row::{Finished, State};
+use crate::exit_code::Verdict;
 use crate::plan::{Derived, Plan};
 use crate::run::{CopyReport, CopyRequest, Hint, RunOptions};
-use crate::verdict::Verdict;
 
 /// The most time of all tests, as a share of that of the seeds, beyond a first credit. False hints count against it.
 const SHARE: f64 = 0.3;

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use quorate_harness::internal::load::FaultRecord;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::build::{Base, Build, Comparison};
-use crate::campaign::coverage::SeedCoverage;
-use crate::campaign::row::Row;
+use crate::campaign::journal::build::{Base, Build, Comparison};
+use crate::campaign::results::coverage::SeedCoverage;
+use crate::campaign::results::row::Row;
+use crate::exit_code::Verdict;
 use crate::plan::{Failover, Plan};
 use crate::storage::{Results, replace_file};
-use crate::verdict::Verdict;
 
 /// A shorter outage is one pause of the load, and no failover.
 const TIME_MS_MIN: u64 = 100;

@@ -5,8 +5,8 @@
 //!
 //! New lines in the logs give no feedback: a replay costs as much as a new seed, and found fewer bugs.
 
-use crate::campaign::coverage::{Coverage, SeedCoverage};
-use crate::campaign::row::Finished;
+use crate::campaign::results::coverage::{Coverage, SeedCoverage};
+use crate::campaign::results::row::Finished;
 use crate::plan::{Plan, SearchPlanner};
 use crate::storage::Results;
 

@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use quorate_terminal::stdio;
 
-use super::coverage::{Coverage, SeedCoverage};
 use super::jobs::Jobs;
-use super::row::{Finished, Row, State};
+use super::results::coverage::{Coverage, SeedCoverage};
+use super::results::row::{Finished, Row, State};
 use super::shrink::shrink_finding;
 use super::{plan_replay, print_pages};
 use crate::error::Error;
-use crate::output;
+use crate::exit_code::Verdict;
 use crate::plan::{Plan, Replay, SearchPlanner, Technique};
-use crate::verdict::Verdict;
+use crate::{output, terminal};
 
 mod copies;
 mod failover;
@@ -91,7 +91,7 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     text += &results.describe(&decision);
     text += &results.summary_line(&decision);
     text += if jobs.options.interrupts.received() { " · interrupted\n" } else { "\n" };
-    stdio::print(output::with_colour(text.trim_start())).map_err(Error::io("standard output"))?;
+    stdio::print(terminal::with_colour(text.trim_start())).map_err(Error::io("standard output"))?;
     Ok(decision.code())
 }
 

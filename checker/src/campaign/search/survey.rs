@@ -18,15 +18,16 @@ use quorate_lab::internal::lock::lock;
 use quorate_terminal::stdio;
 
 use super::failover::{Cache, Measurement};
-use crate::campaign::coverage::SeedCoverage;
+use crate::campaign::Build;
+use crate::campaign::execute::worker;
 use crate::campaign::jobs::Jobs;
-use crate::campaign::row::{Row, State};
-use crate::campaign::{Build, worker};
+use crate::campaign::results::coverage::SeedCoverage;
+use crate::campaign::results::row::{Row, State};
 use crate::error::Error;
+use crate::exit_code::Verdict;
 use crate::plan::{Failover, Machine, Plan, SearchPlanner};
 use crate::run::RunOptions;
 use crate::storage::Calls;
-use crate::verdict::Verdict;
 use crate::verdict::rules::{DESCRIPTION_WRONG, NEVER_SERVED};
 
 /// The run that measures the failover is ended after this share of `--for`, but not before this time.

@@ -3,17 +3,19 @@
 use std::time::Instant;
 
 use quorate_terminal::stdio;
+use table::Table;
 
 use super::jobs::Jobs;
+use super::print_pages;
+use super::results::row::Row;
 use super::results::{describe_gaps, summary_line};
-use super::row::Row;
-use super::table::Table;
-use super::{causes, print_pages};
 use crate::error::Error;
-use crate::output;
 use crate::storage::Label;
+use crate::terminal;
 
+mod causes;
 mod survey;
+mod table;
 
 /// Runs the seeds, prints their results, and returns the exit code.
 pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
@@ -61,7 +63,7 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     }
     text += &summary_line(&decision, rows.iter().map(|row| (row.word(), 1)));
     text += if is_interrupted { " · interrupted\n" } else { "\n" };
-    stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
+    stdio::print(terminal::with_colour(&text)).map_err(Error::io("standard output"))?;
     Ok(decision.code())
 }
 

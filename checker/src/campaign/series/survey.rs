@@ -8,15 +8,16 @@ use std::time::{Duration, Instant};
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 
-use crate::campaign::build::Build;
 use crate::campaign::execute::{FinishedRun, execute};
 use crate::campaign::jobs::Jobs;
-use crate::campaign::row::{Finished, Row, State};
+use crate::campaign::journal::build::Build;
+use crate::campaign::results::row::{Finished, Row, State};
 use crate::error::Error;
+use crate::exit_code::Verdict;
 use crate::plan::{self, Plan};
 use crate::run::RunOptions;
 use crate::verdict::record::Fact;
-use crate::verdict::{Verdict, rules};
+use crate::verdict::rules;
 
 /// The real time for a survey, and for one on which `--resume` depends.
 const TIME_MAX: Duration = Duration::from_secs(15);

@@ -17,12 +17,12 @@ use quorate_consistency::internal::smallest::smallest;
 use quorate_terminal::stdio;
 
 use super::execute::{FinishedRun, execute};
-use super::row::Finished;
+use super::results::row::Finished;
 use crate::error::Error;
+use crate::exit_code::Verdict;
 use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
 use crate::storage::{Calls, Results};
-use crate::verdict::Verdict;
 
 mod removals;
 mod text;

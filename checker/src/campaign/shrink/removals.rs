@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use quorate_harness::internal::faults::Step;
 
-use crate::plan::Plan;
-use crate::plan::smaller::{self, is_background};
+use crate::plan::smaller::is_background;
+use crate::plan::{Plan, smaller};
 
 /// The numbers of final faults that are tried without all earlier ones.
 const WINDOWS: [usize; 9] = [0, 1, 2, 3, 4, 6, 9, 14, 20];

@@ -9,7 +9,7 @@ use quorate_harness::internal::faults::{Aim, Cause, Step, Target, Trigger};
 use quorate_lab::internal::MessageEvent;
 
 use super::*;
-use crate::command_line::tests::campaign_of;
+use crate::commands::line::tests::campaign_of;
 use crate::plan::Failover;
 
 /// The failover of a system that shows all events.

@@ -14,8 +14,8 @@ use quorate_client::internal::Importance;
 
 use super::contents::Contents;
 use crate::capture::{self, Fate};
+use crate::exit_code::Verdict;
 use crate::storage::Error;
-use crate::verdict::Verdict;
 
 mod events;
 mod frames;

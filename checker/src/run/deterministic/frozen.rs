@@ -9,7 +9,7 @@ use quorate_terminal::printable::printable;
 
 use super::Scheduler;
 use crate::interrupts::Interrupts;
-use crate::run::hold;
+use crate::run::local::hold;
 use crate::storage::RunDir;
 
 /// The nodes end on drop.

@@ -22,10 +22,12 @@ use serde_json::json;
 use super::watchdog::{HEARTBEAT, RUN_OVER};
 use crate::capture::Recorder;
 use crate::error::with_remedy;
+use crate::exit_code::CHECKER_FAILED;
 use crate::plan::Plan;
-use crate::run::{CopyReport, FailedRun, RunOptions, budgets, copies, local};
+use crate::run::disks::copies;
+use crate::run::local::budgets;
+use crate::run::{CopyReport, FailedRun, RunOptions, local};
 use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy};
-use crate::verdict::CHECKER_FAILED;
 use crate::verdict::record::RunRecord;
 
 pub const SCHEDULE: &str = "schedule";
@@ -229,7 +231,7 @@ pub fn guest() -> Result<(), String> {
     }
     let dir = RunDir::at(Path::new(DIR));
     if !dir.nodes().exists() {
-        return crate::doctor::start_host().inspect_err(|obstacle| {
+        return crate::run::start_host().inspect_err(|obstacle| {
             // Without this file, the probe shows the log.
             let _ = fs::write(dir.path().join(OBSTACLE), obstacle);
         });

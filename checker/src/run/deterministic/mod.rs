@@ -18,11 +18,11 @@ use quorate_scheduler::isolation::DIR;
 
 use super::{FailedRun, PerformedRun, RunOptions};
 use crate::error::Error;
-use crate::output::print_once;
+use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED};
 use crate::plan::Plan;
 use crate::storage::{Calls, Results, RunDir};
+use crate::terminal::print_once;
 use crate::verdict::record::{Event, Fact, RunRecord};
-use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
 mod environment;
 mod frozen;
@@ -117,7 +117,7 @@ pub(super) fn perform(
         record
             .narration
             .iter()
-            .map(|line| crate::output::folded_narration(line))
+            .map(|line| crate::terminal::folded_narration(line))
             .for_each(quorate_terminal::stdio::print_error);
     }
     let system_version = seen.as_ref().and_then(|seen| seen.system_version.clone());

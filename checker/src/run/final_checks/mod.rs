@@ -13,7 +13,7 @@ use quorate_harness::internal::workloads::counter::COUNTER;
 use quorate_terminal::stdio;
 
 use super::context::RunContext;
-use super::{convergence, settling};
+use super::replicas::{convergence, settling};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::FinalOperations;

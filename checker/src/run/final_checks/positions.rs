@@ -12,7 +12,7 @@ use quorate_lab::internal::lock::lock;
 
 use super::{FinalChecks, INTERRUPTED_WAIT, TIMEOUT};
 use crate::error::Error;
-use crate::run::digests;
+use crate::run::replicas::digests;
 use crate::verdict::record::Fact;
 
 /// The pause between two rounds grows, because each round may start processes.

@@ -8,7 +8,7 @@ use quorate_client::wire::NodeId;
 use quorate_harness::internal::nodes::Replica;
 
 use super::{FinalChecks, POLL_INTERVAL, TIMEOUT};
-use crate::run::digests::Digests;
+use crate::run::replicas::digests::Digests;
 use crate::verdict::record::Fact;
 
 /// Waits until all replicas of each group vote and have applied the same number of entries, and

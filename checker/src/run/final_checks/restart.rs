@@ -9,7 +9,7 @@ use super::FinalChecks;
 use crate::error::Error;
 use crate::plan::Plan;
 use crate::run::context::RunContext;
-use crate::run::seccomp;
+use crate::run::local::seccomp;
 use crate::verdict::record::{Fact, FinalRestart};
 
 /// Returns whether the nodes are ready again.

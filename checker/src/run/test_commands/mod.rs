@@ -17,7 +17,7 @@ use quorate_harness::internal::nodes::{CommandKind, Nodes, TestCommand, TestComm
 use quorate_lab::internal::Job;
 use quorate_lab::internal::lock::lock;
 
-use super::facts::Facts;
+use super::context::facts::Facts;
 use crate::error::Error;
 use crate::plan::Plan;
 use crate::verdict::record::{CommandRecord, Fact};

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{CHECKER_FAILED, Verdict, coverage};
+use super::coverage;
+use crate::exit_code::{CHECKER_FAILED, Verdict};
 
 pub(super) mod rules;
 

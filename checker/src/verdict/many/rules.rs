@@ -1,7 +1,8 @@
 //! The table of rules for many runs. The first row that applies gives the exit code. The manual has the
 //! same table.
 
-use crate::verdict::Verdict::{self, Crashed, Invalid, Unknown, Unproven, Unreadable, Vacuous};
+use crate::exit_code::Verdict;
+use crate::exit_code::Verdict::{Crashed, Invalid, Unknown, Unproven, Unreadable, Vacuous};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Rule {

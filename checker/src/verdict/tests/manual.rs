@@ -1,6 +1,7 @@
 //! Holds the tables of the manual against those of the code.
 
-use crate::verdict::{CHECKER_FAILED, Verdict, many, rules, waivers};
+use crate::exit_code::{CHECKER_FAILED, Verdict};
+use crate::verdict::{many, rules, waivers};
 
 /// The cells of the table whose first column has this heading.
 fn table(heading: &str) -> Vec<Vec<String>> {

@@ -7,8 +7,9 @@ use quorate_harness::internal::faults::{Fault, FaultRequest};
 use quorate_harness::internal::load::{FaultRecord, Tally};
 
 use super::record::{Event, Fact, FinalFailure, InjectedFault, LoadRecord, RunRecord};
-use super::{HistoryVerdict, Outcome, Verdict, decide};
-use crate::command_line::tests::plan_of;
+use super::{HistoryVerdict, Outcome, decide};
+use crate::commands::line::tests::plan_of;
+use crate::exit_code::Verdict;
 use crate::plan::Policy;
 use crate::verdict::record::WritesDuringFault;
 

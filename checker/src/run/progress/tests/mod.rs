@@ -9,7 +9,7 @@ use quorate_harness::internal::service::{
 };
 
 use super::*;
-use crate::command_line::tests::plan_of;
+use crate::commands::line::tests::plan_of;
 use crate::plan::{Policy, Probes};
 use crate::verdict::observation::LineResult::{self, Failed, Held, Untested};
 

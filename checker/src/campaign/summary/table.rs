@@ -1,0 +1,200 @@
+//! The table of runs, and that of the cost of each kind of fault.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+
+use quorate_harness::internal::faults::Kind;
+use quorate_harness::internal::workloads::Workload;
+use quorate_terminal::counted;
+
+use super::Run;
+use crate::storage::Results;
+use crate::terminal::{fits, folded};
+
+pub(super) struct Table<'a>(pub &'a [&'a Run]);
+
+/// The cost of one kind of fault.
+#[derive(Default)]
+struct Cost {
+    count: usize,
+    /// Number of faults without an effect.
+    idle: usize,
+    /// Number of faults whose outage another fault may have caused.
+    shared: usize,
+    /// For each other fault, the longest time without a successful write.
+    outages_ns: Vec<u64>,
+}
+
+impl Table<'_> {
+    /// Returns the cost of each kind of fault. The kind is the first part of the description, such
+    /// as "kill leader" or "partition chained".
+    fn costs(&self) -> BTreeMap<&str, Cost> {
+        let mut costs: BTreeMap<&str, Cost> = BTreeMap::new();
+        for results in self.0.iter().filter_map(|run| run.results.as_ref()) {
+            for fault in &results.faults {
+                let of_old_text = fault.what.split(':').next().unwrap_or_default();
+                let name = fault.struck.as_ref().map_or(of_old_text, |struck| &struck.name);
+                let cost = costs.entry(name).or_default();
+                cost.count += 1;
+                if fault.affected == 0 {
+                    cost.idle += 1;
+                } else if fault.caused_outage_alone(&results.faults) {
+                    cost.outages_ns.push(fault.write_outage_ns);
+                } else {
+                    cost.shared += 1;
+                }
+            }
+        }
+        costs
+    }
+}
+
+impl Run {
+    /// The kinds of faults, after the name of the system unless that is Quorate.
+    fn nemesis(&self) -> String {
+        let names: Vec<String> = self.test.nemesis.iter().map(ToString::to_string).collect();
+        let names = if names.is_empty() { String::from("none") } else { names.join(",") };
+        let system = self.test.system.as_ref().map(|_| format!("{}: ", self.label.system));
+        system.unwrap_or_default() + &names
+    }
+}
+
+impl Table<'_> {
+    /// For a terminal that cannot show all columns.
+    fn write_narrow_rows(&self, f: &mut impl fmt::Write) -> fmt::Result {
+        const HEAD: &str = "verdict    nodes       seed operations effective  ";
+        writeln!(f, "{HEAD}test")?;
+        for run @ Run { test, label, results, .. } in self.0 {
+            let mut names = Vec::from_iter(test.system.as_ref().map(|_| label.system.clone()));
+            match &test.schedule_name {
+                Some(name) => names.push(crate::terminal::typed(name)),
+                None if test.is_all => names.push(String::from("all faults")),
+                None if test.nemesis.is_empty() => names.push(String::from("no faults")),
+                None => names.push(Kind::join(&test.nemesis, ", ")),
+            }
+            if label.workload != <&Workload>::default().name {
+                names.push(label.workload.clone());
+            }
+            if test.partitions > 1 {
+                names.push(format!("{} groups", test.partitions));
+            }
+            names.extend(label.settings.iter().cloned());
+
+            let counts = results
+                .as_ref()
+                .map(|results| format!("{:>10} {:>9}", results.totals.invoked, effective(results)));
+            let row = format!(
+                "{:<10} {:>5} {:>10} {:>20}  {}",
+                run.word(),
+                test.nodes,
+                test.seed,
+                counts.unwrap_or_default(),
+                names.join(" · ")
+            );
+            writeln!(f, "{}", folded(&row, HEAD.len()))?;
+        }
+        Ok(())
+    }
+
+    fn write_rows(&self, f: &mut impl fmt::Write) -> fmt::Result {
+        let width = self.0.iter().map(|run| run.nemesis().chars().count()).fold(7, usize::max);
+        writeln!(
+            f,
+            "{:<10} {:>5} {:>6} {:>10} {:>10} {:>13} {:>9}  {:<width$}  workload     settings",
+            "verdict",
+            "nodes",
+            "groups",
+            "seed",
+            "operations",
+            "indeterminate",
+            "effective",
+            "nemesis"
+        )?;
+        for run @ Run { test, label, results, .. } in self.0 {
+            let nemesis = run.nemesis();
+            let schedule = test
+                .schedule_name
+                .iter()
+                .map(|name| format!("schedule={}", crate::terminal::typed(name)));
+            let settings = Vec::from_iter(label.settings.iter().cloned().chain(schedule)).join(" ");
+            let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
+            let names = names.trim_end();
+            let nodes = test.nodes;
+            let partitions = test.partitions;
+            let seed = test.seed;
+            let Some(results) = results else {
+                writeln!(
+                    f,
+                    "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>34}  {names}",
+                    "unfinished", ""
+                )?;
+                continue;
+            };
+            writeln!(
+                f,
+                "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>10} {:>13} {:>9}  {names}",
+                results.verdict.name(),
+                results.totals.invoked,
+                results.totals.indeterminate,
+                effective(results),
+            )?;
+        }
+        Ok(())
+    }
+}
+
+/// The number of faults with an effect, and that of all: `4/5`.
+fn effective(results: &Results) -> String {
+    let count = results.faults.iter().filter(|fault| fault.affected > 0).count();
+    format!("{count}/{}", results.faults.len())
+}
+
+impl fmt::Display for Table<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut rows = String::new();
+        self.write_rows(&mut rows)?;
+        if fits(&rows) {
+            f.write_str(&rows)?;
+        } else {
+            self.write_narrow_rows(f)?;
+        }
+
+        let finished = || self.0.iter().filter_map(|run| run.results.as_ref());
+        let operations = finished().map(|results| results.totals.invoked).sum();
+        let faults = || finished().flat_map(|results| &results.faults);
+        let effective = faults().filter(|fault| fault.affected > 0).count();
+        let all = faults().count();
+        writeln!(
+            f,
+            "{}, {}, {effective} of {} had an effect",
+            counted(self.0.len() as u64, "run"),
+            counted(operations, "operation"),
+            counted(all as u64, "fault")
+        )?;
+        if self.costs().is_empty() {
+            return Ok(());
+        }
+        let width = self.costs().keys().map(|name| name.len()).fold(24, usize::max);
+        writeln!(f, "\n{:<width$} {:>6} {:>15} {:>6}", "fault", "count", "write outage ms", "max")?;
+        for (name, mut cost) in self.costs() {
+            cost.outages_ns.sort_unstable();
+            let ms =
+                |ns: Option<&u64>| ns.map_or(String::from("-"), |ns| (ns / 1_000_000).to_string());
+            let median = ms(cost.outages_ns.get(cost.outages_ns.len() / 2));
+            let max = ms(cost.outages_ns.last());
+            let mut line = format!("{name:<width$} {:>6} {median:>15} {max:>6}", cost.count);
+            if cost.idle > 0 {
+                write!(line, "  {} without effect", cost.idle)?;
+            }
+            if cost.shared > 0 {
+                write!(line, "  {} beside other faults", cost.shared)?;
+                let longer = format!("{line}, not measured");
+                if fits(&longer) {
+                    line = longer;
+                }
+            }
+            writeln!(f, "{}", folded(&line, 4))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,81 @@
+//! Takes the workload and the consistency models of a test from its directory.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use clap::ValueEnum;
+use quorate_consistency::internal::FinalPhase;
+use quorate_consistency::transactions::Level;
+
+use crate::checking::{Model, Settings};
+use crate::plan::Plan;
+
+/// Maelstrom logs the options of a test at its start.
+const HEAD_BYTES: u64 = 256 << 10;
+
+/// Returns the settings for the test in `dir`, if it has a workload of Maelstrom or allows late writes, and the user has chosen no
+/// other model.
+pub fn of_test(settings: &Settings, dir: &Path) -> Option<Settings> {
+    let of_jepsen = in_log(dir).map(|test| (test, FinalPhase::Certain));
+    let ((workload, level), final_phase) =
+        of_jepsen.or_else(|| Some((in_run(dir)?, FinalPhase::Marked)))?;
+    let model = Model::of_maelstrom(&workload).or_else(|| lagging_model(dir))?;
+    // The command that a run prints names its model, and must find the same final reads as the run.
+    let repeats_run = final_phase == FinalPhase::Marked && settings.model == Some(model);
+    if settings.model.is_some() && !repeats_run {
+        return None;
+    }
+
+    let mut settings = Settings { model: Some(model), final_phase, ..settings.clone() };
+    settings.notes.push(format!("workload {workload}, as in the test"));
+    let has_transactions = matches!(model, Model::ListAppend | Model::RwRegister);
+    if let Some(level) = level.filter(|_| has_transactions && settings.consistency.is_none()) {
+        settings.consistency = Some(level);
+        settings.notes.push(format!("checked as {}", level.name()));
+    }
+    settings.notes.push(String::from("the history alone, without availability and crashes"));
+    Some(settings)
+}
+
+/// The level that implies all of these models of Elle. Fails with the reason if there is none.
+pub fn strongest<'a>(models: impl IntoIterator<Item = &'a str>) -> Result<Level, String> {
+    let level = |name: &str| match name {
+        "strong-serializable" | "linearizable" => Ok(Level::StrictSerializable),
+        name => Level::from_str(name, false).map_err(|_| {
+            let known = Vec::from_iter(Level::all().map(Level::name)).join(", ");
+            format!("the checker lacks the model {name:?}; use one of {known}")
+        }),
+    };
+    let levels = models.into_iter().map(level).collect::<Result<Vec<Level>, String>>()?;
+    let strongest = levels.iter().find(|one| levels.iter().all(|other| one.implies(*other)));
+    strongest
+        .copied()
+        .ok_or_else(|| String::from("none of these models implies the others; test one at a time"))
+}
+
+fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
+    let mut head = Vec::new();
+    File::open(dir.join("jepsen.log")).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    let head = String::from_utf8_lossy(&head);
+    let after = |name: &str| head.split_once(name).map(|(_, rest)| rest.trim_start());
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '-';
+    let workload = after(":workload :")?.split(|c| !is_in_name(c)).next()?;
+    let models = after(":consistency-models").and_then(|rest| rest.split([']', ')']).next());
+    let models = models.map(|list| list.split(|c| !is_in_name(c)).filter(|name| !name.is_empty()));
+    Some((workload.to_string(), models.and_then(|models| strongest(models).ok())))
+}
+
+fn lagging_model(dir: &Path) -> Option<Model> {
+    let plan = Plan::read(dir).ok()?;
+    plan.system.as_ref()?.check().ok()?;
+    if plan.has_eventual_registers() {
+        return Some(Model::EventualRegister);
+    }
+    plan.promised_model().filter(|model| model.allows_lag()).map(Model::Weak)
+}
+
+fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {
+    let test = Plan::read(dir).ok()?;
+    Some((test.workload.name.to_string(), test.consistency))
+}

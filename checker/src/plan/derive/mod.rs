@@ -1,0 +1,221 @@
+//! Derives the plan of one run from that of another. No code outside `plan/` can change a plan.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::nodes::CrashPoints;
+use quorate_systems::described::Source;
+
+use super::{FinalCrash, OriginalRun, Plan, Purpose, Replay, Test};
+
+pub(crate) mod smaller;
+pub(super) mod survey;
+
+/// A further run. Its `order` counts the orders of threads from that of the earlier run on.
+pub(crate) enum Derived<'a> {
+    /// The run that a user asks for with `--replay`. It is exact if the earlier one is deterministic.
+    Replay(&'a Replay),
+    /// An exact replay of the run that this plan has just made in this directory.
+    Repetition(&'a Path),
+    /// The same run with another order of threads.
+    Reordered {
+        order: u64,
+    },
+    /// The same load and faults on the system of this test.
+    Regression {
+        test: &'a Test,
+        order: u64,
+    },
+    Try {
+        order: u64,
+    },
+    /// The same load and faults without the calls of a finding: with copies of the disks, or with faults at the
+    /// calls that have the fewest hits in these counts.
+    OtherCalls(Option<&'a CrashPoints>),
+    /// The same run until this crash.
+    Confirmation(FinalCrash),
+    Survey,
+    /// The same run with the files and the variables that a bundle contains.
+    Portable {
+        system: Option<Source>,
+        variables: BTreeMap<String, String>,
+    },
+}
+
+impl Plan {
+    pub(crate) fn derive(&self, run: Derived<'_>) -> Plan {
+        let mut plan = self.clone();
+        match run {
+            Derived::Replay(replay) => plan.take_options(replay),
+            Derived::Repetition(dir) => plan.original.repeats = Some(dir.to_path_buf()),
+            Derived::Reordered { order } => plan.reorder(order),
+            Derived::Regression { test, order } => {
+                plan.purpose = Purpose::Regression;
+                plan.take_system(test);
+                plan.reorder(order);
+            }
+            Derived::Try { order } => {
+                plan.purpose = Purpose::Try;
+                // In real time, frozen nodes end a run at once.
+                plan.stop_at_first = plan.deterministic.is_none();
+                plan.original.namesake = None;
+                plan.reorder(order);
+            }
+            Derived::OtherCalls(earlier) => {
+                plan.purpose = Purpose::Regression;
+                plan.original.repeats = None;
+                plan.final_crash = None;
+                if let Some(earlier) = earlier {
+                    plan.crash_selection.repeated = None;
+                    plan.crash_selection.earlier.clone_from(earlier);
+                }
+            }
+            Derived::Confirmation(crash) => {
+                plan.final_crash = Some(crash);
+                plan.set_schedule(self.schedule.clone());
+            }
+            Derived::Survey => plan = Plan { purpose: Purpose::Survey, ..survey::reduced(plan) },
+            Derived::Portable { system, variables } => {
+                plan.system = system;
+                plan.original.description = None;
+                if let Some(mode) = &mut plan.deterministic {
+                    mode.environment.get_or_insert(variables);
+                }
+            }
+        }
+        plan
+    }
+
+    fn take_options(&mut self, replay: &Replay) {
+        self.campaign = None;
+        self.node_bin = replay.node_bin.clone().or(self.node_bin.take());
+        if let Some(cluster) = &mut self.running {
+            cluster.accepted_risks.extend(&replay.accepted_risks);
+            if !self.has_probes {
+                cluster.faults.restore_aliases();
+            }
+        }
+
+        if self.deterministic.is_some() {
+            self.original.repeats = Some(replay.dir.clone());
+            self.stop_at_first |= replay.stop_at_first;
+        } else {
+            self.purpose = Purpose::Replay;
+            self.command.clone_from(&replay.command);
+            self.stop_at_first = replay.stop_at_first;
+            self.deterministic.clone_from(&replay.deterministic);
+        }
+    }
+
+    fn take_system(&mut self, test: &Test) {
+        self.system.clone_from(&test.system.description);
+        self.node_bin.clone_from(&test.system.node_bin);
+        // These settings have the variables of this machine.
+        self.deterministic.clone_from(&test.deterministic);
+        self.stop_at_first = test.stop_at_first;
+        self.system_version = None;
+        self.campaign = None;
+        let OriginalRun { causes, hits, .. } = std::mem::take(&mut self.original);
+        self.original = OriginalRun { causes, hits, ..OriginalRun::default() };
+    }
+
+    fn reorder(&mut self, order: u64) {
+        if let Some(mode) = &mut self.deterministic {
+            mode.order = mode.order.wrapping_add(order);
+            self.original.repeats = None;
+        }
+        // Another order may have fewer calls of that class.
+        if let Some(crash) = &mut self.final_crash
+            && !order.is_multiple_of(2)
+        {
+            crash.call.number = 1;
+        }
+    }
+}
+
+/// What becomes known about a run after it was planned, and the forms in which its plan is passed on.
+impl Plan {
+    /// `id`: the identity of its test.
+    pub(crate) fn in_campaign(self, id: &str) -> Plan {
+        Plan { campaign: Some(id.to_string()), ..self }
+    }
+
+    /// Lets a new run prefer the crash points that the earlier seeds of its campaign have hit least.
+    pub(crate) fn after_seeds(mut self, crash_points: &CrashPoints) -> Plan {
+        if self.is_new() {
+            self.crash_selection.earlier.clone_from(crash_points);
+        }
+        self
+    }
+
+    /// Lets the faults of a seed wait for rare calls, because no copies test these.
+    pub(crate) fn without_copies(mut self) -> Plan {
+        if let Some(search) = &mut self.search {
+            search.copied_crashes.clear();
+        }
+        self
+    }
+
+    /// Gives a run on a running cluster keys of its own.
+    pub(crate) fn with_new_prefix(mut self) -> Plan {
+        if let Some(cluster) = &mut self.running {
+            cluster.draw_prefix();
+        }
+        self
+    }
+
+    pub(crate) fn with_system_version(&self, system_version: Option<String>) -> Plan {
+        Plan { system_version, ..self.clone() }
+    }
+
+    /// `system`: its own in another form, such as with the files inside.
+    pub(crate) fn with_system(self, system: Option<Source>) -> Plan {
+        Plan { system, ..self }
+    }
+
+    /// Adds what a user's program passes beside the stored test.
+    pub(crate) fn with_options(
+        self,
+        is_all: bool,
+        node_bin: Option<PathBuf>,
+        original: OriginalRun,
+    ) -> Plan {
+        Plan { is_all, node_bin, original, ..self }
+    }
+
+    /// Completes the plan of a user's program, which gets only random faults.
+    pub(crate) fn with_drawn_faults(mut self, ids: &[NodeId]) -> Plan {
+        if self.is_new() {
+            self.schedule = quorate_harness::internal::faults::draw(self.seed, &self.options(ids));
+        }
+        Plan { consistency: self.promised_level(), ..self }
+    }
+
+    /// The same plan with other values of some stored fields.
+    #[cfg(test)]
+    pub(crate) fn with(&self, mut fields: serde_json::Value) -> Plan {
+        let mut stored = self.json();
+        stored.as_object_mut().expect("a map").append(fields.as_object_mut().expect("a map"));
+        serde_json::from_value(stored).expect("a plan")
+    }
+
+    /// Without the fields in which an exact replay may differ, because the guest's reads are compared.
+    pub(crate) fn for_guest(self) -> Plan {
+        Plan {
+            command: String::new(),
+            system_version: None,
+            campaign: None,
+            schedule_name: None,
+            ..self
+        }
+    }
+
+    /// `stored`: this plan as JSON, in which passwords were masked or restored.
+    pub(crate) fn with_texts_of(self, stored: serde_json::Value) -> Plan {
+        Plan {
+            original: self.original,
+            ..Plan::from_json(stored).expect("only texts have changed")
+        }
+    }
+}

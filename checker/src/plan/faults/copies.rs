@@ -1,0 +1,91 @@
+//! The crashes that a seed tests on copies of its disks, and the real crash that confirms one.
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::internal::faults::{Aim, Kind, NodeName};
+use quorate_lab::internal::disk::CallId;
+use serde::{Deserialize, Serialize};
+
+use crate::plan::Plan;
+
+/// A crash of one node that the system must survive.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Crash {
+    pub node: u16,
+    /// `kill` or `power-loss`.
+    pub kind: Kind,
+}
+
+/// A crash at one call to a disk, whatever other faults are active. It ends the load.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FinalCrash {
+    #[serde(flatten)]
+    pub crash: Crash,
+    pub call: CallId,
+    /// Decides what a power loss undoes.
+    pub seed: u64,
+}
+
+impl FinalCrash {
+    pub fn node(&self) -> NodeId {
+        NodeId(self.crash.node)
+    }
+
+    /// `None` for a kill.
+    pub fn power_loss_seed(&self) -> Option<u64> {
+        (self.crash.kind == POWER_LOSS).then_some(self.seed)
+    }
+}
+
+impl Plan {
+    /// Whether the system must keep its data when all nodes end at once.
+    pub(crate) fn survives_restart_all(&self) -> bool {
+        self.subject().refusal(RESTART_ALL, self.workload, self.nodes).is_none()
+    }
+
+    /// The crashes for which the run copies its disks.
+    pub(crate) fn copied_crashes(&self) -> &[Crash] {
+        self.search.as_ref().map_or(&[], |search| &search.copied_crashes)
+    }
+
+    /// Of the outline of a search: why its seeds test no copies, although it has faults that crash nodes.
+    pub(crate) fn obstacle_to_copies(&self) -> Option<&'static str> {
+        let has_crashes = [KILL, POWER_LOSS].iter().any(|kind| self.nemesis.contains(kind));
+        if !has_crashes || self.workload.is_of_maelstrom() {
+            None
+        } else if self.allowed_crashes(&self.ids()).is_empty() {
+            Some("crashes are aimed only at a leader or a follower")
+        } else if self.deterministic.is_none() {
+            Some("only a deterministic run can confirm them")
+        } else if !self.has_disks() {
+            Some("the disks are not simulated; add --disk strict, if `checker doctor` allows it")
+        } else if self.command_lanes() > 0 {
+            Some("test commands may not expect a crash at any moment")
+        } else if !self.survives_restart_all() {
+            Some("the system need not survive restart-all")
+        } else {
+            None
+        }
+    }
+
+    /// The crashes of these nodes that the kinds and their aims allow.
+    pub(crate) fn allowed_crashes(&self, ids: &[NodeId]) -> Vec<Crash> {
+        let mut crashes = Vec::new();
+        for kind in [KILL, POWER_LOSS] {
+            if !self.nemesis.contains(&kind) || self.workload.is_of_maelstrom() {
+                continue;
+            }
+            for &id in ids {
+                let is_allowed = self.requests_of(kind).iter().any(|request| match request.aim {
+                    Some(Aim::Named(named)) => named.all().contains(&NodeName::Id(id)),
+                    // A copy does not know who has led at its moment.
+                    _ => ids.len() == 1 || !request.names_leader(),
+                });
+                if is_allowed {
+                    crashes.push(Crash { node: id.0, kind });
+                }
+            }
+        }
+        crashes
+    }
+}

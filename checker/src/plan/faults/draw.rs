@@ -1,0 +1,258 @@
+//! The schedule of a run, which has a fault for every request.
+
+use quorate_harness::internal::faults;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::written::LineError;
+use quorate_harness::internal::faults::{
+    Aim, Condition, Directive, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, aim,
+};
+use quorate_harness::internal::service::Function;
+
+use crate::error::Error;
+use crate::exit_code::BAD_ARGUMENTS;
+use crate::plan::Plan;
+
+/// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
+const SWEEP: usize = 8;
+const SWEEP_ALONE: usize = 24;
+
+/// Draws the random faults of a new run, and adds targeted ones: an opening before them, or else the missing
+/// faults after them. Raises the time limit if they need more time.
+pub(crate) fn draw(plan: &mut Plan) {
+    let requests: Vec<FaultRequest> = plan.requests().collect();
+    let mut script = plan.script();
+    // The commands of a user may not expect each other, so these faults never overlap.
+    if plan.running.is_some() {
+        plan.schedule = script.rounds(&requests);
+        plan.targeted_ms = 0..plan.schedule.end_ms();
+        if !requests.is_empty() {
+            plan.time_limit_ms = plan.time_limit_ms.max(plan.schedule.end_ms() + GAP_MS);
+        }
+        return;
+    }
+
+    // An opening can fill a whole run, and then a campaign would try the same faults with every seed.
+    let has_opening = plan.has_opening && (plan.deterministic.is_none() || plan.seed % 2 == 1);
+    let mut targeted = Schedule::default();
+    let mut random = faults::draw(plan.seed, &script.options);
+    if has_opening {
+        targeted = script.opening(&requests);
+        script.options.time_limit_ms = plan.time_limit_ms.saturating_sub(targeted.end_ms());
+        random = faults::draw(plan.seed, &script.options);
+        for step in &mut random.steps {
+            step.at_ms += targeted.end_ms();
+            step.heal_ms += targeted.end_ms();
+        }
+    }
+
+    if plan.as_maelstrom.is_some() {
+        aim(&mut random, &partitions_for_maelstrom(plan));
+        aim(&mut random, &requests);
+        let mut unmet = requests.clone();
+        unmet.retain(|request| !random.steps.iter().any(|step| request.is_met_by(&step.fault)));
+        targeted = script.missing(&random, &unmet);
+    } else {
+        aim(&mut random, &requests);
+        if !has_opening {
+            targeted = script.missing(&random, &requests);
+        }
+    }
+
+    if let Some(first) = targeted.steps.first() {
+        plan.targeted_ms = first.at_ms..targeted.end_ms();
+        plan.time_limit_ms = plan.time_limit_ms.max(targeted.end_ms() + GAP_MS);
+    }
+    plan.schedule = random;
+    plan.schedule.steps.extend(targeted.steps);
+    plan.schedule.steps.sort_by_key(|step| step.at_ms);
+
+    prepend_outages(plan);
+    if plan.has_opening && plan.has_disks() {
+        add_sweep(plan, &script, &requests);
+    }
+}
+
+/// Starts the schedule with an outage of each role, in each way that ends its nodes.
+fn prepend_outages(plan: &mut Plan) {
+    let mut schedule = Schedule::default();
+    for (position, kind) in plan.outage_kinds().into_iter().enumerate() {
+        if position == 0 || kind.restart.is_some() {
+            for step in plan.outages(kind, position == 0) {
+                schedule.append(Schedule { steps: vec![step] }, schedule.end_ms() + GAP_MS);
+            }
+        }
+    }
+    let delay_ms = schedule.end_ms();
+    schedule.append(std::mem::take(&mut plan.schedule), delay_ms);
+    plan.schedule = schedule;
+    plan.targeted_ms = plan.targeted_ms.start + delay_ms..plan.targeted_ms.end + delay_ms;
+    plan.time_limit_ms += delay_ms;
+}
+
+/// Appends short faults that hit single calls to a disk.
+fn add_sweep(plan: &mut Plan, script: &Script, requests: &[FaultRequest]) {
+    let count = if plan.nodes == 1 { SWEEP_ALONE } else { SWEEP };
+    let sweep = script.sweep(requests, count, plan.time_limit_ms);
+    if let Some(first) = sweep.steps.first() {
+        plan.sweep_from_ms = Some(first.at_ms);
+        plan.time_limit_ms = sweep.end_ms() + GAP_MS;
+    }
+    plan.schedule.steps.extend(sweep.steps);
+}
+
+/// A partition that separates nodes completely, and one of any shape. A short run has only one
+/// partition, and many shapes leave a path around each cut.
+fn partitions_for_maelstrom(plan: &Plan) -> [FaultRequest; 2] {
+    let shape = if plan.nodes > 3 && plan.seed % 2 == 1 { Shape::Halves } else { Shape::One };
+    [FaultRequest { kind: PARTITION, aim: Some(Aim::Links(shape)) }, PARTITION.into()]
+}
+
+impl Plan {
+    /// Whether the faults are those of a [`Storm`](faults::Storm).
+    pub(crate) fn has_storm(&self) -> bool {
+        self.schedule.steps.iter().any(|step| step.trigger.is_some())
+    }
+
+    /// The source of the targeted faults of this run.
+    pub(crate) fn script(&self) -> Script {
+        let failover_ms = self.profile().failover.as_millis() as u64;
+        let durations_ms =
+            self.running.as_ref().map(|cluster| cluster.faults.durations_ms()).unwrap_or_default();
+        Script { options: self.options(&self.ids()), seed: self.seed, failover_ms, durations_ms }
+    }
+
+    /// The harshest of the run's faults that restart nodes.
+    pub(crate) fn harshest_restart(&self) -> Option<Kind> {
+        let restarts = self.nemesis.iter().copied().filter(|kind| kind.restart.is_some());
+        restarts.max_by_key(|kind| kind.restart)
+    }
+
+    /// The kinds that the user has named, unlike those that `all` stands for.
+    pub(crate) fn named_kinds(&self) -> Vec<Kind> {
+        self.requests.iter().map(|request| request.kind).collect()
+    }
+
+    /// The requests of one kind; never empty.
+    pub(crate) fn requests_of(&self, kind: Kind) -> Vec<FaultRequest> {
+        let mut requests = self.requests.clone();
+        requests.retain(|request| request.kind == kind);
+        if requests.is_empty() { vec![kind.into()] } else { requests }
+    }
+
+    pub(crate) fn requests(&self) -> impl Iterator<Item = FaultRequest> {
+        self.nemesis.iter().flat_map(|kind| self.requests_of(*kind))
+    }
+}
+
+/// Fails if a line expects something of reads that the workload or the client lacks.
+pub(crate) fn check_expectations(plan: &Plan) -> Result<(), Error> {
+    let is_of_reads = |directive: &&Directive| {
+        directive.condition().and_then(Condition::function) == Some(Function::Reads)
+    };
+    match plan.directives.iter().find(is_of_reads) {
+        Some(directive) if !plan.has_plain_read() => {
+            let message = format!(
+                "the workload {} has no plain read here; expect writes, or use another --workload",
+                plan.workload.name
+            );
+            Err(Error::WithCode(
+                BAD_ARGUMENTS,
+                LineError { line: directive.line, message }.to_string(),
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use quorate_harness::internal::faults::Step;
+    use quorate_harness::internal::faults::kinds::clock::CLOCK;
+    use quorate_harness::internal::faults::kinds::pause::PAUSE;
+
+    use super::*;
+    use crate::commands::line::tests::{plan_of, requested};
+
+    /// Returns the random schedule of a command line, and its plan.
+    fn planned(options: &str) -> (Schedule, Plan) {
+        let requested = requested(options);
+        (faults::draw(requested.seed, &requested.script().options), plan_of(options))
+    }
+
+    fn faults(plan: &Plan) -> Vec<String> {
+        plan.schedule.steps.iter().map(|step| step.fault.to_string()).collect()
+    }
+
+    #[test]
+    fn short_run_keeps_its_drawn_faults_and_gets_the_missing_ones() {
+        let (random, plan) = planned("etcd --time-limit 12 --seed 1");
+        assert_eq!(plan.schedule.steps[..1], random.steps);
+        assert_eq!(random.steps[0].fault.kind(), PAUSE);
+        assert_eq!(faults(&plan)[1..], ["kill leader", "partition leader"]);
+        assert!(plan.time_limit_ms > plan.schedule.end_ms());
+        assert_eq!(crate::plan::Policy::of(&plan).load.requests.len(), 3);
+
+        let (random, plan) = planned("--time-limit 60 --seed 1");
+        assert_eq!((&plan.schedule, plan.time_limit_ms), (&random, 60_000));
+        assert!(plan.targeted_ms.is_empty());
+    }
+
+    #[test]
+    fn default_run_opens_with_the_most_revealing_faults_and_draws_the_rest() {
+        for seed in 0..20 {
+            let (_, plan) = planned(&format!("etcd --nemesis power-loss --seed {seed}"));
+            assert_eq!(faults(&plan)[0], "power-loss all");
+            let is_targeted = |step: &&Step| plan.targeted_ms.contains(&step.at_ms);
+            let steps = &plan.schedule.steps;
+            assert_eq!(steps.iter().take_while(is_targeted).count(), 3);
+            assert!(steps.len() > 3 && plan.schedule.end_ms() < plan.time_limit_ms);
+        }
+    }
+
+    #[test]
+    fn default_search_has_the_opening_and_also_rare_faults() {
+        let of_seed = |mode, seed| faults(&planned(&format!("--seed {seed}{mode}")).1);
+        assert_eq!(of_seed(" --deterministic", 1), of_seed("", 1));
+        let all: Vec<String> = (0..20).flat_map(|seed| of_seed(" --deterministic", seed)).collect();
+        assert!(all.iter().any(|fault| fault == "kill voters"), "{all:?}");
+    }
+
+    #[test]
+    fn all_faults_of_an_aimed_kind_have_the_aim() {
+        for limit in ["", " --time-limit 1", " --time-limit 100"] {
+            let (_, plan) = planned(&format!("--nemesis kill:leader,pause:all --seed 1{limit}"));
+            let mut faults = faults(&plan);
+            faults.sort();
+            faults.dedup();
+            assert_eq!(faults, ["kill leader", "pause all"]);
+        }
+    }
+
+    #[test]
+    fn directory_of_a_run_has_a_short_name() {
+        for (options, name) in [
+            ("", "kill+pause+partition"),
+            ("--nemesis none", "calm"),
+            ("--nemesis kill,pause,loss,delay", "mixed"),
+            ("etcd --nemesis all,-clock", "etcd-all"),
+        ] {
+            assert_eq!(planned(options).1.name(), name);
+        }
+    }
+
+    #[test]
+    fn all_corrupts_other_systems_only_by_name_and_with_a_warning() {
+        for (options, corrupts, warns) in [
+            ("etcd --nemesis all,-clock", false, false),
+            ("etcd --nemesis all,-clock,corrupt", true, true),
+            ("etcd --nemesis corrupt", true, true),
+            ("--nemesis all,-clock", true, false),
+        ] {
+            let (_, plan) = planned(options);
+            assert_eq!(faults(&plan).iter().any(|fault| fault.starts_with("corrupt")), corrupts);
+            assert_eq!(plan.unfairness().is_some(), warns, "{options}");
+            assert!(!plan.nemesis.contains(&CLOCK));
+        }
+    }
+}

@@ -1,0 +1,346 @@
+//! Selects the kinds of faults that the system and this machine support.
+
+use std::collections::BTreeMap;
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::KILL;
+use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::written::LineError;
+use quorate_harness::internal::faults::{Clock, Kind, Needs, Options};
+use quorate_harness::internal::workloads::Values;
+
+use crate::error::Error;
+use crate::exit_code::BAD_ARGUMENTS;
+use crate::plan::{Machine, Mode, Plan, with_schedule_name};
+
+/// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
+const UNFAIR: &str =
+    "they change bytes that the checksums of TCP and UDP would protect; name corrupt to get them";
+
+const UNFAIR_WARNING: &str = "warning: corrupt faults change bytes and keep the checksums of TCP and UDP valid; a sound \
+     system without checksums of its own, and its client, may then be invalid or crash";
+
+/// Removes and returns the kinds that only `all` has requested, and that the run cannot or should not
+/// have, each with the reason. Fails if another kind is impossible.
+pub(crate) fn omit_impossible_faults(
+    plan: &mut Plan,
+    mode: &Mode,
+    machine: &Machine,
+) -> Result<Vec<(Kind, String)>, Error> {
+    let mut omitted = Vec::new();
+    for kind in plan.nemesis.clone() {
+        let refusal = refusal(plan, kind, machine);
+        if let Some(line) =
+            plan.schedule.faults().find(|step| step.fault.kind() == kind).and_then(|step| step.line)
+        {
+            let lacks_disks = kind.needs == Needs::Disks && plan.deterministic.is_none();
+            let Some(why) =
+                refusal.or(if lacks_disks { machine.obstacle_to_disks.clone() } else { None })
+            else {
+                continue;
+            };
+            let error =
+                LineError { line: line.number, message: format!("{kind}: {why}; remove the line") };
+            let error = with_schedule_name(error.to_string(), plan.schedule_name.as_deref());
+            return Err(Error::WithCode(BAD_ARGUMENTS, error));
+        }
+        // If disks were requested by name, the attempt to mount them reports what is missing.
+        if !plan.is_all || !plan.is_new() || plan.named_kinds().contains(&kind) {
+            match refusal {
+                Some(why) => return Err(Error::Impossible(kind, why)),
+                None => continue,
+            }
+        }
+
+        let mut why = refusal.or_else(|| why_not_in_all(plan, kind, mode));
+        if why.is_none() && kind.needs == Needs::Disks {
+            why.clone_from(&machine.obstacle_to_disks);
+        }
+        if let Some(why) = why {
+            omitted.push((kind, why));
+            plan.nemesis.retain(|other| *other != kind);
+        }
+    }
+    Ok(omitted)
+}
+
+/// The lines about the kinds that a test leaves out.
+pub(crate) fn describe(omitted: Vec<(Kind, String)>, mode: &Mode) -> Vec<String> {
+    let line = |kinds: &[Kind], why: &str| {
+        format!("leaving out {} faults: {why}", Kind::join(kinds, ", "))
+    };
+    match mode {
+        _ if omitted.is_empty() => Vec::new(),
+        Mode::Run => omitted.iter().map(|(kind, why)| line(&[*kind], why)).collect(),
+        // The reasons name settings that this command line lacks.
+        Mode::Maelstrom(_) => {
+            let kinds = Kind::join(&Vec::from_iter(omitted.iter().map(|(kind, _)| *kind)), ", ");
+            vec![format!("leaving out faults that a sound node may not survive: {kinds}")]
+        }
+        Mode::Search(_) => {
+            let mut by_reason: BTreeMap<String, Vec<Kind>> = BTreeMap::new();
+            for (kind, why) in omitted {
+                by_reason.entry(why).or_default().push(kind);
+            }
+            by_reason.iter().map(|(why, kinds)| line(kinds, why)).collect()
+        }
+    }
+}
+
+/// Returns the reason why `all` does not include a kind that is possible.
+fn why_not_in_all(plan: &Plan, kind: Kind, mode: &Mode) -> Option<String> {
+    let profile = plan.profile();
+    let is_unclaimed = kind.is_opt_in && !profile.claimed.contains(&kind);
+    if kind.needs == Needs::Checksums && !profile.checks_packets {
+        Some(UNFAIR.to_string())
+    } else if is_unclaimed || profile.spared.contains(&kind) {
+        Some(format!("a sound system may not survive them; name {kind} to get them"))
+    } else if kind.limits_rate && !matches!(mode, Mode::Search(_)) {
+        Some(format!("only a search has them by default; name {kind} to get them"))
+    } else {
+        None
+    }
+}
+
+/// Returns the reason why faults of this kind are impossible; `None` if they are possible.
+fn refusal(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
+    if plan.nodes < kind.nodes_min {
+        let least = if kind.nodes_min == 2 { "two" } else { "three" };
+        return Some(format!("needs at least {least} nodes"));
+    }
+    if kind.needs == Needs::Clocks && plan.deterministic.is_none() {
+        if plan.sets_rates() && machine.lacks_clock_library {
+            let why = "possible only after you install the package faketime, which sets clocks";
+            return Some(why.to_string());
+        }
+        if plan.clock() == Clock::TimeOfDay
+            && let Some(why) = &machine.obstacle_to_time_of_day
+        {
+            return Some(why.to_string());
+        }
+    }
+    let of_system = plan.subject().refusal(kind, plan.workload, plan.nodes);
+    of_system.or_else(|| machine.obstacles_to_faults.get(&kind).cloned())
+}
+
+impl Plan {
+    /// Returns a warning if the faults may break a sound system.
+    pub(crate) fn unfairness(&self) -> Option<&'static str> {
+        let corrupts = self.nemesis.iter().any(|kind| kind.needs == Needs::Checksums);
+        (corrupts && !self.profile().checks_packets).then_some(UNFAIR_WARNING)
+    }
+
+    /// The constraints of the faults. `ids`: all nodes.
+    pub(crate) fn options(&self, ids: &[NodeId]) -> Options {
+        Options {
+            kinds: self.nemesis.clone(),
+            interval_ms: self.nemesis_interval_ms,
+            time_limit_ms: self.time_limit_ms,
+            nodes: ids.to_vec(),
+            sees_votes: self.profile().shows_votes && !self.spares_voters(),
+            finds_leader: self.profile().finds_leader,
+            clock: self.clock(),
+        }
+    }
+
+    /// Returns a sentence for each way in which the faults are weaker than their kinds suggest.
+    pub(crate) fn caveats(&self) -> Vec<&'static str> {
+        let profile = self.profile();
+        let mut caveats = Vec::new();
+
+        let is_embedded = self.system.as_ref().is_some_and(|system| system.is_embedded());
+        let has_small_values = self.background_bytes_max.is_none() && self.value_bytes.is_none();
+        if is_embedded && profile.value_bytes_max > 0 && has_small_values {
+            caveats.push(
+                "no large value is written: beside --rate, --keys or --schedule, that needs --value-size",
+            );
+        }
+
+        let limits_rate = self.nemesis.iter().any(|kind| kind.limits_rate);
+        let allows_padding = self.workload.values != Values::Fixed;
+        if limits_rate && allows_padding && has_small_values && self.search.is_none() {
+            caveats.push("no large value meets the limited links; give --value-size 1..64k");
+        }
+
+        let could_aim = self.nodes > 1 && !self.has_written_schedule && !self.nemesis.is_empty();
+        if could_aim && !profile.finds_leader && !self.workload.is_of_maelstrom() {
+            caveats.push(if self.running.is_some() {
+                "no fault is aimed at the leader: the file of --faults has no field `leader`"
+            } else {
+                "no fault is aimed at the leader: the description has no field `leader`"
+            });
+        }
+
+        if self.running_subject().is_some_and(|running| running.needs_port_variable()) {
+            caveats.push("the client program must take its port from the variable NODE_PORT");
+        }
+
+        let could_kill_voters = profile.shows_votes
+            && self.nemesis.contains(&KILL)
+            && self.nemesis.contains(&PARTITION);
+        if could_kill_voters && self.spares_voters() && self.is_new() && !self.has_written_schedule
+        {
+            caveats.push(
+                "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
+            );
+        }
+
+        if self.clock() == Clock::TimeOfDay && profile.clock == Clock::Monotonic {
+            caveats.push(
+                "the stored clock faults set the time of day, on which this system does not depend",
+            );
+        }
+        caveats
+    }
+
+    /// Whether the kill of voters must not be drawn. A seed gives a list of kinds the same schedule
+    /// in every release, and lists with disk faults do not contain this fault.
+    fn spares_voters(&self) -> bool {
+        self.nemesis.iter().any(|kind| kind.needs == Needs::Disks) && !self.is_all
+    }
+
+    /// The clock that faults change: that of a stored schedule, or else that of the system.
+    pub(crate) fn clock(&self) -> Clock {
+        let stored = self.schedule.steps.iter().find_map(|step| step.fault.clock());
+        if !self.is_new()
+            && let Some(clock) = stored
+        {
+            clock
+        } else if self.deterministic.as_ref().is_some_and(|mode| mode.sets_monotonic_clock) {
+            Clock::Monotonic
+        } else {
+            self.profile().clock
+        }
+    }
+
+    /// Whether a fault may need libfaketime, to set the rate of a monotonic clock.
+    pub(crate) fn sets_rates(&self) -> bool {
+        if self.deterministic.is_some() {
+            return false;
+        }
+        if !self.is_new() {
+            return self
+                .schedule
+                .steps
+                .iter()
+                .any(|step| step.fault.clock() == Some(Clock::Monotonic));
+        }
+        self.nemesis.iter().any(|kind| kind.needs == Needs::Clocks)
+            && self.clock() == Clock::Monotonic
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_harness::internal::faults::draw;
+    use quorate_harness::internal::faults::kinds::{
+        ALL, bandwidth, clock, disk, kill, links, member, own,
+    };
+    use quorate_systems::described::Source;
+
+    use super::*;
+
+    const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
+
+    fn of(kinds: &[Kind], is_all: bool) -> Plan {
+        let (nemesis, nemesis_interval_ms, time_limit_ms) = (kinds.to_vec(), 1_000, 300_000);
+        Plan { nodes: 3, nemesis, nemesis_interval_ms, time_limit_ms, is_all, ..Plan::default() }
+    }
+
+    fn draws(plan: &Plan, text: &str) -> bool {
+        let steps = draw(plan.seed, &plan.options(&IDS)).steps;
+        steps.iter().any(|step| step.fault.to_string().contains(text))
+    }
+
+    #[test]
+    fn impossible_faults_are_refused_or_left_out() {
+        for (nodes, kind, is_possible) in [
+            (1, PARTITION, false),
+            (2, PARTITION, true),
+            (2, member::MEMBER, false),
+            (3, member::MEMBER, true),
+            (3, links::RESET, false),
+        ] {
+            let nemesis = vec![KILL, kind];
+            let mut plan = Plan { nodes, ..of(&nemesis, false) };
+            assert_eq!(
+                omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default()).is_ok(),
+                is_possible,
+                "{nodes} {kind}"
+            );
+            plan.is_all = true;
+            omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default())
+                .expect("other faults are left out");
+            assert_eq!(plan.nemesis == nemesis, is_possible, "{nodes} {kind}");
+        }
+    }
+
+    #[test]
+    fn all_has_disk_faults_where_the_machine_has_disks() {
+        for (disks, count) in [(Ok(()), 4), (Err("no namespaces".to_string()), 0)] {
+            let mut all = of(ALL, true);
+            let machine = Machine { obstacle_to_disks: disks.err(), ..Machine::default() };
+            omit_impossible_faults(&mut all, &Mode::Run, &machine).expect("it is lenient");
+            assert_eq!(all.nemesis.iter().filter(|kind| kind.needs == Needs::Disks).count(), count);
+            assert!(draws(&all, "voters"));
+        }
+    }
+
+    #[test]
+    fn list_with_disk_faults_spares_voters_and_says_so() {
+        let list = of(&[KILL, PARTITION, kill::POWER_LOSS], false);
+        assert!(!draws(&list, "voters"));
+        assert!(list.caveats()[0].starts_with("no follower is killed"));
+    }
+
+    #[test]
+    fn limited_links_without_large_values_are_mentioned() {
+        let mut plan = of(&[bandwidth::BANDWIDTH], false);
+        assert!(plan.caveats()[0].starts_with("no large value meets"));
+        plan.value_bytes = Some(1..=64_000);
+        assert!(plan.caveats().is_empty());
+    }
+
+    #[test]
+    fn stored_fault_of_a_description_stays_one_although_a_kind_has_its_name() {
+        let own = own::kind("bandwidth").expect("release 0.4 allows it");
+        for kind in [own, bandwidth::BANDWIDTH] {
+            let mut plan = Plan { requests: vec![kind.into()], ..of(&[kind], false) };
+            plan.schedule = draw(1, &plan.options(&IDS));
+            let read = Plan::from_json(plan.json()).expect("it was just written");
+            assert_eq!([read.nemesis[0].needs, read.requests[0].kind.needs], [kind.needs; 2]);
+        }
+    }
+
+    #[test]
+    fn unknown_leader_is_mentioned_only_if_a_fault_could_be_aimed_at_it() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("a.toml");
+        std::fs::write(&file, "run = \"true\"\nclient = [\"true\"]").expect("ours");
+        let system = Source::read(&file.to_string_lossy(), &[]).expect("a description");
+        for (nodes, kinds, count) in [(3, &[KILL][..], 1), (1, &[KILL], 0), (3, &[], 0)] {
+            let mut plan = of(kinds, false);
+            (plan.system, plan.nodes) = (Some(system.clone()), nodes);
+            assert_eq!(plan.caveats().len(), count, "{nodes} {kinds:?}");
+        }
+    }
+
+    #[test]
+    fn system_chooses_the_clock_and_a_replay_keeps_its_own() {
+        let mut plan = of(&[clock::CLOCK, disk::SLOW], false);
+        assert!(draws(&plan, " %"));
+        assert!(!draws(&plan, "time of day"));
+        plan.system = Some(Source::read("etcd", &[]).expect("it is built in"));
+        assert!(draws(&plan, "time of day"));
+        assert!(!draws(&plan, " %"));
+
+        let stored = draw(0, &plan.options(&IDS));
+        (plan.system, plan.purpose, plan.schedule) =
+            (None, crate::plan::Purpose::Replay, stored.clone());
+        let machine = Machine { lacks_clock_library: true, ..Machine::default() };
+        omit_impossible_faults(&mut plan, &Mode::Run, &machine).expect("it needs no library");
+        let plan = crate::plan::complete(plan, &[], &machine);
+        assert_eq!(plan.schedule, stored);
+        assert!(plan.caveats()[0].contains("time of day"));
+    }
+}

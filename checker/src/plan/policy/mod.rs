@@ -1,0 +1,395 @@
+//! The policy of a run: what the system claims, and what the run must do and show. The differences
+//! between Quorate, described systems and Maelstrom's nodes end here.
+
+use std::time::Duration;
+
+use pace::Pace;
+use quorate_consistency::internal::Weak;
+use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::internal::faults::{Aim, FaultRequest, Kind, Roles, WORKING_MS};
+use quorate_harness::internal::load::Availability;
+use quorate_harness::internal::nodes::subject::{Profile, Serving};
+use quorate_harness::internal::service::{Function, Proof};
+use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_systems::described::Source;
+use serde::Serialize;
+
+use crate::plan::{Claim, Plan};
+use crate::verdict::rules::VIOLATION;
+
+mod known;
+mod pace;
+
+/// All that a run and its verdict need to know about the test.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Policy {
+    /// The nodes that clients may use, ascending.
+    pub client_nodes: Vec<u16>,
+    pub serving: Serving,
+    #[serde(skip)]
+    pub roles: Roles,
+    /// Whether the user runs the nodes, and so may cause faults of which the run does not know.
+    pub has_outside_faults: bool,
+    /// How long the system may take to replace a leader.
+    pub failover: Duration,
+    /// How long the system, or one node, may serve nothing while no fault is active.
+    pub recovery_timeout: Duration,
+    /// Whether the description states `failover`, so that a longer outage is a failure of the system.
+    pub states_failover: bool,
+    pub probes: Probes,
+    /// The number of the keys that probes try one by one; 0 if they do not.
+    #[serde(skip)]
+    pub probed_places: usize,
+    /// See [`Plan::probed_functions`].
+    #[serde(skip)]
+    pub probed_functions: Vec<Function>,
+    #[serde(skip)]
+    pub proof: Proof,
+    /// See [`Plan::written_latency`].
+    #[serde(skip)]
+    pub written_latency: Duration,
+    /// If writes may show late: how long they may take while no fault is active.
+    #[serde(skip)]
+    pub lag_max: Option<Duration>,
+    /// Whether stale reads of registers fail no run, so that the replicas must converge instead.
+    #[serde(skip)]
+    pub awaits_convergence: bool,
+    /// The least share of operations that must succeed.
+    pub availability_min: Option<f64>,
+    /// Whether the load ends at its time limit, whatever it has covered.
+    pub has_fixed_length: bool,
+    /// Whether the run is a seed of a search, which as a whole must cover the faults and the functions.
+    pub is_search_seed: bool,
+    /// Whether the first fault waits for a successful write, before which it could lose nothing.
+    pub awaits_first_write: bool,
+    /// Whether the first fault also waits until the load has shown whether several nodes accept writes.
+    pub awaits_writers: bool,
+    /// Whether each client stays at its node. Otherwise only every second one does.
+    pub pins_all_clients: bool,
+    /// Whether some client reaches the leader, whichever node that is.
+    pub reaches_any_leader: bool,
+    /// Whether the description accepts some cause.
+    #[serde(skip)]
+    pub accepts_causes: bool,
+    /// Whether it accepts some violation of the history.
+    #[serde(skip)]
+    pub accepts_violations: bool,
+    /// Whether nodes can report who leads.
+    pub observes_leaders: bool,
+    /// Whether a node that has exited is restarted, to read its data.
+    pub restarts_exited_nodes: bool,
+    /// Whether the user's program is the only possible cause of a failed start.
+    pub must_start: bool,
+    /// Whether clients make the load, and not only the user's own commands.
+    pub has_client: bool,
+    /// Whether the client may lack a function of the workload, or fail single operations.
+    pub has_foreign_client: bool,
+    pub final_operations: FinalOperations,
+    pub compares_replicas: bool,
+    /// Whether the description names a digest, with which the run must compare its nodes.
+    #[serde(skip)]
+    pub has_digest_field: bool,
+    pub load: LoadRequirements,
+    #[serde(skip)]
+    pub pace: Pace,
+}
+
+/// The clients that send the probes of a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Probes {
+    None,
+    Reserved,
+    /// A run with one client promises its system that no operations overlap.
+    ThroughOnlyClient,
+}
+
+/// The operations after the load.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum FinalOperations {
+    None,
+    /// The workload has no read.
+    Writes,
+    ReadsAndWrites,
+    /// Reads, after the nodes have had this time to agree.
+    ReadsAfter(Duration),
+}
+
+/// What the faults and the operations of the load must cover.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct LoadRequirements {
+    /// The functions of the load.
+    pub functions: Vec<&'static str>,
+    /// Those that a healthy node may refuse, because of the value of their key.
+    pub conditional_functions: Vec<&'static str>,
+    /// The requested faults, and for each, whether a sound system can serve clients during it.
+    pub requests: Vec<(FaultRequest, bool)>,
+    /// The kinds and aims during which the system claims to accept writes.
+    pub survivable: Vec<FaultRequest>,
+    /// See [`Plan::claims`].
+    pub claims: Vec<Claim>,
+    /// Of a written schedule: the lines of its steps. Each must have an effect, and no fault is added.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub written_lines: Option<Vec<u32>>,
+    /// Its lines with conditions. Each must be decided.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub observed_lines: Vec<u32>,
+    /// Whether any kind of fault was requested, even if the schedule has none.
+    pub wants_faults: bool,
+    /// The kinds that the user has not named: the default ones, or those of `all`.
+    pub unnamed: Vec<Kind>,
+    /// Whether sound nodes may never send a message to each other.
+    pub may_need_no_peers: bool,
+    /// Whether power losses come only between commands, when a sound store has synced all its writes; or
+    /// may hit only roles without data.
+    pub may_lose_nothing: bool,
+    /// Whether faults can be aimed at the leader.
+    pub finds_leader: bool,
+    pub needs_overlap: bool,
+    pub needs_all_keys: bool,
+    /// Whether the load continues for unwritten keys: phases with few keys may have taken their time.
+    pub awaits_all_keys: bool,
+}
+
+impl Policy {
+    /// The policy of a run whose schedule is complete.
+    pub fn of(plan: &Plan) -> Policy {
+        let profile = plan.profile();
+        let workload = plan.workload;
+        let has_maelstrom_nodes = workload.is_of_maelstrom();
+        let is_maelstrom_test = plan.as_maelstrom.is_some();
+
+        let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
+        let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
+        let accepts_violations = accepted.iter().any(|cause| cause.starts_with(VIOLATION.name));
+        let recovery_timeout = profile.recovery_timeout();
+        let probes = Probes::of(plan);
+        Policy {
+            client_nodes: plan.client_nodes(),
+            serving,
+            roles: plan.roles(),
+            has_outside_faults: plan.running.is_some(),
+            failover: profile.failover,
+            recovery_timeout,
+            states_failover: plan.system.as_ref().is_some_and(Source::states_failover),
+            probes,
+            probed_places: if probes != Probes::None && workload.has_probed_keys() {
+                plan.keys
+            } else {
+                0
+            },
+            probed_functions: plan.probed_functions(),
+            proof: Proof {
+                has_reserved_clients: probes == Probes::Reserved,
+                tries: plan.nodes.clamp(3, 5).into(),
+            },
+            written_latency: plan.written_latency(),
+            // A system may first have to recover, then to wait for the lease of a job, and then to notice its end.
+            lag_max: plan
+                .promised_model()
+                .is_some_and(Weak::allows_lag)
+                .then_some(3 * recovery_timeout),
+            availability_min: plan.maelstrom().and_then(|options| options.availability),
+            has_fixed_length: is_maelstrom_test,
+            is_search_seed: plan.search.is_some(),
+            awaits_first_write: plan.awaits_first_write(),
+            awaits_writers: plan.awaits_writers(),
+            pins_all_clients: has_maelstrom_nodes,
+            reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
+            accepts_causes: !accepted.is_empty(),
+            accepts_violations,
+            awaits_convergence: *workload == REGISTER
+                && (plan.consistency.is_some()
+                    || plan.has_eventual_registers()
+                    || accepts_violations),
+            observes_leaders: !has_maelstrom_nodes,
+            restarts_exited_nodes: !has_maelstrom_nodes,
+            must_start: is_maelstrom_test,
+            has_client: workload.has_clients(),
+            has_foreign_client: plan.system.is_some(),
+            final_operations: FinalOperations::of(plan),
+            compares_replicas: profile.reports_digests,
+            has_digest_field: !profile.reports_digests
+                && plan.nodes > 1
+                && plan.running.is_none()
+                && plan.system.as_ref().is_some_and(Source::has_digest),
+            load: LoadRequirements::of(plan, &profile),
+            pace: Pace::of(plan),
+        }
+    }
+
+    pub fn recovery_ns(&self) -> u64 {
+        self.recovery_timeout.as_nanos() as u64
+    }
+
+    /// The longest allowed outage, while the system claims to survive the active faults.
+    pub fn outage_max_ns(&self) -> u64 {
+        (Duration::from_millis(WORKING_MS) + self.failover * 3 / 2).as_nanos() as u64
+    }
+
+    /// Whether a node must serve clients while no fault is active. A node that did not serve even
+    /// before the first fault, and never since, is taken for a backup.
+    pub fn must_serve(&self, node: u16, availability: &Availability) -> bool {
+        let service = availability.nodes.get(&node).cloned().unwrap_or_default();
+        let is_expected = match self.serving {
+            // Each node has served before the run.
+            Serving::EveryNode if self.has_outside_faults => true,
+            Serving::EveryNode => service.served > 0 || !service.failed_before_faults,
+            Serving::OnlyLeader => false,
+            Serving::Unknown => service.served_beside_others,
+        };
+        is_expected && self.client_nodes.contains(&node)
+    }
+
+    /// Whether a node must accept writes while no fault is active. That is so only in a system that
+    /// accepted them at several nodes before the first fault, and refused none.
+    pub fn must_accept_writes(&self, node: u16, availability: &Availability) -> bool {
+        availability.had_several_writers
+            && !availability.had_refused_write
+            && availability.writers.contains(&node)
+            && self.must_serve(node, availability)
+    }
+}
+
+impl Plan {
+    pub(super) fn client_nodes(&self) -> Vec<u16> {
+        let listed = self.profile().client_nodes;
+        let nodes = self.ids().into_iter().map(|id| id.0);
+        nodes.filter(|node| listed.as_ref().is_none_or(|listed| listed.contains(node))).collect()
+    }
+
+    pub(super) fn awaits_first_write(&self) -> bool {
+        let has_writes = self.workload.final_read.is_some() || !self.workload.is_of_maelstrom();
+        self.as_maelstrom.is_none() && self.workload.has_clients() && has_writes
+    }
+
+    pub(super) fn may_have_several_writers(&self) -> bool {
+        self.nodes > 1 && self.profile().serving != Serving::OnlyLeader
+    }
+
+    /// The wait delays the faults, so written schedules skip it, as do plain runs from before 0.8, which lack probes.
+    fn awaits_writers(&self) -> bool {
+        if let Some(search) = &self.search {
+            return search.awaits_writers;
+        }
+        let has_random_faults = !self.nemesis.is_empty() && !self.has_written_schedule;
+        self.has_probes && has_random_faults && self.may_have_several_writers()
+    }
+}
+
+impl Probes {
+    fn of(plan: &Plan) -> Probes {
+        let has_faults = !plan.nemesis.is_empty() || !plan.directives.is_empty();
+        if !plan.has_probes || !has_faults || !plan.workload.has_writes() {
+            Probes::None
+        } else if plan.concurrency == 1 {
+            Probes::ThroughOnlyClient
+        } else {
+            Probes::Reserved
+        }
+    }
+}
+
+impl FinalOperations {
+    pub fn has_reads(self) -> bool {
+        matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::ReadsAfter(_))
+    }
+
+    pub fn has_writes(self) -> bool {
+        matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::Writes)
+    }
+
+    fn of(plan: &Plan) -> FinalOperations {
+        let workload = plan.workload;
+        if workload.hooks.settling.is_some() {
+            let wait = plan.maelstrom().map(|options| options.final_wait);
+            return FinalOperations::ReadsAfter(wait.unwrap_or_default());
+        }
+        // Maelstrom has none in its other workloads. After a restart, they show what was lost.
+        if plan.as_maelstrom.is_some() && plan.harshest_restart().is_none() {
+            return FinalOperations::None;
+        }
+        match workload.final_read {
+            Some(_) => FinalOperations::ReadsAndWrites,
+            None if workload.is_of_maelstrom() || !workload.has_clients() => FinalOperations::None,
+            None => FinalOperations::Writes,
+        }
+    }
+}
+
+impl LoadRequirements {
+    /// A replay is responsible only for the faults in its schedule.
+    fn of(plan: &Plan, profile: &Profile) -> LoadRequirements {
+        let workload = plan.workload;
+        let script = plan.script();
+        let has_spare_node = plan.has_spare_node();
+        let allows_operations = |request| script.allows_operations(request, has_spare_node);
+
+        let steps = &plan.schedule.steps;
+        let kinds = plan.schedule.kinds();
+        let requests = kinds
+            .iter()
+            .flat_map(|kind| plan.requests_of(*kind))
+            .filter(|request| steps.iter().any(|step| request.is_met_by(&step.fault)))
+            .map(|request| (request, allows_operations(request)));
+
+        let mut requests = Vec::from_iter(requests);
+        // A power loss counts only if it undoes a write, and a role may have no data.
+        for step in
+            steps.iter().filter(|step| step.fault.names_role() && step.fault.kind() != POWER_LOSS)
+        {
+            let outage = FaultRequest { kind: step.fault.kind(), aim: step.fault.aim() };
+            if requests.iter().all(|(request, _)| *request != outage) {
+                requests.push((outage, false));
+            }
+        }
+        let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
+        let named = plan
+            .requests
+            .iter()
+            .copied()
+            .filter(|request| matches!(request.aim, Some(Aim::Named(_))));
+        let lines = steps.iter().filter_map(|step| Some(step.line?.number));
+
+        let mut claims = plan.claims();
+        claims.retain(|claim| kinds.contains(&claim.request.kind));
+
+        let mut unnamed = plan.nemesis.clone();
+        if !plan.has_default_faults {
+            let named = plan.named_kinds();
+            unnamed.retain(|kind| plan.is_all && !named.contains(kind));
+        }
+
+        let mut conditional_functions = plan.functions();
+        conditional_functions
+            .retain(|name| workload.function(name).is_some_and(|function| function.may_be_refused));
+
+        LoadRequirements {
+            functions: if workload.has_clients() { plan.functions() } else { Vec::new() },
+            conditional_functions,
+            requests,
+            survivable: plan.survivable(aimed.chain(named).collect()),
+            claims,
+            written_lines: plan.has_written_schedule.then(|| lines.collect()),
+            observed_lines: plan
+                .directives
+                .iter()
+                .filter_map(|directive| directive.condition().and(Some(directive.line)))
+                .collect(),
+            wants_faults: !plan.nemesis.is_empty(),
+            unnamed,
+            may_need_no_peers: workload.is_of_maelstrom(),
+            may_lose_nothing: plan.has_roles
+                || !workload.has_clients()
+                    && plan.system.as_ref().is_some_and(Source::delays_faults),
+            finds_leader: profile.finds_leader,
+            // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
+            needs_overlap: plan.concurrency > 1
+                && workload.has_clients()
+                && (plan.as_maelstrom.is_none() || workload.final_read.is_some()),
+            needs_all_keys: !workload.is_of_maelstrom() && workload.has_clients(),
+            awaits_all_keys: !plan.phases.is_empty(),
+        }
+    }
+}

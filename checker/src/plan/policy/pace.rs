@@ -1,0 +1,90 @@
+//! How often a run looks at its nodes, how long it waits, and what it prints meanwhile.
+
+use std::time::Duration;
+
+use crate::plan::{Plan, Purpose};
+
+/// How long a fault waits at most for a rare call to a disk.
+const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);
+
+/// The same for a single node without a time limit, where the disk is all that there is to test.
+const CALL_TIMEOUT_ALONE: Duration = Duration::from_secs(20);
+
+/// The same in a search, whose later seeds can try again.
+const CALL_TIMEOUT_ALONE_IN_SEARCH: Duration = Duration::from_secs(4);
+
+/// Interval between two status requests to a node.
+const STATUS_INTERVAL: Duration = Duration::from_millis(100);
+/// The same in virtual time. At a low rate, these requests would be half of the work of a run.
+const STATUS_INTERVAL_SCHEDULED: Duration = Duration::from_millis(300);
+/// The same in a search, whose rates are lower still.
+const STATUS_INTERVAL_IN_SEARCH: Duration = Duration::from_secs(1);
+
+/// Interval at which the monitor looks at the load.
+const MONITOR_INTERVAL: Duration = Duration::from_millis(50);
+/// Each poll costs as much as an operation, and a storm has few of those.
+const MONITOR_INTERVAL_IN_STORM: Duration = Duration::from_millis(200);
+
+/// A slow load gets the time for this many operations. About one in ten is a compare-and-set that succeeds.
+const OPERATIONS_FOR_COVERAGE: u64 = 240;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Pace {
+    pub call_timeout: Duration,
+    pub status_interval: Duration,
+    pub monitor_interval: Duration,
+    /// Whether the load continues after its time limit, until it has its coverage.
+    pub may_extend: bool,
+    /// How long the load waits for the operations that it lacks.
+    pub coverage_timeout: Duration,
+    /// Whether a slow run may leave out the rest of its sweep.
+    pub may_shorten_sweep: bool,
+    /// See [`Plan::ends_at_violation`].
+    pub ends_at_violation: bool,
+    /// Whether a user waits for the load in real time.
+    pub prints_progress: bool,
+    /// Whether to name the kinds of faults that have turned out to have no effect.
+    pub prints_idle_kinds: bool,
+}
+
+impl Pace {
+    pub(crate) fn of(plan: &Plan) -> Pace {
+        // Copies test the rare calls without a wait.
+        let call_timeout = if plan.has_written_schedule || !plan.copied_crashes().is_empty() {
+            Duration::ZERO
+        } else if plan.nodes == 1 && plan.search.is_some() {
+            CALL_TIMEOUT_ALONE_IN_SEARCH
+        } else if plan.nodes == 1 && plan.ends_at_violation {
+            CALL_TIMEOUT_ALONE
+        } else {
+            Duration::from_millis(plan.nemesis_interval_ms).min(CALL_TIMEOUT_MAX)
+        };
+        let status_interval = if plan.search.is_some() {
+            STATUS_INTERVAL_IN_SEARCH
+        } else if plan.deterministic.is_some() && !plan.has_written_schedule {
+            STATUS_INTERVAL_SCHEDULED
+        } else {
+            STATUS_INTERVAL
+        };
+        let time_for_operations =
+            Duration::from_secs(OPERATIONS_FOR_COVERAGE).checked_div(plan.rate).unwrap_or_default();
+        Pace {
+            call_timeout,
+            status_interval,
+            monitor_interval: if plan.has_storm() {
+                MONITOR_INTERVAL_IN_STORM
+            } else {
+                MONITOR_INTERVAL
+            },
+            may_extend: plan.as_maelstrom.is_none()
+                && (plan.search.is_none()
+                    || plan.schedule.steps.iter().any(|step| step.awaits_progress))
+                && !plan.purpose.is_auxiliary(),
+            coverage_timeout: time_for_operations.max(plan.profile().recovery_timeout()),
+            may_shorten_sweep: plan.is_new(),
+            ends_at_violation: plan.ends_at_violation || plan.purpose == Purpose::Try,
+            prints_progress: plan.deterministic.is_none(),
+            prints_idle_kinds: plan.search.is_none(),
+        }
+    }
+}

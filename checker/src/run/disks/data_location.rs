@@ -1,0 +1,77 @@
+//! Observes whether the data of the nodes is on their simulated disks, where a power loss can reach it.
+//!
+//! After the run, each disk gets back its files from before the load. If the final write still shows, it is kept
+//! elsewhere. Logs, caches and temporary files do not matter, wherever they are.
+
+use std::io;
+use std::time::Duration;
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
+use quorate_harness::internal::workloads::Completion;
+use quorate_scheduler::guest;
+
+use super::final_files::{DiskStates, FinalFiles, restore_disks, save_disks};
+use crate::interrupts::Interrupts;
+use crate::run::context::RunContext;
+use crate::storage::RunDir;
+use crate::verdict::record::Fact;
+
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The disks before the load.
+pub(crate) struct FirstFiles(DiskStates);
+
+impl FirstFiles {
+    /// `None` unless the verdict rests on power losses of a user's own system.
+    pub fn save(context: &RunContext<'_>) -> Option<FirstFiles> {
+        let plan = context.plan;
+        let is_needed = plan.schedule.kinds().contains(&POWER_LOSS)
+            && plan.has_disks()
+            && !plan.purpose.is_auxiliary()
+            && plan.system.as_ref().is_some_and(|system| !system.is_built_in());
+        is_needed.then(|| FirstFiles(save_disks(context.nodes)))
+    }
+
+    /// Call it after the record of the run is complete. It may end all nodes.
+    pub fn is_data_elsewhere(
+        &self,
+        context: &RunContext<'_>,
+        dir: &RunDir,
+        interrupts: &Interrupts,
+    ) -> io::Result<bool> {
+        let nodes = context.nodes;
+        let may_pass = context.facts.any(|fact| *fact == Fact::FinalWritesDone)
+            && !context.has_failure()
+            && !context.has_seen_violation();
+        // The user may want to inspect the nodes.
+        if !may_pass || (context.plan.stop_at_first && super::failure_ns(context).is_some()) {
+            return Ok(false);
+        }
+        guest::end_record();
+        let final_files = FinalFiles::end_nodes(nodes, dir)?;
+        restore_disks(nodes, &self.0)?;
+        let is_elsewhere = nodes.start_all_or_cancel(&|_, _| interrupts.received()).is_ok()
+            && shows_final_write(context);
+        final_files.restore(nodes)?;
+        Ok(is_elsewhere)
+    }
+}
+
+fn shows_final_write(context: &RunContext<'_>) -> bool {
+    let workload = context.plan.workload;
+    let Some(read) = workload.final_read else { return false };
+    context.policy.client_nodes.iter().any(|node| {
+        let Ok(mut client) = context.extra_client(NodeId(*node), true, OPERATION_TIMEOUT) else {
+            return false;
+        };
+        // A node may apply its log only with the next write.
+        let written = client.perform(0, &(workload.final_write)(1, String::from("1")));
+        if matches!(written, Completion::Indeterminate(_)) {
+            return false;
+        }
+        let Completion::Ok(result) = client.perform(0, &read(0)) else { return false };
+        result.to_string().contains(FINAL_VALUE_PREFIX)
+    })
+}

@@ -1,0 +1,132 @@
+//! Connects the [`Lines`] of a written schedule to a run: passes the state of the run in, and records the results.
+
+use std::ops::Range;
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::{Condition, LineState};
+use quorate_harness::internal::service::{Demand, Service};
+use quorate_harness::internal::workloads::SeenValues;
+
+use crate::run::context::{RunContext, starvation};
+use crate::run::progress::{ActiveFaults, Lines, View};
+use crate::verdict::observation::{LineResult, Observation};
+use crate::verdict::record::Fact;
+
+pub(super) struct ScheduleLines<'a> {
+    context: &'a RunContext<'a>,
+    seen_values: &'a SeenValues,
+    lines: Lines,
+}
+
+impl<'a> ScheduleLines<'a> {
+    pub fn new(context: &'a RunContext<'a>, seen_values: &'a SeenValues) -> ScheduleLines<'a> {
+        ScheduleLines { context, seen_values, lines: Lines::default() }
+    }
+
+    pub fn results(&self) -> &[Observation] {
+        &self.lines.results
+    }
+
+    pub fn demand(&self) -> Option<Demand> {
+        self.context.recorder.with_service(|service, _| self.lines.demand(service))
+    }
+
+    /// Polls the pending line. The first call for a line starts that line.
+    pub fn observe(
+        &mut self,
+        number: u32,
+        condition: Condition,
+        start_ns: Range<u64>,
+        faults: ActiveFaults,
+    ) -> LineState {
+        let RunContext { nodes, leaders, recorder, narrator, .. } = self.context;
+        if !self.lines.is_pending() {
+            let now_ns = recorder.with_service(|service, now_ns| {
+                self.lines.start(number, condition, start_ns, service, now_ns);
+                now_ns
+            });
+            recorder.note(&format!("line {number}: {condition}"));
+            narrator.add_step(now_ns, condition.to_string());
+        }
+
+        if recorder.with_service(|service, now_ns| self.lines.needs_fresh_leader(service, now_ns)) {
+            leaders.find(nodes, 0);
+        }
+        let result = self
+            .with_view(faults, |lines, service, view| lines.poll(faults.count > 0, service, view));
+        if let Some(result) = result {
+            self.record(&result, "");
+        }
+        if !self.lines.is_pending() {
+            LineState::Over
+        } else if recorder.with_service(|service, now_ns| self.lines.awaits_turns(service, now_ns))
+        {
+            LineState::AwaitsTurns
+        } else {
+            LineState::Waits
+        }
+    }
+
+    /// The leader that a line means if the active faults hide it from the checker.
+    pub fn hidden_leader(&self, faults: ActiveFaults) -> Option<NodeId> {
+        if faults.hide_leader { Some(self.lines.earlier_leader()?.0) } else { None }
+    }
+
+    /// Call it before each change of the faults, and at the end of the load.
+    pub fn end_watches(&mut self, faults: ActiveFaults) {
+        for failure in
+            self.with_view(faults, |lines, service, view| lines.end_watches(service, view))
+        {
+            self.record(&failure, &format!(" line {}, after all", failure.line));
+        }
+    }
+
+    /// Call it before a fault starts.
+    pub fn note_leader(&mut self) {
+        self.lines.note_leader(self.context.leaders.current(0));
+    }
+
+    /// Call this after the last line, because the measurement takes seconds on an overloaded machine.
+    pub fn record_if_starved(&self) {
+        let is_late = |one: &&Observation| {
+            one.outcome == LineResult::Failed && one.condition.depends_on_speed()
+        };
+        if let Some(first) = self.results().iter().find(is_late)
+            && let Some(fact) = starvation::find(self.context, None)
+        {
+            self.context.facts.add_at(first.from_ns, fact);
+        }
+    }
+
+    fn with_view<T>(
+        &mut self,
+        faults: ActiveFaults,
+        act: impl FnOnce(&mut Lines, &mut Service, &View<'_>) -> T,
+    ) -> T {
+        let RunContext { plan, policy, leaders, recorder, .. } = self.context;
+        let seen_values = self.seen_values;
+        let key_at = &|place| plan.workload.key_in_use(place, plan.keys, seen_values);
+        let leader = leaders.current(0);
+        recorder.with_service(|service, now_ns| {
+            let view =
+                View { policy, key_at, leader, is_leader_hidden: faults.hide_leader, now_ns };
+            act(&mut self.lines, service, &view)
+        })
+    }
+
+    /// `remark`: follows the word for a failure in the narration.
+    fn record(&self, observation: &Observation, remark: &str) {
+        let RunContext { recorder, narrator, facts, .. } = self.context;
+        recorder.note(&observation.to_string());
+        let text = match (observation.condition, observation.outcome) {
+            (Condition::Writes { .. }, LineResult::Held) => observation.measured(),
+            (_, LineResult::Failed) => format!("FAILED{remark}: {}", observation.measured()),
+            (_, outcome) => format!("{outcome}: {}", observation.measured()),
+        };
+        narrator.add_result(observation.to_ns, text);
+
+        if observation.outcome == LineResult::Failed {
+            facts.add(Fact::ExpectationFailed(observation.clone()));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Looks for damage between the storms of a search: reads the keys at every node, and compares the replicas.
+//! The next storm could repair a replica, and the next write could hide a lost one.
+//!
+//! The reads are part of the history. One that fails accuses no node, because the load tests whether nodes serve.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::Client;
+use quorate_harness::internal::load::{AUDIT_PROCESSES, Process};
+use quorate_harness::internal::nodes::subject::Serving;
+use quorate_harness::internal::workloads::{Completion, Operation};
+
+use super::digests;
+use crate::run::context::RunContext;
+
+/// The timeout of a read.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A node gets this many failover times for its reads, and at least `TIME_MIN`. Keys that are left wait for
+/// the next audit.
+const FAILOVERS_MAX: u32 = 3;
+const TIME_MIN: Duration = Duration::from_secs(2);
+
+/// After this many failures, a node gets no further read in an audit.
+const FAILURES_MAX: u32 = 2;
+
+/// The most shared keys that are read: those that were used last.
+const SHARED_KEYS_MAX: usize = 16;
+
+pub(crate) struct Auditor<'a> {
+    context: &'a RunContext<'a>,
+    readers: Vec<Reader>,
+}
+
+/// The reads at one node.
+struct Reader {
+    node: NodeId,
+    is_pinned: bool,
+
+    client: Option<Box<dyn Client>>,
+    /// Number of its processes so far.
+    processes: u64,
+    /// Number of the keys that are written once, and that it has read.
+    read_keys: usize,
+}
+
+impl<'a> Auditor<'a> {
+    pub fn new(context: &'a RunContext<'a>) -> Auditor<'a> {
+        let mut nodes = context.policy.client_nodes.clone();
+        let is_pinned = context.policy.serving != Serving::OnlyLeader;
+        if !is_pinned {
+            nodes.truncate(1);
+        }
+        let reader = |node| Reader {
+            node: NodeId(node),
+            is_pinned,
+            client: None,
+            processes: 0,
+            read_keys: 0,
+        };
+        Auditor { context, readers: nodes.into_iter().map(reader).collect() }
+    }
+
+    /// Call it while no fault is active.
+    pub fn audit(&mut self, failover: Duration) {
+        let context = self.context;
+        if !context.plan.has_audits() {
+            return;
+        }
+        // The nodes of Maelstrom may agree only later.
+        let workload = context.plan.workload;
+        if let Some(read) = workload.plain_read()
+            && workload.hooks.settling.is_none()
+        {
+            let deadline = Instant::now() + TIME_MIN.max(failover * FAILOVERS_MAX);
+            let availability = context.recorder.availability();
+            thread::scope(|scope| {
+                for reader in &mut self.readers {
+                    if !reader.is_pinned || context.policy.must_serve(reader.node.0, &availability)
+                    {
+                        scope.spawn(move || reader.read_keys(context, read, deadline));
+                    }
+                }
+            });
+        }
+        digests::compare(context, failover / 4);
+    }
+}
+
+impl Reader {
+    fn read_keys(
+        &mut self,
+        context: &RunContext<'_>,
+        read: fn(usize) -> Operation,
+        deadline: Instant,
+    ) {
+        let RunContext { plan, recorder, .. } = context;
+        let used = recorder.keys(plan.keys);
+        let mut shared_keys = (used.saturating_sub(SHARED_KEYS_MAX)..used).peekable();
+        let write_once_keys = recorder.write_once_keys();
+
+        // A client that is not pinned moves on after each refusal, until it is at the leader.
+        let failures_max = FAILURES_MAX + if self.is_pinned { 0 } else { u32::from(plan.nodes) };
+        let mut failures = 0;
+        let mut process = None;
+        while failures < failures_max && Instant::now() < deadline && !context.has_failure() {
+            let Some(&key) = shared_keys.peek().or(write_once_keys.get(self.read_keys)) else {
+                break;
+            };
+            let Some(mut reading) = process.take().or_else(|| self.next_process(context)) else {
+                break;
+            };
+            match reading.run(&read(key)) {
+                Completion::Ok(_) => {
+                    if shared_keys.next().is_none() {
+                        self.read_keys += 1;
+                    }
+                    process = Some(reading);
+                }
+                // Its reply may still arrive, so the client cannot continue.
+                Completion::Indeterminate(_) => failures += 1,
+                _ => {
+                    failures += 1;
+                    self.client = Some(reading.into_client());
+                }
+            }
+        }
+        if plan.search.as_ref().is_some_and(|search| search.renews_audit_clients) {
+            // A client program ends with the thread that has started it.
+            self.client = None;
+        } else if let Some(process) = process {
+            self.client = Some(process.into_client());
+        }
+    }
+
+    /// `None` if no socket can be opened.
+    fn next_process<'a>(&mut self, context: &RunContext<'a>) -> Option<Process<'a>> {
+        let new_client = || context.extra_client(self.node, self.is_pinned, TIMEOUT).ok();
+        let client = self.client.take().or_else(new_client)?;
+        let number = AUDIT_PROCESSES
+            + self.processes * u64::from(context.plan.nodes)
+            + u64::from(context.index_of(self.node));
+        self.processes += 1;
+        Some(Process::of(number, client, context.recorder))
+    }
+}

@@ -1,0 +1,169 @@
+//! Watches the load: shows its progress, and notices exits of nodes, alarms and violations.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use alarms::Alarms;
+use early::EarlyCheck;
+use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
+
+use super::context::RunContext;
+use super::context::overload::Overload;
+use super::disks::final_crash::DiskWatch;
+use super::replicas::digests;
+use crate::interrupts::Interrupts;
+use crate::output::{StatusLine, load_state};
+use crate::verdict::record::Fact;
+
+pub(super) mod alarms;
+pub(super) mod early;
+pub(super) mod narrator;
+pub(super) mod observer;
+
+const ALARM_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Interval at which the state of a run is printed if there is no terminal.
+const PRINT_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Returns when the load is over, or must end.
+pub(super) fn watch(
+    context: &RunContext<'_>,
+    interrupts: &Interrupts,
+    is_over: &AtomicBool,
+    alarms: &mut Alarms,
+    disk_watch: &DiskWatch<'_>,
+) {
+    let RunContext { plan, nodes, recorder, facts, .. } = context;
+    let line = StatusLine::new(plan.time_limit());
+    let mut early_check = EarlyCheck::new(context.history.to_path_buf(), plan.checking());
+    let mut overload = Overload::default();
+    let mut violation: Option<String> = None;
+    let started = Instant::now();
+    let mut printed = started;
+    let mut searched = started;
+
+    while !is_over.load(Ordering::Acquire) && !interrupts.received() && !must_end(context) {
+        let state = || load_state(recorder, violation.as_deref());
+        line.show(started.elapsed(), state);
+        if !line.is_seen()
+            && context.policy.pace.prints_progress
+            && printed.elapsed() >= PRINT_INTERVAL
+        {
+            printed = Instant::now();
+            stdio::print_error(format_args!("{} s · {}", started.elapsed().as_secs(), state()));
+        }
+
+        line.print_above(&context.narrator.poll(recorder));
+        overload.sample();
+        nodes.watch_starts();
+        digests::record_differences(context);
+        if searched.elapsed() >= ALARM_INTERVAL {
+            searched = Instant::now();
+            alarms.search(context);
+        }
+        thread::sleep(context.policy.pace.monitor_interval);
+        if disk_watch.crash_if_stopped() {
+            break;
+        }
+
+        if violation.is_none()
+            && let Some(sentence) = find_violation(context, &mut early_check)
+        {
+            report_violation(context, &line, &sentence);
+            violation = Some(sentence);
+        }
+    }
+
+    line.clear();
+    if context.has_final_exit() {
+        context.record_exits();
+    }
+    let processors = thread::available_parallelism().map_or(1, usize::from);
+    if let Some(sentence) = overload.sentence(processors) {
+        facts.add(Fact::MachineOverloaded { sentence });
+    }
+}
+
+/// A violation that has shown so far and is not accepted, in one sentence.
+fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Option<String> {
+    if let Some(assertion) = context.assertions.failed() {
+        let sentence = format!("assertion failed: {}", printable(&assertion.message));
+        let fact =
+            Fact::AssertionFailed { assertion, reporter: String::new(), details: String::new() };
+        if !context.accepts(&context.cause_of(&fact)) {
+            return Some(sentence);
+        }
+    }
+    if context.facts.any(|fact| {
+        matches!(fact, Fact::TestCommandFailed { .. }) && !context.accepts(&context.cause_of(fact))
+    }) {
+        return Some(String::from("a command failed"));
+    }
+    // Otherwise the schedule goes on, so that each expectation gets its result.
+    if context.plan.stop_at_first
+        && context.facts.any(|fact| matches!(fact, Fact::ExpectationFailed(_)))
+    {
+        return Some(String::from("an expectation failed"));
+    }
+    // Only the whole history shows the kind of a violation: a stale read may turn out to be a lost write.
+    if context.policy.accepts_violations {
+        return None;
+    }
+    let sentence = early_check.poll(context.recorder)?;
+    (!context.has_unreliable_client() && !context.recorder.has_earlier_data()).then_some(sentence)
+}
+
+fn must_end(context: &RunContext<'_>) -> bool {
+    let RunContext { policy, nodes, recorder, .. } = context;
+    // An active fault may still reveal more, such as the loss of the writes that a read missed.
+    let has_shown_enough = policy.pace.ends_at_violation
+        && context.has_seen_violation()
+        && (recorder.active_faults().is_empty() || has_storm_shown_enough(context));
+    has_shown_enough
+        || context.check_aborted()
+        || context.has_failure()
+        || context.facts.any(Fact::is_of_unfinished_command)
+        || nodes.is_frozen()
+        || context.has_final_exit()
+        || !nodes.given_up().is_empty()
+        || recorder.has_failed()
+        || recorder.has_earlier_data()
+}
+
+/// Some fault is active during a whole storm, so that gets only one failover time after its violation.
+fn has_storm_shown_enough(context: &RunContext<'_>) -> bool {
+    let RunContext { plan, recorder, facts, .. } = context;
+    let Some(search) = &plan.search else { return false };
+    let seen_ns = facts.latest_ns(|fact| *fact == Fact::ViolationSeen);
+    plan.has_storm()
+        && seen_ns
+            .is_some_and(|seen_ns| (recorder.now_ns() - seen_ns) / 1_000_000 >= search.failover_ms)
+}
+
+/// Reports the first violation, and freezes the nodes if the user wants to inspect them.
+fn report_violation(context: &RunContext<'_>, line: &StatusLine, sentence: &str) {
+    context.facts.add(Fact::ViolationSeen);
+    if context.plan.stop_at_first {
+        context.nodes.freeze();
+        context.facts.add(Fact::NodesFrozen);
+        context.recorder.note("all nodes are frozen");
+        line.clear();
+    }
+
+    // The verdict of a deterministic run follows at once.
+    if !context.policy.pace.prints_progress {
+        return;
+    }
+    if context.plan.stop_at_first {
+        stdio::print_error(format_args!("checker: invalid, nodes are frozen: {sentence}"));
+    } else if !line.is_seen() {
+        let next = if context.policy.pace.ends_at_violation {
+            "the load ends"
+        } else {
+            "the run continues"
+        };
+        stdio::print_error(format_args!("checker: invalid, {next}: {sentence}"));
+    }
+}
