@@ -115,7 +115,7 @@ mod tests {
     fn descriptions_are_valid_with_each_choice() {
         for entry in ALL {
             let source = Source::read(entry.name, &[]).expect("it is valid");
-            for (setting, values) in source.checked().choices.clone() {
+            for (setting, values) in source.description().choices.clone() {
                 for value in values {
                     Source::read(entry.name, &[format!("{setting}={value}")]).expect("it is valid");
                 }

@@ -1,11 +1,13 @@
 //! Descriptions of systems in TOML: how to start a node, and how clients use it.
+//!
+//! A [`Source`] has the text that a run stores, and the user's settings. From these it makes one checked
+//! `Description`, which all its methods and its clones read. Neither type knows a run, or starts a process.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::Mutex;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use std::{fs, io};
+use std::{fmt, fs, io};
 
 use quorate_lab::internal::disk::Rules;
 use serde::{Deserialize, Deserializer, Serialize, de};
@@ -20,7 +22,7 @@ use super::template::Names;
 use super::workloads::{Promises, basic_functions, functions};
 use super::{catalogue, template};
 use crate::clients::{self, BuiltIn};
-use crate::lock::lock;
+use crate::faults::Kind;
 use crate::maelstrom::Options;
 
 /// The description and the settings of a system under test, with all that a replay needs.
@@ -42,6 +44,36 @@ pub struct Source {
     /// Whether the field `leader` is left out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) ignores_leader: bool,
+    #[serde(skip)]
+    pub(super) parsed: Parsed,
+}
+
+/// The result of parsing a [`Source`], from its first use on. A stored run must open even if its description has
+/// an error, so only [`Source::check`] reports that. Invariant: a change of the text, of `cwd` or of
+/// `ignores_leader` gets a new value.
+#[derive(Clone, Default)]
+pub(super) struct Parsed(Arc<OnceLock<Parse>>);
+
+struct Parse {
+    /// The public fields of the source at that time. A user of the library may change them later.
+    name: String,
+    set: BTreeMap<String, String>,
+    result: Result<Arc<Description>, String>,
+}
+
+/// The other fields of a source determine this one.
+impl PartialEq for Parsed {
+    fn eq(&self, _: &Parsed) -> bool {
+        true
+    }
+}
+
+impl Eq for Parsed {}
+
+impl fmt::Debug for Parsed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
 }
 
 /// A description, as in the file. Its strings are templates.
@@ -147,6 +179,16 @@ pub(super) struct Description {
     #[serde(default)]
     pub set: BTreeMap<String, String>,
     pub quorate: Option<QuorateNodes>,
+    /// The settings of nodes for Maelstrom.
+    #[serde(skip)]
+    options: Option<Options>,
+    /// The kinds in the fields `faults`, `fair` and `unfair`.
+    #[serde(skip)]
+    pub own_kinds: Vec<Kind>,
+    #[serde(skip)]
+    pub fair_kinds: Vec<Kind>,
+    #[serde(skip)]
+    pub unfair_kinds: Vec<Kind>,
 }
 
 /// The largest value. A reply of a client program must have room for several.
@@ -236,6 +278,7 @@ impl Source {
             companions,
             cwd,
             ignores_leader: false,
+            parsed: Parsed::default(),
         })
     }
 
@@ -257,58 +300,67 @@ impl Source {
 
     /// The default number of nodes.
     pub fn nodes(&self) -> u16 {
-        self.checked().nodes
+        self.description().nodes
     }
 
     /// How long the system may take to replace a leader.
     pub fn failover(&self) -> Duration {
         const DEFAULT_S: f64 = 5.0;
-        Duration::from_secs_f64(self.checked().failover.unwrap_or(DEFAULT_S))
+        Duration::from_secs_f64(self.description().failover.unwrap_or(DEFAULT_S))
     }
 
     /// Whether the description has the field `failover`.
     #[doc(hidden)]
     pub fn states_failover(&self) -> bool {
-        self.checked().failover.is_some()
+        self.description().failover.is_some()
     }
 
     /// Whether the checker can find the leader: by a command of the description, or by a built-in
     /// client.
     pub fn finds_leader(&self) -> bool {
-        let Description { leader, client, .. } = &*self.checked();
+        let Description { leader, client, .. } = &*self.description();
         !self.ignores_leader && (leader.is_some() || matches!(client, ClientName::BuiltIn(_)))
     }
 
     /// The functions of basic workloads that the client supports.
     pub(crate) fn functions(&self) -> Vec<&'static str> {
-        self.checked().operations.clone()
+        self.description().operations.clone()
     }
 
     /// Words in the log of a node that mean that the system is broken.
     pub fn alarms(&self) -> Vec<String> {
-        self.checked().alarm.clone()
+        self.description().alarm.clone()
     }
 
-    pub(super) fn checked(&self) -> Arc<Description> {
-        // Each client asks for parts of it while the load runs, and parsing checks all templates.
-        static LATEST: Mutex<Option<(Source, Arc<Description>)>> = Mutex::new(None);
-        let mut latest = lock(&LATEST);
-        latest.take_if(|(source, _)| source != self);
-        let parse = || {
-            (self.clone(), Arc::new(self.description().expect("it was checked when it was read")))
-        };
-        latest.get_or_insert_with(parse).1.clone()
+    /// Panics unless the source is valid: see [`Source::check`].
+    pub(super) fn description(&self) -> Arc<Description> {
+        self.try_description().expect("it was checked when it was read")
+    }
+
+    pub(super) fn try_description(&self) -> Result<Arc<Description>, String> {
+        let first = self.parsed.0.get_or_init(|| Parse {
+            name: self.name.clone(),
+            set: self.set.clone(),
+            result: self.parse(),
+        });
+        let is_unchanged = first.name == self.name && first.set == self.set;
+        if is_unchanged { first.result.clone() } else { self.parse() }
+    }
+
+    /// Returns a copy that has yet to be parsed, so that the caller can change it.
+    pub(super) fn unparsed(&self) -> Source {
+        Source { parsed: Parsed::default(), ..self.clone() }
     }
 
     /// Parses the description and checks all its templates. A replay must do this again, because
     /// the file of a run can be changed.
     pub fn check(&self) -> Result<(), String> {
-        let description = self.description()?;
+        let description = self.try_description()?;
         description.check_start().map_err(|why| format!("{}: {why}", self.name))?;
         self.check_each_variant(&description)
     }
 
-    pub(super) fn description(&self) -> Result<Description, String> {
+    fn parse(&self) -> Result<Arc<Description>, String> {
         let Source { name, text, .. } = self;
         let mut description: Description = parse_toml(name, text)?;
         description.complete().map_err(|why| format!("{name}: {why}"))?;
@@ -344,15 +396,16 @@ impl Source {
             })?;
         }
         if description.maelstrom {
-            Options::parse(&description.set, &self.cwd).map_err(|why| format!("{name}: {why}"))?;
+            let options = Options::parse(&description.set, &self.cwd);
+            description.options = Some(options.map_err(|why| format!("{name}: {why}"))?);
         }
         let checked = description.check_hosts().and_then(|()| description.check());
         let checked = checked.and_then(|()| description.check_test_commands());
         let checked = checked.and_then(|()| description.check_workloads());
         let checked = checked.and_then(|()| description.check_roles());
         checked.map_err(|why| format!("{name}: {why}"))?;
-        description.check_limits().map_err(|why| format!("{name}: {why}"))?;
-        Ok(description)
+        description.read_limits().map_err(|why| format!("{name}: {why}"))?;
+        Ok(Arc::new(description))
     }
 }
 
@@ -365,39 +418,38 @@ impl Source {
 
     /// The default number of clients, if the description has one.
     pub fn concurrency(&self) -> Option<usize> {
-        self.checked().concurrency.map(usize::from)
+        self.description().concurrency.map(usize::from)
     }
 
     /// The settings of the nodes, if these were written for Maelstrom.
     pub fn maelstrom(&self) -> Option<Options> {
-        let Description { maelstrom, set, .. } = &*self.checked();
-        maelstrom.then(|| Options::parse(set, &self.cwd).expect("it was checked when it was read"))
+        self.description().options.clone()
     }
 
     /// Whether the system is an embedded store.
     pub fn is_embedded(&self) -> bool {
-        self.checked().is_embedded()
+        self.description().is_embedded()
     }
 
     /// Whether each client is a process of its own.
     pub fn has_client_program(&self) -> bool {
-        matches!(self.checked().client, ClientName::Program(_))
+        matches!(self.description().client, ClientName::Program(_))
     }
 
     /// The rules of its disks, if every run is to simulate them.
     pub fn disk(&self) -> Option<Rules> {
-        let description = self.checked();
+        let description = self.description();
         description.disk.or(description.is_embedded().then(Rules::default))
     }
 
     /// Whether the description names its hosts, and so is for a certain number of them.
     pub fn has_hostnames(&self) -> bool {
-        !self.checked().hostnames.is_empty()
+        !self.description().hostnames.is_empty()
     }
 
     /// The settings that keep their defaults. Empty if the description is not valid.
     pub fn defaults(&self) -> BTreeMap<String, String> {
-        let mut defaults = self.description().map(|read| read.set).unwrap_or_default();
+        let mut defaults = self.try_description().map(|read| read.set.clone()).unwrap_or_default();
         defaults.retain(|name, _| !self.set.contains_key(name));
         defaults
     }
@@ -615,8 +667,8 @@ mod tests {
     fn source(text: &str, set: &[(&str, &str)]) -> Result<(), String> {
         let set = set.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
         let (name, here) = ("mydb.toml".to_string(), PathBuf::from("/"));
-        let (companions, cwd) = Default::default();
-        Source { name, set, text: text.to_string(), here, companions, cwd, ignores_leader: false }
+        let (companions, cwd, ignores_leader, parsed) = Default::default();
+        Source { name, set, text: text.to_string(), here, companions, cwd, ignores_leader, parsed }
             .check()
     }
 
@@ -629,6 +681,17 @@ mod tests {
             assert_eq!(decode(bytes).expect("it is text"), text);
         }
         assert!(decode(vec![0xe9]).is_err_and(|error| error.to_string().contains("UTF-8")));
+    }
+
+    #[test]
+    fn clones_share_one_description_until_a_setting_changes() {
+        let source = Source::read("etcd", &[]).expect("it is built in");
+        let mut clone = source.clone();
+        assert!(Arc::ptr_eq(&source.description(), &clone.description()));
+
+        clone.set.insert(String::from("nonsense"), String::new());
+        assert!(clone.check().is_err_and(|why| why.contains("no such setting")));
+        assert_eq!(source.check(), Ok(()));
     }
 
     #[test]

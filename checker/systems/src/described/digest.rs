@@ -23,7 +23,7 @@ const OUTPUT_MAX: usize = 200;
 impl Source {
     /// Whether the description names a digest.
     pub fn has_digest(&self) -> bool {
-        self.checked().digest.is_some()
+        self.description().digest.is_some()
     }
 }
 

@@ -46,7 +46,7 @@ impl Source {
     pub fn documented(&self, workload: &str, faults: &[Kind], nodes: u16) -> Vec<Documented> {
         let faults = faults.iter().map(Kind::to_string).collect();
         let run = Circumstances { workload: workload.to_string(), faults, nodes };
-        let description = self.checked();
+        let description = self.description();
         let allowed = description.documented.iter();
         let allowed = allowed.filter(|one| one.applies(&description.set, &run) == Ok(true));
         allowed.cloned().collect()
@@ -55,13 +55,13 @@ impl Source {
     /// The causes of all entries.
     #[doc(hidden)]
     pub fn documented_causes(&self) -> Vec<String> {
-        self.checked().documented.iter().flat_map(|entry| entry.causes.clone()).collect()
+        self.description().documented.iter().flat_map(|entry| entry.causes.clone()).collect()
     }
 
     /// The causes that some entry accepts.
     #[doc(hidden)]
     pub fn accepted_causes(&self) -> Vec<String> {
-        self.checked()
+        self.description()
             .documented
             .iter()
             .filter(|entry| entry.accept)

@@ -15,7 +15,7 @@ impl Source {
     #[doc(hidden)]
     pub fn check_single_leader(&self, nodes: &Nodes) -> Result<(), String> {
         let mut claimants = nodes.ids();
-        if self.checked().leader.is_none() || claimants.len() < 2 {
+        if self.description().leader.is_none() || claimants.len() < 2 {
             return Ok(());
         }
         let deadline = Instant::now() + self.failover() + STEP_DOWN_TIME;

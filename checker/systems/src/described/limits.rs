@@ -13,16 +13,9 @@ impl Source {
     /// Whether the system does not claim to survive faults of this kind.
     #[doc(hidden)]
     pub fn is_unfair(&self, kind: Kind) -> bool {
-        let description = self.checked();
-        let kinds = description.kinds("unfair", &description.unfair);
-        kinds.expect("it was checked when it was read").contains(&kind)
+        let description = self.description();
+        description.unfair_kinds.contains(&kind)
             || description.refusal_for_commands(kind).is_some()
-    }
-
-    /// The kinds of the field `fair`.
-    pub(super) fn claimed(&self) -> Vec<Kind> {
-        let description = self.checked();
-        description.kinds("fair", &description.fair).expect("it was checked when it was read")
     }
 }
 
@@ -46,19 +39,22 @@ impl Description {
         Ok(())
     }
 
-    /// Checks the fields `unfair`, `needs` and `documented`.
-    pub(super) fn check_limits(&self) -> Result<(), String> {
+    /// Checks the fields `needs` and `documented`, and reads the kinds in `faults`, `unfair` and `fair`.
+    pub(super) fn read_limits(&mut self) -> Result<(), String> {
         for need in &self.needs {
             need.name_and_test(|template| Ok(template.to_string()))?;
         }
         for documented in &self.documented {
             documented.applies(&self.set, &Circumstances::default())?;
         }
-        self.kinds("unfair", &self.unfair).and(self.kinds("fair", &self.fair)).map(drop)
+        self.own_kinds = self.read_own_kinds()?;
+        self.unfair_kinds = self.kinds("unfair", &self.unfair)?;
+        self.fair_kinds = self.kinds("fair", &self.fair)?;
+        Ok(())
     }
 
     fn kinds(&self, field: &str, template: &Option<Spanned<String>>) -> Result<Vec<Kind>, String> {
-        let known = kinds::with_own(&self.own_kinds()?);
+        let known = kinds::with_own(&self.own_kinds);
         let Some(template) = template else { return Ok(Vec::new()) };
         let names = template::fill_settings(template.get_ref(), &self.set)?;
         let kind = |name: &str| {

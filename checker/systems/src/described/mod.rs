@@ -182,7 +182,7 @@ impl Config {
     /// Creates a configuration without hosts.
     fn new(source: &Source, site: &Site) -> Result<Config, nodes::Error> {
         let Site { dir, nodes, workload, meter, assertions, .. } = site.clone();
-        let description = source.checked();
+        let description = source.description();
         let names = Names {
             nodes,
             hosts: Vec::new(),

@@ -59,7 +59,7 @@ impl Source {
     /// everything that is missing, and how to get it.
     #[doc(hidden)]
     pub fn check_needs(&self) -> Result<(), String> {
-        let description = self.checked();
+        let description = self.description();
         if let Some(options) = self.maelstrom() {
             crate::maelstrom::check_program(&options.program, &description.set["program"])?;
         }
@@ -68,7 +68,7 @@ impl Source {
     }
 
     pub(super) fn names_before_run(&self) -> Names {
-        let description = self.checked();
+        let description = self.description();
         Names {
             nodes: description.nodes,
             here: self.here().to_string(),
@@ -80,7 +80,7 @@ impl Source {
     }
 
     pub(super) fn meets(&self, needs: &[Need]) -> Result<(), String> {
-        let description = self.checked();
+        let description = self.description();
         let names = self.names_before_run();
         let failed = |why: String| format!("{}: {why}", self.name);
         let mut missing = Vec::new();

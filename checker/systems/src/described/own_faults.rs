@@ -38,7 +38,7 @@ impl OwnFault {
 
 impl Description {
     /// The kinds of its own faults. Fails if one is not valid.
-    pub(super) fn own_kinds(&self) -> Result<Vec<Kind>, String> {
+    pub(super) fn read_own_kinds(&self) -> Result<Vec<Kind>, String> {
         let kind = |(name, fault): (&String, &OwnFault)| {
             let mut workloads = fault.workloads.iter().flatten();
             match workloads.find(|workload| Workload::named(workload).is_none()) {
@@ -56,13 +56,13 @@ impl Source {
     /// The kinds of faults that the description defines.
     #[doc(hidden)]
     pub fn own_kinds(&self) -> Vec<Kind> {
-        self.checked().own_kinds().expect("it was checked when it was read")
+        self.description().own_kinds.clone()
     }
 
     /// Whether a fault of the description restarts its node. No other fault may then be active.
     #[doc(hidden)]
     pub fn fault_restarts(&self, kind: Kind) -> bool {
-        self.checked().faults.get(kind.name).is_some_and(|fault| fault.restart)
+        self.description().faults.get(kind.name).is_some_and(|fault| fault.restart)
     }
 
     /// The reason why a run cannot have a fault of the description.
@@ -72,7 +72,7 @@ impl Source {
         workload: &Workload,
         nodes: u16,
     ) -> Option<String> {
-        let description = self.checked();
+        let description = self.description();
         let Some(fault) = description.faults.get(kind.name) else {
             return Some(format!("the description has no field `faults.{kind}`"));
         };
@@ -92,7 +92,7 @@ impl Source {
     /// What this machine lacks for a fault of the description, with the remedy.
     #[doc(hidden)]
     pub fn unmet_needs(&self, kind: Kind) -> Option<String> {
-        self.meets(&self.checked().faults.get(kind.name)?.needs).err()
+        self.meets(&self.description().faults.get(kind.name)?.needs).err()
     }
 }
 

@@ -121,7 +121,7 @@ impl Source {
 
     /// The environment variables in the field `env`.
     pub fn listed_variables(&self) -> BTreeSet<String> {
-        BTreeSet::from_iter(self.checked().env.clone())
+        BTreeSet::from_iter(self.description().env.clone())
     }
 
     /// The environment variables that a command or a setting uses as `$NAME`.

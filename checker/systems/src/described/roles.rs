@@ -41,7 +41,7 @@ pub(super) enum Restart {
 impl Source {
     /// Whether the system must accept writes while a minority of its nodes is lost.
     pub fn survives_minority(&self) -> bool {
-        match &self.checked().survives {
+        match &self.description().survives {
             None => true,
             Some(Survives::InEachRole(loss)) => *loss == Loss::Minority,
             Some(Survives::InRoles(roles)) => !roles.is_empty(),
@@ -51,7 +51,7 @@ impl Source {
     /// The roles of this number of nodes.
     #[doc(hidden)]
     pub fn roles(&self, nodes: u16) -> Roles {
-        let description = self.checked();
+        let description = self.description();
         if description.maelstrom {
             return Roles::default();
         }

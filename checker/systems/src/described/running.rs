@@ -41,7 +41,7 @@ impl Source {
     /// Checks that the description has a client for a running cluster.
     pub(crate) fn check_client(&self) -> Result<(), String> {
         let name = &self.name;
-        if self.description()?.maelstrom || self.is_embedded() {
+        if self.try_description()?.maelstrom || self.is_embedded() {
             return Err(format!("{name} has no server to connect to; leave --endpoints out"));
         }
         if self.has_commands() {
@@ -67,12 +67,12 @@ impl Source {
     }
 
     pub(crate) fn built_in_client(&self) -> Option<&'static BuiltIn> {
-        if let ClientName::BuiltIn(client) = self.checked().client { Some(client) } else { None }
+        if let ClientName::BuiltIn(client) = self.description().client { Some(client) } else { None }
     }
 
     /// The port of the nodes that the checker starts, if the description states it.
     pub(crate) fn port(&self) -> Option<u16> {
-        self.checked().port
+        self.description().port
     }
 
     /// The profile without what depends on the commands of the description.

@@ -20,8 +20,10 @@ impl Subject for Source {
     }
 
     fn profile(&self) -> Profile {
-        let (is_quorate, maelstrom) = (self.checked().quorate.is_some(), self.maelstrom());
-        let description = self.checked();
+        let description = self.description();
+        let is_quorate = description.quorate.is_some();
+        let maelstrom = self.maelstrom();
+        let claimed = description.fair_kinds.clone();
         let serving = if description.only_leader_serves {
             Serving::OnlyLeader
         } else if maelstrom.is_some() {
@@ -32,7 +34,7 @@ impl Subject for Source {
         // Maelstrom never repeats a message.
         let mut spared = Vec::from_iter(maelstrom.is_some().then_some(DUPLICATE));
         let forgets = self.is_unfair(KILL) || self.is_unfair(RESTART_ALL);
-        if forgets && !self.claimed().contains(&TERMINATE) && !self.own_kinds().contains(&TERMINATE)
+        if forgets && !claimed.contains(&TERMINATE) && !description.own_kinds.contains(&TERMINATE)
         {
             spared.push(TERMINATE);
         }
@@ -53,8 +55,8 @@ impl Subject for Source {
             alarms: self.alarms(),
             // libfaketime does not reach programs that are linked statically, or written in Go.
             clock: if is_quorate { Clock::Monotonic } else { Clock::TimeOfDay },
-            value_bytes_max: self.checked().value_size as usize,
-            claimed: self.claimed(),
+            value_bytes_max: description.value_size as usize,
+            claimed,
             spared,
             first_id: maelstrom.map_or(1, |options| options.first_id),
         }
@@ -62,20 +64,20 @@ impl Subject for Source {
 
     fn refusal(&self, kind: Kind, workload: &Workload, nodes: u16) -> Option<String> {
         let unfair = match kind.needs {
-            Needs::Nothing | Needs::Disks | Needs::Processes if self.checked().maelstrom => {
+            Needs::Nothing | Needs::Disks | Needs::Processes if self.description().maelstrom => {
                 "`unfair` to a node with its state in memory; if it saves that, use --set durable=yes"
             }
             _ => "the system need not survive them; see the field `unfair` of its description",
         };
         let refusal = match kind.needs {
-            Needs::Members if self.checked().quorate.is_some() => member_refusal(None),
+            Needs::Members if self.description().quorate.is_some() => member_refusal(None),
             Needs::Members => Some("changes only members of Quorate"),
-            _ if kind.is_orderly_stop() && self.checked().maelstrom => {
+            _ if kind.is_orderly_stop() && self.description().maelstrom => {
                 Some("a node for Maelstrom has no orderly stop")
             }
             _ => None,
         };
-        let refusal = refusal.or(self.checked().refusal_for_commands(kind));
+        let refusal = refusal.or(self.description().refusal_for_commands(kind));
         let refusal = refusal.or(self.is_unfair(kind).then_some(unfair)).map(String::from);
         refusal.or_else(|| {
             (kind.needs == Needs::Commands).then(|| self.own_refusal(kind, workload, nodes))?
@@ -83,7 +85,7 @@ impl Subject for Source {
     }
 
     fn packet_reader(&self, dir: &Path) -> Option<Box<dyn PacketReader>> {
-        self.checked().quorate.as_ref()?;
+        self.description().quorate.as_ref()?;
         crate::quorate::packets::reader(dir)
     }
 

@@ -44,12 +44,12 @@ struct Listing {
 impl Source {
     /// Whether the description has the field `commands`.
     pub fn has_commands(&self) -> bool {
-        self.checked().test_commands.is_some()
+        self.description().test_commands.is_some()
     }
 
     /// The files of its commands and the root directories of its nodes, wherever these are.
     pub fn paths_of_commands_and_roots(&self) -> Vec<PathBuf> {
-        let description = self.checked();
+        let description = self.description();
         let names = Names { roles: description.roles.clone(), ..self.names_before_run() };
         let mut paths = self.files_of_commands();
         if let Some(root) = &description.root {
@@ -64,7 +64,7 @@ impl Source {
 
     /// Whether its commands run on its node, and faults come only between them.
     pub fn delays_faults(&self) -> bool {
-        self.checked().delays_faults()
+        self.description().delays_faults()
     }
 }
 
@@ -75,12 +75,12 @@ impl Source {
         if self.own_directory().is_none_or(|dir| !dir.is_dir()) {
             return Ok(());
         }
-        self.checked().list_commands(names).map(drop).map_err(|why| format!("{}: {why}", self.name))
+        self.description().list_commands(names).map(drop).map_err(|why| format!("{}: {why}", self.name))
     }
 
     /// The files in and below the directory, relative to the description.
     pub(super) fn files_of_commands(&self) -> Vec<String> {
-        let description = self.checked();
+        let description = self.description();
         let names = Names {
             nodes: 1,
             here: String::from("."),

@@ -112,7 +112,7 @@ struct Trial {
 impl Trial {
     fn start(&self, source: &Source) -> Result<(), String> {
         let took = self.start_all()?;
-        let description = source.checked();
+        let description = source.description();
         let serving: Vec<u16> = (1..=source.nodes()).filter(|n| description.serves(*n)).collect();
         let all = match serving[..] {
             [node] => format!("n{node} serves"),

@@ -16,11 +16,11 @@ impl Source {
         }
         fields["set"] = match self.maelstrom() {
             Some(options) => {
-                let mut others = self.checked().set.clone();
+                let mut others = self.description().set.clone();
                 others.retain(|name, _| ["durable", "promise"].contains(&name.as_str()));
                 json!([options.values(), others])
             }
-            None => json!(self.checked().set),
+            None => json!(self.description().set),
         };
         fields
     }

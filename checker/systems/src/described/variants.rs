@@ -10,21 +10,21 @@ impl Source {
     /// Sets each setting of the field `vary` that the user has not set. The seeds from 1 on take its values in
     /// rotation. Keeps the defaults if the description does not allow these values together.
     pub fn with_varied_settings(&self, seed: u64) -> Source {
-        let description = self.checked();
-        let mut varied = self.clone();
+        let description = self.description();
+        let mut varied = self.unparsed();
         for (number, setting) in (0..).zip(description.vary.keys()) {
             let values = description.values_of(setting);
             let value = values[turn_of(seed, number, values.len() as u64)];
             varied.set.entry(setting.clone()).or_insert_with(|| value.clone());
         }
-        if varied == *self || varied.description().is_ok() { varied } else { self.clone() }
+        if varied != *self && varied.try_description().is_ok() { varied } else { self.clone() }
     }
 
     /// Gives each setting of the field `vary` its smallest positive number, unless the user has set it. Most such
     /// numbers are thresholds for rare work.
     pub fn with_smallest_settings(&self) -> Source {
-        let mut varied = self.clone();
-        for (setting, values) in &self.checked().vary {
+        let mut varied = self.unparsed();
+        for (setting, values) in &self.description().vary {
             let numbers = values
                 .iter()
                 .filter_map(|value| Some((value.parse::<std::num::NonZeroU64>().ok()?, value)));
@@ -32,12 +32,12 @@ impl Source {
                 varied.set.entry(setting.clone()).or_insert_with(|| smallest.clone());
             }
         }
-        if varied.description().is_ok() { varied } else { self.clone() }
+        if varied != *self && varied.try_description().is_ok() { varied } else { self.clone() }
     }
 
     /// `NAME=VALUE` for each value that the seeds of a search take.
     pub fn settings_to_vary(&self) -> Vec<String> {
-        let description = self.checked();
+        let description = self.description();
         let mut all = Vec::new();
         for setting in description.vary.keys().filter(|setting| !self.set.contains_key(*setting)) {
             let values = description.values_of(setting);
@@ -48,14 +48,14 @@ impl Source {
 
     /// `NAME=VALUE` for the present value of each setting of the field `vary`.
     pub fn varied_settings(&self) -> Vec<String> {
-        let description = self.checked();
+        let description = self.description();
         let settings = description.vary.keys();
         settings.map(|setting| format!("{setting}={}", description.set[setting])).collect()
     }
 
     /// Leaves out the field `leader` if it is a shell command, which starts processes each time.
     pub fn without_leader_command(&self) -> Source {
-        Source { ignores_leader: self.checked().has_leader_command(), ..self.clone() }
+        Source { ignores_leader: self.description().has_leader_command(), ..self.unparsed() }
     }
 }
 
@@ -64,10 +64,10 @@ impl Source {
     pub(super) fn check_each_variant(&self, description: &Description) -> Result<(), String> {
         for (setting, values) in &description.vary {
             for value in values {
-                let mut variant = self.clone();
+                let mut variant = self.unparsed();
                 variant.set.entry(setting.clone()).or_insert_with(|| value.clone());
                 variant
-                    .description()
+                    .try_description()
                     .map_err(|why| format!("{why}; see {value:?} in vary.{setting}"))?;
             }
         }

@@ -23,7 +23,7 @@ impl Source {
         // The other built-in servers would serve all networks of the machine, without a password.
         let is_private = self.is_embedded() || self.text.contains("{{listen}}");
         has_port
-            && !self.checked().needs_sandbox()
+            && !self.description().needs_sandbox()
             && (is_private || catalogue::find(&self.name).is_none())
     }
 }

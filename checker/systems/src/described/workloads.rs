@@ -73,7 +73,7 @@ impl Source {
     /// Checks that the client supports a workload. A compare-and-set is not necessary.
     #[doc(hidden)]
     pub fn check_support(&self, workload: &Workload) -> Result<(), String> {
-        if let Some(why) = self.checked().refusal(workload) {
+        if let Some(why) = self.description().refusal(workload) {
             return Err(format!("{}: {why}", self.name));
         }
 
@@ -90,7 +90,7 @@ impl Source {
 
     /// The workloads that the client supports; at least one. The first is the default.
     pub(super) fn workloads(&self) -> Vec<&'static Workload> {
-        let description = self.checked();
+        let description = self.description();
         match &description.workloads {
             Some(names) => names.iter().filter_map(|name| Workload::named(name)).collect(),
             None => Workload::all().filter(|it| description.refusal(it).is_none()).collect(),
@@ -106,13 +106,13 @@ impl Source {
     /// What it promises in a workload of sets, queues or counters, if that is less than linearizability.
     #[doc(hidden)]
     pub fn promised_model(&self, workload: &Workload) -> Option<Weak> {
-        self.checked().promised_model(workload.name).expect("it was checked when it was read")
+        self.description().promised_model(workload.name).expect("it was checked when it was read")
     }
 
     /// Whether its registers need only converge.
     #[doc(hidden)]
     pub fn has_eventual_registers(&self) -> bool {
-        let description = self.checked();
+        let description = self.description();
         let Some(promise) = &description.promises.register else { return false };
         template::fill_settings(promise.get_ref(), &description.set)
             .is_ok_and(|name| name == EVENTUAL)
@@ -120,7 +120,7 @@ impl Source {
 
     /// The promised levels, by the name of the workload.
     pub(super) fn promises(&self) -> impl Iterator<Item = (&'static str, Level)> {
-        let description = self.checked();
+        let description = self.description();
         let mut promised =
             Vec::from_iter(description.promised().expect("it was checked when it was read"));
         if description.maelstrom {
