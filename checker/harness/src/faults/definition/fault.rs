@@ -1,21 +1,24 @@
 //! One fault, and its stored form: `"restart-all"`, `{"kill": "leader"}`, or
 //! `{"time": {"target": "one", "offset_ms": 500}}`.
+//!
+//! A fault is a value: a kind, an aim and typed parameters. JSON exists only where a fault is read or written. A
+//! fault knows neither its time nor its nodes; its [`Injection`] has the state while it lasts.
 
 use std::fmt::{self, Display};
 
 use quorate_client::wire::NodeId;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 use super::aim::{Aim, Shape, Target};
 use super::injection::{Blocks, Clock, Injection, Traits};
 use super::kind::{Aims, Kind};
-use super::kinds::{ALL, own};
+use super::kinds::{ALL, bandwidth, late, own};
+use super::parameters::{Fields, Parameters};
 use super::request::FaultRequest;
 use crate::proxy::Link;
 
-/// A fault of the cluster. Invariant: its kind can build it.
+/// A fault of the cluster. Invariant: it has the parameters that its kind reads for its variant.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(into = "Json", try_from = "Json")]
 pub struct Fault {
@@ -23,7 +26,9 @@ pub struct Fault {
     pub(crate) variant: Variant,
     /// `None` if the variant has a fixed target.
     pub(crate) aim: Option<Aim>,
-    parameters: Map<String, Json>,
+    pub(super) parameters: Parameters,
+    /// The stored fields, if a file omits defaults or has unknown fields. They are only written back.
+    spelling: Option<Fields>,
 }
 
 /// One of the `variants` of a kind.
@@ -42,7 +47,8 @@ pub struct Blocked {
 impl Fault {
     /// The plain fault of a kind, without an aim and without parameters.
     pub(crate) fn new(kind: Kind) -> Fault {
-        Fault { kind, variant: kind.0.variants()[0], aim: None, parameters: Map::new() }
+        let variant = kind.0.variants()[0];
+        Fault { kind, variant, aim: None, parameters: Parameters::None, spelling: None }
     }
 
     pub(crate) fn named(self, variant: &'static str) -> Fault {
@@ -53,9 +59,8 @@ impl Fault {
         Fault { aim: Some(aim.into()), ..self }
     }
 
-    pub(crate) fn with(self, parameters: impl Serialize) -> Fault {
-        let Json::Object(parameters) = json!(parameters) else { panic!("expected a struct") };
-        Fault { parameters, ..self }
+    pub(super) fn with(self, parameters: Parameters) -> Fault {
+        Fault { parameters, spelling: None, ..self }
     }
 
     /// Returns this fault with an aim of its kind. A variant that cannot have it becomes the plain
@@ -67,13 +72,18 @@ impl Fault {
         Fault { aim: Some(aim), ..if is_lost { Fault::new(self.kind) } else { self } }
     }
 
-    pub(crate) fn parameters<T: DeserializeOwned>(&self) -> Result<T, String> {
-        T::deserialize(&self.parameters).map_err(|error| error.to_string())
-    }
-
     /// Returns the implementation of this fault, which has not started.
     pub(crate) fn injection(&self) -> Box<dyn Injection> {
-        (self.kind.build)(self).expect("the fault was drawn, or checked when it was read")
+        match self.parameters.clone() {
+            Parameters::None => (self.kind.build)(self),
+            Parameters::Links(links) => Box::new(links),
+            Parameters::Late(selection) => late::injection(self.variant, selection),
+            Parameters::Bandwidth(bottleneck) => bandwidth::injection(bottleneck),
+            Parameters::Rate(rate) => Box::new(rate),
+            Parameters::TimeOfDay(time) => Box::new(time),
+            Parameters::Disk(disk) => Box::new(disk),
+            Parameters::Cpu(cpu) => Box::new(cpu),
+        }
     }
 
     pub(crate) fn traits(&self) -> Traits {
@@ -213,9 +223,9 @@ impl Fault {
 
     /// Reads the `body` of a stored fault as one of `kind`.
     fn read(kind: Kind, variant: &'static str, body: &Json) -> Result<Fault, String> {
-        let mut parameters = body.as_object().cloned().unwrap_or_default();
-        parameters.remove("name");
-        let aim = parameters.remove("target").unwrap_or_else(|| body.clone());
+        let mut fields = body.as_object().cloned().unwrap_or_default();
+        fields.remove("name");
+        let aim = fields.remove("target").unwrap_or_else(|| body.clone());
         let named = aim.as_str().and_then(|text| FaultRequest::aimed(kind, text).ok()?.aim);
         let aim = match kind.aims {
             _ if named.is_some() => Ok(named),
@@ -223,8 +233,11 @@ impl Fault {
             _ => Option::deserialize(aim).map(|aim| aim.map(Aim::Nodes)),
         };
         let aim = aim.map_err(|error| format!("the target of {variant}: {error}"))?;
-        let fault = Fault { kind, variant, aim, parameters };
-        match ((kind.build)(&fault)?.traits().fixed_target, aim) {
+
+        let mut fault = Fault { variant, aim, ..Fault::new(kind) };
+        fault.parameters = (kind.read)(&fault, &fields)?;
+        fault.spelling = (fields != fault.parameters.fields()).then_some(fields);
+        match (fault.traits().fixed_target, aim) {
             (None, None) => Err(format!("{variant} needs a target")),
             (Some(_), Some(_)) => Err(format!("{variant} cannot have a target")),
             _ => Ok(fault),
@@ -233,16 +246,17 @@ impl Fault {
 }
 
 impl From<Fault> for Json {
-    fn from(Fault { kind, variant, aim, mut parameters }: Fault) -> Json {
+    fn from(Fault { kind, variant, aim, parameters, spelling }: Fault) -> Json {
+        let mut fields = spelling.unwrap_or_else(|| parameters.fields());
         if variant == own::VARIANT {
-            parameters.insert(String::from("name"), kind.name.into());
+            fields.insert(String::from("name"), kind.name.into());
         }
         let Some(aim) = aim.map(Aim::stored) else { return variant.into() };
-        if parameters.is_empty() {
+        if fields.is_empty() {
             return json!({ variant: aim });
         }
-        parameters.insert(String::from("target"), aim.into());
-        json!({ variant: parameters })
+        fields.insert(String::from("target"), aim.into());
+        json!({ variant: fields })
     }
 }
 

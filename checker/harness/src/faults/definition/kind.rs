@@ -11,6 +11,7 @@ use super::aim::Target::{self, All, Leader, Minority, One};
 use super::fault::Fault;
 use super::injection::{Clock, Injection};
 use super::kinds::{ALL, RESERVED_COUNT, own};
+use super::parameters::{Fields, Parameters};
 use super::strength::Strength;
 use super::supply::{Options, Supply, aimed};
 
@@ -70,14 +71,18 @@ pub struct Row {
     pub(crate) with_strength: Option<WithStrength>,
     /// Whether its faults can be aimed at single links.
     pub(crate) acts_on_links: bool,
-    /// Returns the implementation of a fault. Fails if it has the wrong parameters for this kind.
+    /// Reads the parameters of a stored fault. Fails if the fault cannot be of this kind.
+    pub(crate) read: Read,
+    /// Returns the implementation of a fault without parameters.
     pub(crate) build: Build,
 }
 
 /// Returns the fault with a strength, without an aim. Fails with the strengths that it accepts, also for `None`.
 pub(crate) type WithStrength = fn(Kind, Option<Strength>, Clock) -> Result<Fault, &'static str>;
 
-pub(crate) type Build = fn(&Fault) -> Result<Box<dyn Injection>, String>;
+type Read = fn(&Fault, &Fields) -> Result<Parameters, String>;
+
+type Build = fn(&Fault) -> Box<dyn Injection>;
 
 /// How nodes are restarted, from the mildest way to the harshest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -175,8 +180,14 @@ impl Row {
             repeat: |fault| fault,
             with_strength: None,
             acts_on_links: false,
+            read: |_, _| Ok(Parameters::None),
             build,
         }
+    }
+
+    /// As [`Row::new`], but each fault has parameters, which determine its implementation.
+    pub(crate) const fn with_parameters(name: &'static str, read: Read) -> Row {
+        Row { read, ..Row::new(name, |fault| panic!("{} needs parameters", fault.kind())) }
     }
 
     pub(crate) fn variants(&self) -> &[&'static str] {

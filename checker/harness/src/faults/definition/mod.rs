@@ -9,6 +9,7 @@ mod injection;
 mod kind;
 pub mod kinds;
 mod named;
+mod parameters;
 mod request;
 mod roles;
 mod shapes;

@@ -8,7 +8,7 @@ use quorate_lab::internal::Bottleneck;
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Row, Scene, Strength, Supply, Traits,
+    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Parameters, Row, Scene, Strength, Supply, Traits, parse,
 };
 use crate::faults::draw_logarithmic;
 use crate::proxy::Link;
@@ -24,17 +24,12 @@ pub const BANDWIDTH: Kind = Kind(&Row {
     choose: with_short_queue,
     acts_on_links: true,
     with_strength: Some(|kind, strength, _| match strength {
-        Some(Strength::Rate { kbit: kbit @ 10..=10_000_000 }) => Ok(Fault::new(kind)
-            .with(Bottleneck { rate_kbit: kbit as u32, queue_bytes: CHOSEN_QUEUE_BYTES_MAX })),
+        Some(Strength::Rate { kbit: kbit @ 10..=10_000_000 }) => {
+            Ok(limited(Fault::new(kind), kbit as u32, CHOSEN_QUEUE_BYTES_MAX))
+        }
         _ => Err("a rate in bits from 10kbit/s to 10Gbit/s, such as 5Mbit/s"),
     }),
-    ..Row::new("bandwidth", |fault| {
-        Ok(Box::new(LimitedLinks {
-            bottleneck: fault.parameters()?,
-            links: Vec::new(),
-            earlier: 0,
-        }))
-    })
+    ..Row::with_parameters("bandwidth", |_, fields| parse(fields).map(Parameters::Bandwidth))
 });
 
 const RATES_MBIT: RangeInclusive<f64> = 10.0..=100.0;
@@ -42,6 +37,10 @@ const QUEUES_KIB: RangeInclusive<f64> = 16.0..=256.0;
 
 /// The longest queue of a chosen fault. A message of a few dozen packets overflows it.
 const CHOSEN_QUEUE_BYTES_MAX: u32 = 24 << 10;
+
+pub(in crate::faults) fn injection(bottleneck: Bottleneck) -> Box<dyn Injection> {
+    Box::new(LimitedLinks { bottleneck, links: Vec::new(), earlier: 0 })
+}
 
 struct LimitedLinks {
     bottleneck: Bottleneck,
@@ -109,12 +108,15 @@ fn draw(kind: Kind, options: &Options) -> Supply {
     Box::new(move |random| {
         let rate_kbit = draw_logarithmic(random, RATES_MBIT) as u32 * 1000;
         let queue_bytes = draw_logarithmic(random, QUEUES_KIB) as u32 * 1024;
-        Fault::new(kind).with(Bottleneck { rate_kbit, queue_bytes }).at(targets.draw(random))
+        limited(Fault::new(kind), rate_kbit, queue_bytes).at(targets.draw(random))
     })
 }
 
 fn with_short_queue(fault: Fault, _: &Options) -> Fault {
-    let mut bottleneck: Bottleneck = fault.parameters().expect("the fault was drawn");
-    bottleneck.queue_bytes = bottleneck.queue_bytes.min(CHOSEN_QUEUE_BYTES_MAX);
-    fault.with(bottleneck)
+    let Parameters::Bandwidth(drawn) = fault.parameters else { return fault };
+    limited(fault, drawn.rate_kbit, drawn.queue_bytes.min(CHOSEN_QUEUE_BYTES_MAX))
+}
+
+fn limited(fault: Fault, rate_kbit: u32, queue_bytes: u32) -> Fault {
+    fault.with(Parameters::Bandwidth(Bottleneck { rate_kbit, queue_bytes }))
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
 use super::{Aims, Bag, Blocks, Clock, Fault, Hold, Injection, Kind, Needs, Options, Row};
-use super::{Scene, Strength, Supply, Traits, for_all};
+use super::{Parameters, Scene, Strength, Supply, Traits, for_all, parse};
 
 /// Clocks run too fast or too slow, or jump.
 pub const CLOCK: Kind = Kind(&Row {
@@ -17,9 +17,9 @@ pub const CLOCK: Kind = Kind(&Row {
     variants: &["clock", "time"],
     draw,
     with_strength: Some(with_strength),
-    ..Row::new("clock", |fault| match fault.variant {
-        "time" => Ok(Box::new(fault.parameters::<TimeOfDay>()?)),
-        _ => Ok(Box::new(fault.parameters::<Rate>()?)),
+    ..Row::with_parameters("clock", |fault, fields| match fault.variant {
+        "time" => parse(fields).map(Parameters::TimeOfDay),
+        _ => parse(fields).map(Parameters::Rate),
     })
 });
 
@@ -36,22 +36,17 @@ fn with_strength(
     strength: Option<Strength>,
     clock: Clock,
 ) -> Result<Fault, &'static str> {
-    let rate = |percent, jump_ms| {
-        Fault::new(kind).with(Rate { percent, jump_ms, unconfirmed: Vec::new() })
-    };
     let is_jump = |ms: i64| (1..=WRITTEN_JUMP_MS_MAX).contains(&ms.unsigned_abs());
     match (clock, strength) {
-        (Clock::TimeOfDay, Some(Strength::Offset { ms })) if is_jump(ms) => {
-            Ok(Fault::new(kind).named("time").with(TimeOfDay { offset_ms: ms }))
-        }
+        (Clock::TimeOfDay, Some(Strength::Offset { ms })) if is_jump(ms) => Ok(time_of_day(kind, ms)),
         (Clock::TimeOfDay, _) => {
             Err("a jump of the time of day by up to 30 days, such as +5s or -1h")
         }
-        (_, Some(Strength::Offset { ms })) if ms > 0 && is_jump(ms) => Ok(rate(100, ms as u32)),
+        (_, Some(Strength::Offset { ms })) if ms > 0 && is_jump(ms) => Ok(rate(kind, 100, ms as u32)),
         (_, Some(Strength::Share { per_mille: share @ 10..=100_000 }))
             if share.is_multiple_of(10) && share != 1_000 =>
         {
-            Ok(rate(share as u32 / 10, 0))
+            Ok(rate(kind, share as u32 / 10, 0))
         }
         _ => Err(
             "a rate from 1% to 10000%, such as 200%, or a jump ahead by up to 30 days, such as +5s; this system reads a monotonic clock, which never goes back",
@@ -64,19 +59,26 @@ fn draw(kind: Kind, options: &Options) -> Supply {
     let settings = [&RATES[..], &JUMPS].concat();
     Box::new(move |random| {
         let fault = if clock == Clock::TimeOfDay {
-            let offset_ms = OFFSETS_MS[random.usize(0..OFFSETS_MS.len())];
-            Fault::new(kind).named("time").with(TimeOfDay { offset_ms })
+            time_of_day(kind, OFFSETS_MS[random.usize(0..OFFSETS_MS.len())])
         } else {
             let (percent, jump_ms) = settings[random.usize(0..settings.len())];
-            Fault::new(kind).with(Rate { percent, jump_ms, unconfirmed: Vec::new() })
+            rate(kind, percent, jump_ms)
         };
         fault.at(targets.draw(random))
     })
 }
 
+fn rate(kind: Kind, percent: u32, jump_ms: u32) -> Fault {
+    Fault::new(kind).with(Parameters::Rate(Rate { percent, jump_ms, unconfirmed: Vec::new() }))
+}
+
+fn time_of_day(kind: Kind, offset_ms: i64) -> Fault {
+    Fault::new(kind).named("time").with(Parameters::TimeOfDay(TimeOfDay { offset_ms }))
+}
+
 /// Monotonic clocks jump forward and run at another rate. They are never set back.
-#[derive(Serialize, Deserialize)]
-struct Rate {
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Rate {
     /// 100 is correct.
     percent: u32,
     jump_ms: u32,
@@ -151,8 +153,8 @@ impl Injection for Rate {
 }
 
 /// The time of day jumps, and jumps back to heal.
-#[derive(Serialize, Deserialize)]
-struct TimeOfDay {
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct TimeOfDay {
     offset_ms: i64,
 }
 

@@ -4,25 +4,30 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, FaultyState, Hold, Injection, Kind, Row, Scene, Strength, Traits};
+use super::{Fault, FaultyState, Hold, Injection, Kind, Parameters, Row, Scene, Strength, Traits, parse};
 
 /// Nodes are stopped for a part of each 100 ms.
 pub const CPU: Kind = Kind(&Row {
     needs_only_signals: true,
     with_strength: Some(|kind, strength, _| match strength {
         Some(Strength::Share { per_mille: share @ 10..=990 }) if share.is_multiple_of(10) => {
-            Ok(Fault::new(kind).with(Cpu { percent: Some(share / 10), ..Cpu::default() }))
+            let cpu = Cpu { percent: Some(share / 10), ..Cpu::default() };
+Ok(Fault::new(kind).with(Parameters::Cpu(cpu)))
         }
         _ => Err("the share of the time that a node runs, from 1% to 99%, such as 25%"),
     }),
-    ..Row::new("cpu", |fault| Ok(Box::new(fault.parameters::<Cpu>()?)))
+    read: |_, fields| match parse(fields)? {
+        Cpu { percent: None, .. } => Ok(Parameters::None),
+        cpu => Ok(Parameters::Cpu(cpu)),
+    },
+    ..Row::new("cpu", |_| Box::new(Cpu::default()))
 });
 
 const PERIOD_MS: u64 = 100;
 const DRAWN_PERCENT: u64 = 10;
 
-#[derive(Default, Serialize, Deserialize)]
-struct Cpu {
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Cpu {
     /// The share of the time that the nodes run, if a user has stated it.
     percent: Option<u64>,
     /// The time at which the nodes stop or resume next.

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader, One};
 use super::{
-    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene,
-    Strength, Traits, aimed, for_all, in_turn, member, reached,
+    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Parameters, Row, Scene,
+    Strength, Traits, aimed, for_all, in_turn, member, parse, reached,
 };
 use crate::disk::DiskFault;
 
@@ -42,7 +42,7 @@ pub const ERROR: Kind = Kind(&Row {
     idle: Idle::Unused("no node wrote to its disk during them"),
     hits_calls: true,
     draw: |kind, _| in_turn([Leader, One].map(|it| Fault::new(kind).at(it)).into()),
-    ..Row::new("disk-error", |_| Ok(Box::new(FailedCall::default())))
+    ..Row::new("disk-error", |_| Box::new(FailedCall::default()))
 });
 
 /// A node is killed, and one of its files is damaged before it starts again.
@@ -54,7 +54,7 @@ pub const CORRUPT: Kind = Kind(&Row {
     is_opt_in: true,
     aims: Aims::Nodes { allowed: &[Leader, One], revealing: &[One, Leader] },
     draw: |kind, _| Box::new(move |_| Fault::new(kind).at(One)),
-    ..Row::new("disk-corrupt", |_| Ok(Box::new(Damage)))
+    ..Row::new("disk-corrupt", |_| Box::new(Damage))
 });
 
 const fn row(name: &'static str) -> Row {
@@ -63,9 +63,9 @@ const fn row(name: &'static str) -> Row {
         // A disk has one counter for each kind.
         is_one_at_a_time: true,
         variants: &["disk"],
-        draw: |kind, options| aimed(options, Fault::new(kind).with(FaultyDisk::of(kind))),
-        ..Row::new(name, |fault| match fault.parameters::<FaultyDisk>()? {
-            disk if disk.fault == FaultyDisk::of(fault.kind()).fault => Ok(Box::new(disk)),
+        draw: |kind, options| { aimed(options, Fault::new(kind).with(Parameters::Disk(FaultyDisk::of(kind)))) },
+        ..Row::with_parameters(name, |fault, fields| match parse::<FaultyDisk>(fields)? {
+            disk if disk.fault == FaultyDisk::of(fault.kind()).fault => Ok(Parameters::Disk(disk)),
             _ => Err(format!("expected the fault of {}", fault.kind())),
         })
     }
@@ -73,11 +73,11 @@ const fn row(name: &'static str) -> Row {
 
 /// Changes a fault of [`SLOW`] so that each sync takes this long.
 pub fn stalling(fault: Fault, stall_ms: u16) -> Fault {
-    fault.with(FaultyDisk { stall_ms: Some(stall_ms), ..FaultyDisk::of(SLOW) })
+    fault.with(Parameters::Disk(FaultyDisk { stall_ms: Some(stall_ms), ..FaultyDisk::of(SLOW) }))
 }
 
-#[derive(Serialize, Deserialize)]
-struct FaultyDisk {
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct FaultyDisk {
     fault: DiskFault,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     stall_ms: Option<u16>,

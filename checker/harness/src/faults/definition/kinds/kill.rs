@@ -25,8 +25,8 @@ pub const KILL: Kind = Kind(&Row {
         in_turn(kills.chain(voters::possible(kind, options)).collect())
     },
     ..Row::new("kill", |fault| match fault.variant {
-        voters::VARIANT => Ok(Box::new(KillVoters::default())),
-        _ => Ok(Kill::of(fault)),
+        voters::VARIANT => Box::new(KillVoters::default()),
+        _ => Kill::of(fault),
     })
 });
 
@@ -36,7 +36,7 @@ pub const RESTART_ALL: Kind = Kind(&Row {
     restart: Some(Restart::Together),
     aims: Aims::Nothing,
     draw: |kind, _| Box::new(move |_| Fault::new(kind)),
-    ..Row::new("restart-all", |fault| Ok(Kill::of(fault)))
+    ..Row::new("restart-all", Kill::of)
 });
 
 /// Nodes are killed at once, and their writes that were not synced are undone.
@@ -54,7 +54,7 @@ pub const POWER_LOSS: Kind = Kind(&Row {
     // The other replicas still have the writes that one node loses.
     required_target: Some(All),
     hits_calls: true,
-    ..Row::new("power-loss", |fault| Ok(Kill::of(fault)))
+    ..Row::new("power-loss", Kill::of)
 });
 
 /// The largest process of each node is killed, as if memory had run out. The node may then end.
@@ -62,7 +62,7 @@ pub const MEMORY: Kind = Kind(&Row {
     needs_only_signals: true,
     spaced_weight: Some(0.6),
     needs: Needs::Processes,
-    ..Row::new("memory", |fault| Ok(Kill::of(fault)))
+    ..Row::new("memory", Kill::of)
 });
 
 struct Kill {

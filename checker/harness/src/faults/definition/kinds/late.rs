@@ -8,7 +8,7 @@ use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
 use super::links::{DELAY, DUPLICATE};
-use super::{Blocks, Fault, Injection, Scene, Strength, Target, Traits};
+use super::{Blocks, Fault, Injection, Parameters, Scene, Strength, Target, Traits};
 
 /// The variants of `delay` and of `duplicate`.
 pub(crate) const OF_MESSAGES: &str = "late-messages";
@@ -17,8 +17,9 @@ pub(crate) const OF_COPIES: &str = "late-copies";
 /// The longest accepted delay: an hour.
 const DELAY_MS_MAX: u32 = 3_600_000;
 
-#[derive(Serialize, Deserialize)]
-struct Parameters {
+/// Which messages are late, and by how much.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Selection {
     #[serde(flatten)]
     lateness: Lateness,
     /// After shrinking: the numbers of the drawn messages that are still late, from 0 and ascending.
@@ -29,23 +30,23 @@ struct Parameters {
 impl Fault {
     /// How the fault makes the messages between all nodes late, or their copies. `None` for other faults.
     pub fn lateness(&self) -> Option<Lateness> {
-        self.late_parameters().map(|parameters| parameters.lateness)
+        Some(self.selection()?.lateness)
     }
 
     /// The argument of [`Fault::with_only_messages`], if that has made this fault.
     pub fn only_messages(&self) -> Option<Vec<u32>> {
-        self.late_parameters()?.only
+        self.selection()?.only.clone()
     }
 
     /// Of the messages that a fault with a [lateness](Fault::lateness) draws, lets only those with these
     /// ascending numbers be late.
     pub fn with_only_messages(self, numbers: Vec<u32>) -> Fault {
         let Some(lateness) = self.lateness() else { return self };
-        self.with(Parameters { lateness, only: Some(numbers) })
+        self.with(Parameters::Late(Selection { lateness, only: Some(numbers) }))
     }
 
-    fn late_parameters(&self) -> Option<Parameters> {
-        if [OF_MESSAGES, OF_COPIES].contains(&self.variant) { self.parameters().ok() } else { None }
+    fn selection(&self) -> Option<&Selection> {
+        if let Parameters::Late(selection) = &self.parameters { Some(selection) } else { None }
     }
 }
 
@@ -54,12 +55,13 @@ pub(in crate::faults) fn fault(late: Late, lateness: Lateness) -> Fault {
         Late::Original => Fault::new(DELAY).named(OF_MESSAGES),
         Late::Copy => Fault::new(DUPLICATE).named(OF_COPIES),
     };
-    fault.with(lateness).at(Target::All)
+    fault.with(Parameters::Late(Selection { lateness, only: None })).at(Target::All)
 }
 
-pub(crate) fn build(fault: &Fault, late: Late) -> Result<Box<dyn Injection>, String> {
-    let Parameters { lateness, only } = fault.parameters()?;
-    Ok(Box::new(LateMessages { late, lateness, only, earlier: 0 }))
+pub(crate) fn injection(variant: &str, selection: Selection) -> Box<dyn Injection> {
+    let Selection { lateness, only } = selection;
+    let late = if variant == OF_COPIES { Late::Copy } else { Late::Original };
+    Box::new(LateMessages { late, lateness, only, earlier: 0 })
 }
 
 struct LateMessages {

@@ -1,13 +1,12 @@
 //! Faults of the datagrams on all links from and to some nodes, including those of clients, or on named links.
 
 use fastrand::Rng;
-use quorate_lab::internal::Late;
 use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Clock, Fault, Injection, Kind, Links, Needs, Options, Row, Scene, Strength,
-    Supply, Traits, late,
+    Aims, Bag, Blocks, Clock, Fault, Fields, Injection, Kind, Links, Needs, Options, Parameters, Row, Scene, Strength,
+    Supply, Traits, late, parse,
 };
 use crate::proxy::LinkFaults;
 
@@ -58,7 +57,7 @@ const REPEATED_RESET_MIN: u16 = 50;
 pub(in crate::faults) fn fixed_delay(delay_ms: u64) -> Fault {
     let link_faults =
         LinkFaults { delay_ms: delay_ms.try_into().unwrap_or(u16::MAX), ..LinkFaults::NONE };
-    Fault::new(DELAY).with(FaultyLinks { kind: DELAY, link_faults })
+    of_links(DELAY, link_faults)
 }
 
 const fn row(name: &'static str) -> Row {
@@ -69,23 +68,26 @@ const fn row(name: &'static str) -> Row {
         choose: moderate,
         with_strength: Some(with_strength),
         acts_on_links: true,
-        ..Row::new(name, build)
+        ..Row::with_parameters(name, read)
     }
 }
 
-fn build(fault: &Fault) -> Result<Box<dyn Injection>, String> {
-    match fault.variant {
-        late::OF_MESSAGES => late::build(fault, Late::Original),
-        late::OF_COPIES => late::build(fault, Late::Copy),
-        _ => match fault.parameters::<FaultyLinks>()? {
-            links if links.kind == fault.kind() => Ok(Box::new(links)),
-            links => Err(format!("{} is not a link fault", links.kind)),
-        },
+fn read(fault: &Fault, fields: &Fields) -> Result<Parameters, String> {
+    if fault.variant != VARIANT {
+        return parse(fields).map(Parameters::Late);
+    }
+    match parse::<FaultyLinks>(fields)? {
+        links if links.kind == fault.kind() => Ok(Parameters::Links(links)),
+        links => Err(format!("{} is not a link fault", links.kind)),
     }
 }
 
-#[derive(Serialize, Deserialize)]
-struct FaultyLinks {
+fn of_links(kind: Kind, link_faults: LinkFaults) -> Fault {
+    Fault::new(kind).with(Parameters::Links(FaultyLinks { kind, link_faults }))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct FaultyLinks {
     kind: Kind,
     #[serde(rename = "weather")]
     link_faults: LinkFaults,
@@ -159,15 +161,12 @@ fn with_strength(kind: Kind, strength: Option<Strength>, _: Clock) -> Result<Fau
         };
         *share = per_mille as u16;
     }
-    Ok(Fault::new(kind).with(FaultyLinks { kind, link_faults }))
+    Ok(of_links(kind, link_faults))
 }
 
 fn draw(kind: Kind, options: &Options) -> Supply {
     let mut targets = Bag::of_targets(options);
-    Box::new(move |random| {
-        let link_faults = link_faults(kind, random);
-        Fault::new(kind).with(FaultyLinks { kind, link_faults }).at(targets.draw(random))
-    })
+    Box::new(move |random| of_links(kind, link_faults(kind, random)).at(targets.draw(random)))
 }
 
 fn link_faults(kind: Kind, random: &mut Rng) -> LinkFaults {
@@ -193,17 +192,17 @@ fn link_faults(kind: Kind, random: &mut Rng) -> LinkFaults {
 
 /// Limits the damage, and makes resets frequent enough to occur in a short time.
 fn moderate(fault: Fault, _: &Options) -> Fault {
-    let mut links: FaultyLinks = fault.parameters().expect("the fault was drawn");
+    let Parameters::Links(mut links) = fault.parameters else { return fault };
     let LinkFaults { loss, burst_max, corrupt, .. } = &mut links.link_faults;
     (*loss, *corrupt) = (DAMAGE_MAX.min(*loss), DAMAGE_MAX.min(*corrupt));
     *burst_max = 2.min(*burst_max);
-    with_resets_of_at_least(fault.with(links), CHOSEN_RESET_MIN)
+    with_resets_of_at_least(fault.with(Parameters::Links(links)), CHOSEN_RESET_MIN)
 }
 
 /// A fault without resets gets none.
 fn with_resets_of_at_least(fault: Fault, least: u16) -> Fault {
-    let mut links: FaultyLinks = fault.parameters().expect("the fault was drawn, or checked");
+    let Parameters::Links(mut links) = fault.parameters else { return fault };
     let reset = &mut links.link_faults.reset;
     *reset = if *reset > 0 { least.max(*reset) } else { 0 };
-    fault.with(links)
+    fault.with(Parameters::Links(links))
 }

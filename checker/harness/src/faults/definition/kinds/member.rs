@@ -25,7 +25,7 @@ pub const MEMBER: Kind = Kind(&Row {
         in_turn(kind.variants.iter().copied().flat_map(aimed).collect())
     },
     ..Row::new("member", |fault| {
-        Ok(Box::new(Change { removes: fault.variant == "remove", awaited_until_ms: None }))
+        Box::new(Change { removes: fault.variant == "remove", awaited_until_ms: None })
     })
 });
 

@@ -20,6 +20,7 @@ use super::controls::{Command, Controls};
 use super::fault::Fault;
 use super::injection::{Blocks, Clock, Hold, Injection, Traits};
 use super::kind::{Aims, Idle, Kind, Needs, Row};
+use super::parameters::{Fields, Parameters, parse};
 use super::strength::Strength;
 use super::struck::FaultyState;
 use super::supply::{Bag, Options, Supply, aimed, few, in_turn};

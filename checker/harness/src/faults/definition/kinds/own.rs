@@ -44,13 +44,13 @@ pub fn kind(name: &str) -> Result<Kind, String> {
         variants: &[VARIANT],
         draw: |kind, _| in_turn([Leader, One].map(|it| Fault::new(kind).at(it)).into()),
         ..Row::new(String::from(name).leak(), |fault| {
-            Ok(Box::new(Own {
+            Box::new(Own {
                 kind: fault.kind(),
                 is_down: false,
                 affected: Vec::new(),
                 unconfirmed: Vec::new(),
                 healed_ms: None,
-            }))
+            })
         })
     })));
     known.push(kind);

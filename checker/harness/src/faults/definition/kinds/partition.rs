@@ -3,7 +3,7 @@
 use std::io;
 
 use super::{
-    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits, cut, in_turn,
+    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Parameters, Row, Scene, Shape, Traits, cut, in_turn,
 };
 use crate::proxy::Link;
 
@@ -20,13 +20,13 @@ pub const PARTITION: Kind = Kind(&Row {
         let shapes: &[Shape] = if options.nodes.len() < 3 { &OF_TWO_NODES } else { &Shape::ALL };
         in_turn(shapes.iter().map(|shape| Fault::new(kind).at(*shape)).collect())
     },
+    read: |fault, _| match fault.aim {
+        Some(Aim::Links(_) | Aim::Named(_)) => Ok(Parameters::None),
+        _ => Err(String::from("partition needs a shape")),
+    },
     ..Row::new("partition", |fault| {
-        let shape = match fault.aim {
-            Some(Aim::Links(shape)) => Some(shape),
-            Some(Aim::Named(_)) => None,
-            _ => return Err(String::from("partition needs a shape")),
-        };
-        Ok(Box::new(Partition { shape, holds: fault.variant == HOLD, later: None }))
+        let shape = if let Some(Aim::Links(shape)) = fault.aim { Some(shape) } else { None };
+        Box::new(Partition { shape, holds: fault.variant == HOLD, later: None })
     })
 });
 

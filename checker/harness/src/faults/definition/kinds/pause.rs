@@ -24,7 +24,7 @@ pub const PAUSE: Kind = Kind(&Row {
     },
     choose: |fault, options| if options.nodes.len() > 1 { suspension() } else { fault },
     ..Row::new("pause", |fault| {
-        Ok(Box::new(Pause { suspends: fault.variant == SUSPEND, resume_ms: None }))
+        Box::new(Pause { suspends: fault.variant == SUSPEND, resume_ms: None })
     })
 });
 

@@ -20,7 +20,7 @@ pub const TERMINATE: Kind = Kind(&Row {
         }
         in_turn(targets.into_iter().map(|target| Fault::new(kind).at(target)).collect())
     },
-    ..Row::new("terminate", |_| Ok(Box::new(Terminate::default())))
+    ..Row::new("terminate", |_| Box::new(Terminate::default()))
 });
 
 const POLL_INTERVAL_MS: u64 = 100;
