@@ -28,8 +28,10 @@ pub(crate) struct ActiveFault {
     pub took_effect: bool,
     /// The end of its start, by the clock of the run.
     pub started_ms: u64,
-    /// Whether it lasts until a line heals it, whatever the planned time.
-    pub awaits_line: bool,
+    /// Whether it lasts until an action heals it, whatever the planned time.
+    pub awaits_heal: bool,
+    pub polls_for_effect: bool,
+    pub heal_stops_clock: bool,
     /// Whether its time is over. It may still linger.
     pub is_healing: bool,
     pub reported: Effect,
@@ -51,8 +53,8 @@ pub(crate) struct Extent {
     pub affected: u64,
     /// Present if a trigger or the user has chosen its moment: how long it may still wait for a sync.
     pub sync_timeout_ms: Option<u64>,
-    /// Whether its step is from a written schedule.
-    pub is_written: bool,
+    /// Whether it must neither end another fault nor claim that fault's effect.
+    pub is_exact: bool,
     /// Whether other faults had cut all its links at its start. Their datagrams do not count as its effect.
     pub is_redundant: bool,
     pub holds_packets: bool,
@@ -192,8 +194,8 @@ impl Scene<'_> {
     pub fn restart(&mut self) -> io::Result<()> {
         for_all(self.running(), |node| {
             self.cluster.restart(node)?;
-            // A written pause lasts until it is healed.
-            if self.own.is_written && self.others.keep(node, Hold::Paused) {
+            // The restart must not end a pause.
+            if self.own.is_exact && self.others.keep(node, Hold::Paused) {
                 reached(self.cluster.pause(node))?;
             }
             Ok(())

@@ -33,7 +33,7 @@ impl Nemesis<'_> {
                 links.retain(stays);
             }
             if freed == hit || active.extent.named_links.as_ref().is_some_and(Vec::is_empty) {
-                active.awaits_line = false;
+                active.awaits_heal = false;
                 active.extent.heal_ms = now_ms;
                 continue;
             }

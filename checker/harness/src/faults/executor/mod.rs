@@ -1,5 +1,8 @@
 //! The one loop that executes faults. It performs the actions of a schedule in their order. While an action waits,
 //! the active faults go on, and those whose time is over are healed.
+//!
+//! The actions carry all rules. Of a step, the executor reads only the fault, the times and the order of the nodes;
+//! it must not know whether the step was drawn or written. It changes a [`Cluster`], and reports to a [`Run`].
 
 use std::collections::BTreeSet;
 use std::io;
@@ -10,9 +13,9 @@ use quorate_client::wire::NodeId;
 
 use crate::faults::definition::{
     ActiveFault, Aim, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
-    RunClock, Scene, Target,
+    RunClock, Scene,
 };
-use crate::faults::schedule::{Action, Condition, Schedule, Step, Wait};
+use crate::faults::schedule::{Action, Condition, FaultRules, Schedule, SlowStart, Step, TargetRules, Wait};
 use crate::proxy::{Link, Proxy};
 
 mod free;
@@ -171,27 +174,19 @@ impl Nemesis<'_> {
                 *time_ms = at_ms;
                 self.set_clock(at_ms);
             }
-            Action::AwaitTarget { step, blocked_ms, aim_ms } => {
-                let mut leader = self.leader;
-                let mut lacks_target = self.would_hide_effect(&self.steps[step]);
-                if aim_ms > 0 && leader.is_none() && self.steps[step].fault.wants_leader() {
-                    leader = Some(self.working_leader(step));
-                    lacks_target |= leader == Some(None);
-                }
-                let is_blocked = waited_ms < blocked_ms && self.is_blocked(&self.steps[step]);
-                if is_blocked || (waited_ms < aim_ms && lacks_target) {
+            Action::AwaitTarget(step, rules) => {
+                if !self.has_target(step, rules, waited_ms) {
                     return Ok(Status::Waits(now_ms + CHECK_MS));
                 }
-                self.leader = leader;
             }
             Action::SpareLeader => {
                 self.spared = self.run.leader(self.cluster, 0);
                 self.set_clock(now_ms);
             }
-            Action::Start(step) => self.start(step, now_ms)?,
+            Action::Start(step, rules) => self.start(step, rules, now_ms)?,
             Action::Heal(ref steps) => {
                 for active in self.active.iter_mut().filter(|active| steps.contains(&active.step)) {
-                    active.awaits_line = false;
+                    active.awaits_heal = false;
                     active.extent.heal_ms = now_ms;
                 }
                 self.heal_due(now_ms)?;
@@ -292,11 +287,10 @@ impl Nemesis<'_> {
     /// The times at which the active faults need the loop.
     fn due_times_ms(&self, now_ms: u64) -> impl Iterator<Item = u64> {
         let of = move |active: &ActiveFault| {
-            // A storm wakes the nemesis often enough.
-            let is_unseen = !active.took_effect && self.steps[active.step].trigger.is_none();
+            let is_unseen = !active.took_effect && active.polls_for_effect;
             let is_unconfirmed = is_unseen || !active.injection.unconfirmed().is_empty();
             let check_ms = is_unconfirmed.then_some(now_ms + CHECK_MS);
-            let heal_ms = (!active.awaits_line).then_some(active.extent.heal_ms);
+            let heal_ms = (!active.awaits_heal).then_some(active.extent.heal_ms);
             [heal_ms, active.injection.due_ms(now_ms), check_ms]
         };
         self.active.iter().flat_map(of).flatten()
@@ -309,29 +303,37 @@ impl Nemesis<'_> {
         healing.any(|active| are_all_healing || active.kind.needs != Needs::Members)
     }
 
-    /// A killed node would never show the effect of another fault, so a drawn fault waits until it does.
-    fn would_hide_effect(&self, step: &Step) -> bool {
+    /// Whether the wait of a step for its target is over. Then remembers the leader that it has found.
+    fn has_target(&mut self, number: usize, rules: TargetRules, waited_ms: u64) -> bool {
         let mut unconfirmed = self.active.iter().flat_map(|other| other.injection.unconfirmed());
-        unconfirmed.any(|node| Others(&self.active, &[]).let_work(*node))
-            && step.line.is_none()
-            && step.fault.traits().ends_nodes
+        let mut lacks_target = rules.awaits_effects
+            && unconfirmed.any(|node| Others(&self.active, &[]).let_work(*node));
+        let mut leader = self.leader;
+        if let (None, Some(turn)) = (leader, rules.leader_turn) {
+            leader = Some(self.working_leader(turn));
+            lacks_target |= leader == Some(None);
+        }
+
+        let is_blocked = waited_ms < rules.blocked_ms && self.is_blocked(&self.steps[number], rules);
+        if is_blocked || (waited_ms < rules.aim_ms && lacks_target) {
+            return false;
+        }
+        self.leader = leader;
+        true
     }
 
-    fn working_leader(&mut self, number: usize) -> Option<NodeId> {
-        // Drawn faults take the replication groups in turn, and written ones mean the first.
-        let turn = if self.steps[number].line.is_some() { 0 } else { number };
+    fn working_leader(&mut self, turn: usize) -> Option<NodeId> {
         let leader = self.run.leader(self.cluster, turn);
         leader.filter(|leader| Others(&self.active, &[]).let_work(*leader))
     }
 
     /// Whether a step must wait for the end of another fault, or of a start.
-    fn is_blocked(&self, step: &Step) -> bool {
+    fn is_blocked(&self, step: &Step, rules: TargetRules) -> bool {
         let injection = step.fault.injection();
         let others = Others(&self.active, &[]);
         let controls = self.cluster.controls();
-        // Nodes that are down will be restarted, but not before a written step.
         let are_all_down =
-            step.line.is_none() && !step.order.iter().any(|node| others.let_work(*node));
+            rules.needs_working_node && !step.order.iter().any(|node| others.let_work(*node));
         let kind = step.fault.kind();
         let collides = kind.is_one_at_a_time && others.iter().any(|other| other.kind == kind);
         let is_excluded = others.iter().any(|other| {
@@ -344,40 +346,34 @@ impl Nemesis<'_> {
     }
 
     /// Selects the targets of a step, reports its start, and applies it to its links and nodes.
-    fn start(&mut self, number: usize, now_ms: u64) -> io::Result<()> {
+    fn start(&mut self, number: usize, rules: FaultRules, now_ms: u64) -> io::Result<()> {
         let mut step = self.steps[number].clone();
         let spared = self.spared.take();
         step.order.sort_by_key(|node| Some(*node) == spared);
 
-        // A trigger has its own node, around which it places a partition.
-        let needs_leader = if step.trigger.is_some() {
-            step.fault.request().names_leader()
-                || step.fault.traits().fixed_target == Some(Target::Leader)
-        } else {
-            step.fault.wants_leader()
-        };
         let mut leader = None;
-        if needs_leader {
-            leader = self.leader.unwrap_or_else(|| self.working_leader(number));
+        if let Some(turn) = rules.leader_turn {
+            leader = self.leader.unwrap_or_else(|| self.working_leader(turn));
             self.leader = Some(leader);
         }
-        let preferred = step.trigger.and(self.preferred);
+        let preferred = self.preferred.filter(|_| rules.prefers_trigger_node);
         let others = Others(&self.active, &[]);
         let mut targets =
-            targets::select(&step, leader, preferred, others, self.cluster.controls());
+            targets::select(&step, rules.is_exact, leader, preferred, others, self.cluster.controls());
         if let Some(Aim::Named(named)) = step.fault.aim()
             && named.has_clients()
         {
             targets.named_links = Some(named.links_of_clients(&targets.nodes, self.proxy.links()));
         }
-        self.inject(targets::activate(number, &step, targets, now_ms), leader, now_ms)?;
+        self.inject(targets::activate(number, &step, rules, targets, now_ms), leader, now_ms)?;
 
-        // Waiting for a sync or for a command must not shorten the fault.
-        if step.line.is_some() || step.awaits_progress {
-            self.set_clock(now_ms);
-        } else if step.trigger.is_none() {
-            let waited_ms = self.now_ms() - now_ms;
-            self.active.last_mut().expect("it has started").extent.heal_ms += waited_ms;
+        match rules.slow_start {
+            SlowStart::StopsClock => self.set_clock(now_ms),
+            SlowStart::DelaysHeal => {
+                let waited_ms = self.now_ms() - now_ms;
+                self.active.last_mut().expect("it has started").extent.heal_ms += waited_ms;
+            }
+            SlowStart::Ignored => {}
         }
         Ok(())
     }
@@ -398,7 +394,7 @@ impl Nemesis<'_> {
             events: Vec::new(),
         };
         let first = active.injection.aim(&scene);
-        scene.own.is_redundant = scene.own.is_written
+        scene.own.is_redundant = scene.own.is_exact
             && first.keys().all(|link| others.cut(*link))
             && active.injection.later_links().is_empty();
         active.injection.await_moment(&mut scene);
@@ -426,14 +422,14 @@ impl Nemesis<'_> {
 
     /// Heals the faults whose time is over, unless they linger.
     fn heal_due(&mut self, now_ms: u64) -> io::Result<()> {
-        let is_due = |active: &ActiveFault| !active.awaits_line && active.extent.heal_ms <= now_ms;
-        let mut has_written = false;
+        let is_due = |active: &ActiveFault| !active.awaits_heal && active.extent.heal_ms <= now_ms;
+        let mut stops_clock = false;
         for at in 0..self.active.len() {
             let active = &mut self.active[at];
             if !is_due(active) {
                 continue;
             }
-            has_written |= active.extent.is_written;
+            stops_clock |= active.heal_stops_clock;
             if !std::mem::replace(&mut active.is_healing, true) {
                 self.run.record_release(active.step);
             }
@@ -452,8 +448,7 @@ impl Nemesis<'_> {
             self.heal(at)?;
         }
 
-        // A slow command that heals must not shorten the wait after it.
-        if has_written {
+        if stops_clock {
             self.set_clock(now_ms);
         }
         Ok(())

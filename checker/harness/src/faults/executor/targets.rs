@@ -6,10 +6,7 @@ use crate::faults::definition::{
     ActiveFault, Aim, Aims, Blocks, Controls, Effect, Extent, Injection, NamedNodes, Needs, Others,
     Traits,
 };
-use crate::faults::schedule::Step;
-
-/// How long a power loss of a written schedule waits for a sync. Its user has chosen the time.
-const WRITTEN_SYNC_TIMEOUT_MS: u64 = 100;
+use crate::faults::schedule::{FaultRules, Step};
 
 /// Takes the place of a fault that has no node, so that its step is reported as one without an effect.
 struct Missed;
@@ -21,26 +18,27 @@ impl Injection for Missed {
 }
 
 /// Creates the fault of a step that starts now. `number`: its position in the schedule. `targets`: from [`select`].
-pub(super) fn activate(number: usize, step: &Step, targets: Extent, now_ms: u64) -> ActiveFault {
+pub(super) fn activate(number: usize, step: &Step, rules: FaultRules, targets: Extent, now_ms: u64) -> ActiveFault {
     let is_missed = targets.nodes.is_empty();
     let lasts_ms = if is_missed { 0 } else { step.heal_ms.saturating_sub(step.at_ms) };
-    let trigger_timeout_ms = step.trigger.map(|trigger| trigger.timeout_ms);
     ActiveFault {
         step: number,
         kind: step.fault.kind(),
         aimed_at: step.fault.blocked_minority(&targets.nodes).to_vec(),
         injection: if is_missed { Box::new(Missed) } else { step.fault.injection() },
         extent: Extent {
-            is_written: step.line.is_some(),
+            is_exact: rules.is_exact,
             at_ms: step.at_ms,
             heal_ms: now_ms + lasts_ms,
-            sync_timeout_ms: trigger_timeout_ms.or(step.line.and(Some(WRITTEN_SYNC_TIMEOUT_MS))),
+            sync_timeout_ms: rules.sync_timeout_ms,
             holds_packets: step.fault.traits().holds_packets,
             ..targets
         },
         took_effect: false,
         started_ms: 0,
-        awaits_line: !is_missed && step.line.is_some_and(|line| !line.has_duration),
+        awaits_heal: !is_missed && rules.awaits_heal,
+polls_for_effect: rules.polls_for_effect,
+heal_stops_clock: rules.heal_stops_clock,
         is_healing: false,
         reported: Effect::default(),
     }
@@ -50,14 +48,14 @@ pub(super) fn activate(number: usize, step: &Step, targets: Extent, now_ms: u64)
 /// `leader`: present if the fault depends on it, and one is known. `preferred`: the node of a trigger.
 pub(super) fn select(
     step: &Step,
+    is_exact: bool,
     leader: Option<NodeId>,
     preferred: Option<NodeId>,
     others: Others<'_>,
     controls: Option<&dyn Controls>,
 ) -> Extent {
     let injection = step.fault.injection();
-    let is_written = step.line.is_some();
-    if is_written && step.fault.wants_leader() && leader.is_none() {
+    if is_exact && step.fault.wants_leader() && leader.is_none() {
         return Extent::default();
     }
 
@@ -68,18 +66,18 @@ pub(super) fn select(
     let mut targets = if let Some(Aim::Named(named)) = step.fault.aim() {
         of_names(step, &named, leader, order, others)
     } else {
-        let first = leader.or(preferred).filter(|node| is_written || others.let_work(*node));
+        let first = leader.or(preferred).filter(|node| is_exact || others.let_work(*node));
         if let Some(at) = order.iter().position(|node| Some(*node) == first) {
             order[..=at].rotate_right(1);
         }
-        if !is_written || first.is_none() {
+        if !is_exact || first.is_none() {
             order.sort_by_key(|node| !injection.may_affect(*node, controls));
         }
         let nodes = order[..step.fault.target().of(order.len())].to_vec();
         Extent { nodes, order, ..Extent::default() }
     };
 
-    if is_written {
+    if is_exact {
         targets.nodes.retain(|node| injection.may_affect(*node, controls));
         let kind = step.fault.kind();
         if kind.needs == Needs::Commands {

@@ -1,16 +1,23 @@
 //! A schedule as the executor gets it: an ordered list that states every wait.
+//!
+//! A stored step is drawn, has a trigger, or is a written line. This module turns that origin into the rules of
+//! actions, so that the executor treats all steps alike. It knows no cluster and no clock.
 
 use std::ops::Range;
 
 use quorate_lab::internal::Bottleneck;
 
-use super::{Condition, Directive, DirectiveKind, HealLines, Schedule, Trigger};
+use super::{Condition, Directive, DirectiveKind, HealLines, Schedule, Step, Trigger};
+use crate::faults::definition::Target;
 
 /// How long a drawn fault waits for a leader, or for readings of clocks.
 const AIM_MS: u64 = 1_500;
 
 /// How long a written line waits for the end of another fault, or of a start.
 const BLOCKED_MS_MAX: u64 = 120_000;
+
+/// How long a power loss of a written line waits for a sync. Its user has chosen the time.
+const WRITTEN_SYNC_TIMEOUT_MS: u64 = 100;
 
 /// No action starts before the previous one is over. A `step` is a position in the [`Schedule`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,12 +29,12 @@ pub enum Action {
     Sleep(u64),
     /// Sets the time of the schedule, so that a late round does not shorten the calm after it.
     SetClock(u64),
-    /// Waits up to `blocked_ms` until no other fault is in the way, and up to `aim_ms` for a leader.
-    AwaitTarget { step: usize, blocked_ms: u64, aim_ms: u64 },
+    /// Waits until the fault of a step has a target.
+    AwaitTarget(usize, TargetRules),
     /// Lets the next fault hit a follower.
     SpareLeader,
-    /// Starts the fault of a step. It ends after its duration, unless it [waits for a line](super::Line).
-    Start(usize),
+    /// Starts the fault of a step.
+    Start(usize, FaultRules),
     /// Ends the faults of these steps.
     Heal(Vec<usize>),
     /// Ends the faults of these steps at these nodes, and on their links.
@@ -46,6 +53,52 @@ pub enum Action {
     AwaitWrites(Trigger),
     /// Waits for a state of the run, and ends the list if that does not come.
     Await(Wait),
+}
+
+/// What a fault waits for before it starts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TargetRules {
+    /// The longest wait for the end of a fault or a start that is in the way.
+    pub(crate) blocked_ms: u64,
+    /// Whether faults are also in the way if together they keep all nodes from working.
+    pub(crate) needs_working_node: bool,
+    /// The longest wait for what the next two fields name.
+    pub(crate) aim_ms: u64,
+    /// Present if the fault waits for a leader: the turn, which selects the replication group.
+    pub(crate) leader_turn: Option<usize>,
+    /// Whether the fault waits until the active faults have shown their effects.
+    pub(crate) awaits_effects: bool,
+}
+
+/// How a fault selects its nodes, and how it spends its time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FaultRules {
+    /// Present if the nodes depend on a leader: the turn, which selects the replication group.
+    pub(crate) leader_turn: Option<usize>,
+    /// Whether the fault prefers the node of the latest [`Action::AwaitTrigger`].
+    pub(crate) prefers_trigger_node: bool,
+    /// Whether the fault hits its aim or nothing, and neither ends another fault nor claims its effect.
+    pub(crate) is_exact: bool,
+    /// Present if the fault waits for no crash point: the longest wait for a sync.
+    pub(crate) sync_timeout_ms: Option<u64>,
+    pub(crate) slow_start: SlowStart,
+    /// Whether the executor wakes up often until the fault has taken effect.
+    pub(crate) polls_for_effect: bool,
+    /// Whether only an [`Action::Heal`] or an [`Action::Free`] ends the fault, and not its duration.
+    pub(crate) awaits_heal: bool,
+    /// Whether the clock of the schedule stands still during the heal.
+    pub(crate) heal_stops_clock: bool,
+}
+
+/// What makes up for the time that a start takes, for example while it waits for a sync or a command.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum SlowStart {
+    /// The clock of the schedule stands still, so all later actions move.
+    StopsClock,
+    /// Only the heal of this fault moves.
+    DelaysHeal,
+    /// The [`Action::AwaitWrites`] that follows sets the clock back.
+    Ignored,
 }
 
 /// A state that only the run can observe or bring about.
@@ -140,11 +193,11 @@ impl Schedule {
             actions.push(Action::At(step.at_ms));
             if step.has_effect() {
                 let aim_ms = if step.trigger.is_some() { 0 } else { AIM_MS };
-                actions.push(Action::AwaitTarget { step: number, blocked_ms: u64::MAX, aim_ms });
+                actions.push(step.await_target(number, u64::MAX, aim_ms));
             }
             actions.extend(step.trigger.map(Action::AwaitTrigger));
             if step.has_effect() {
-                actions.push(Action::Start(number));
+                actions.push(step.start(number));
             }
             actions.extend(step.trigger.map(Action::AwaitWrites));
             if step.awaits_progress {
@@ -187,8 +240,8 @@ impl Schedule {
                 Entry::Start(step) => {
                     let aim_ms =
                         self.steps[step].line.map_or(AIM_MS, |line| line.leader_timeout_ms);
-                    actions.push(Action::AwaitTarget { step, blocked_ms: BLOCKED_MS_MAX, aim_ms });
-                    actions.push(Action::Start(step));
+                    actions.push(self.steps[step].await_target(step, BLOCKED_MS_MAX, aim_ms));
+                    actions.push(self.steps[step].start(step));
                 }
                 Entry::Directive(number) => {
                     previous_ms = directives[number].end_ms();
@@ -203,5 +256,57 @@ impl Schedule {
             }
         }
         actions
+    }
+}
+
+/// `number`: the position of the step in its schedule.
+impl Step {
+    fn await_target(&self, number: usize, blocked_ms: u64, aim_ms: u64) -> Action {
+        let is_drawn = self.line.is_none();
+        let awaits_leader = aim_ms > 0 && self.fault.wants_leader();
+        let rules = TargetRules {
+            blocked_ms,
+            // Nodes that are down will be restarted, but not before a written step.
+            needs_working_node: is_drawn,
+            aim_ms,
+            leader_turn: awaits_leader.then_some(self.leader_turn(number)),
+            // A killed node would never show the effect of another fault.
+            awaits_effects: is_drawn && self.fault.traits().ends_nodes,
+        };
+        Action::AwaitTarget(number, rules)
+    }
+
+    fn start(&self, number: usize) -> Action {
+        let Step { fault, trigger, line, .. } = self;
+        // A trigger has its own node, around which it places a partition.
+        let needs_leader = if trigger.is_some() {
+            fault.request().names_leader() || fault.traits().fixed_target == Some(Target::Leader)
+        } else {
+            fault.wants_leader()
+        };
+        let slow_start = match trigger {
+            _ if line.is_some() || self.awaits_progress => SlowStart::StopsClock,
+            None => SlowStart::DelaysHeal,
+            Some(_) => SlowStart::Ignored,
+        };
+        let trigger_timeout_ms = trigger.map(|trigger| trigger.timeout_ms);
+        let rules = FaultRules {
+            leader_turn: needs_leader.then_some(self.leader_turn(number)),
+            prefers_trigger_node: trigger.is_some(),
+            is_exact: line.is_some(),
+            sync_timeout_ms: trigger_timeout_ms.or(line.and(Some(WRITTEN_SYNC_TIMEOUT_MS))),
+            slow_start,
+            // A storm wakes the executor often enough.
+            polls_for_effect: trigger.is_none(),
+            awaits_heal: line.is_some_and(|line| !line.has_duration),
+            // A slow command that heals must not shorten the written wait after it.
+            heal_stops_clock: line.is_some(),
+        };
+        Action::Start(number, rules)
+    }
+
+    /// Drawn faults take the replication groups in turn, and written ones mean the first.
+    fn leader_turn(&self, number: usize) -> usize {
+        if self.line.is_some() { 0 } else { number }
     }
 }
