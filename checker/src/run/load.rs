@@ -142,7 +142,9 @@ impl Clients {
             let is_pinned = policy.pins_all_clients || is_pinned(number);
             let turn = if policy.pins_all_clients { number } else { number / 2 };
             let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
-            let mut timeout = nodes.system().operation_timeout(is_pinned).unwrap_or(usual_timeout);
+            let features = nodes.system().features();
+            let own_timeout = if is_pinned { features.pinned_timeout } else { features.timeout };
+            let mut timeout = own_timeout.unwrap_or(usual_timeout);
             if number == PATIENT_CLIENT {
                 timeout += plan.written_latency();
             }
@@ -153,7 +155,7 @@ impl Clients {
 
         let mut background = None;
         if plan.background_bytes_max.is_some() {
-            let timeout = nodes.system().operation_timeout(false).unwrap_or_default();
+            let timeout = nodes.system().features().timeout.unwrap_or_default();
             let access = Access {
                 client: plan.background_client(),
                 node: ids[0],
@@ -241,7 +243,7 @@ fn prepare_probes(context: &RunContext<'_>) -> Option<(Dispatcher, ProbeControl)
 }
 
 fn probe_timeout(context: &RunContext<'_>) -> Duration {
-    context.nodes.system().operation_timeout(false).unwrap_or(TIMEOUT)
+    context.nodes.system().features().timeout.unwrap_or(TIMEOUT)
 }
 
 fn run_reserved_clients(

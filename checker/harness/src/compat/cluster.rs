@@ -5,13 +5,13 @@
 
 use std::io;
 use std::process::{Command, ExitStatus};
-use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
 use super::clients::{Access, Client};
 pub use crate::nodes::{Error, MemberCommands, NodeProcess, NotReady, Replica, Status};
 pub use crate::nodes::{StatusReader, TRUE_PERCENT, clocks};
+use crate::nodes::{FailedStart, Features, Members};
 use crate::proxy::Proxy;
 use crate::sandbox::Host;
 use crate::{client, nodes};
@@ -91,10 +91,7 @@ macro_rules! forward {
             ids() -> Vec<NodeId>,
             command(id: NodeId) -> io::Result<Command>,
             host(id: NodeId) -> Option<&Host>,
-            replace_disk(id: NodeId) -> io::Result<()>,
-            member_commands(id: NodeId) -> io::Result<MemberCommands>,
             check_ready(id: NodeId) -> Result<(), NotReady>,
-            advice(status: ExitStatus) -> Option<String>,
             version() -> Option<&str>,
             status(id: NodeId) -> Option<Status>,
             status_reader() -> io::Result<StatusReader>,
@@ -113,12 +110,16 @@ macro_rules! forward {
 impl nodes::System for dyn System {
     forward!(self, self, System);
 
-    fn start_timeout(&self) -> Option<Duration> {
-        self.built_in()?.start_timeout()
+    fn advice(&self, failure: FailedStart) -> Option<String> {
+        match failure {
+            FailedStart::Ended(status) => System::advice(self, status),
+            FailedStart::NotReady => self.built_in()?.advice(failure),
+        }
     }
 
-    fn client_advice(&self) -> Option<String> {
-        self.built_in()?.client_advice()
+    fn features(&self) -> Features<'_> {
+        let start_timeout = self.built_in().and_then(|system| system.features().start_timeout);
+        Features { start_timeout, members: Some(Box::new(self)), ..Features::default() }
     }
 
     fn client(&self, access: &Access, proxy: &Proxy) -> io::Result<Box<dyn client::Client>> {
@@ -126,8 +127,30 @@ impl nodes::System for dyn System {
     }
 }
 
+impl Members for &dyn System {
+    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
+        System::replace_disk(*self, id)
+    }
+
+    fn commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+        System::member_commands(*self, id)
+    }
+}
+
 impl<T: AsRef<dyn nodes::System> + Send + Sync> System for T {
     forward!(self, self.as_ref(), nodes::System);
+
+    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
+        self.as_ref().features().members.ok_or(io::ErrorKind::Unsupported)?.replace_disk(id)
+    }
+
+    fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+        self.as_ref().features().members.ok_or(io::ErrorKind::Unsupported)?.commands(id)
+    }
+
+    fn advice(&self, status: ExitStatus) -> Option<String> {
+        self.as_ref().advice(FailedStart::Ended(status))
+    }
 
     fn client(&self, access: &Access, proxy: &Proxy) -> io::Result<Box<dyn Client>> {
         Ok(Box::new(self.as_ref().client(access, proxy)?))

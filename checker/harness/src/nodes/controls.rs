@@ -83,7 +83,7 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
     }
 
     fn needs_restart(&self, kind: Kind) -> bool {
-        self.system.fault_needs_restart(kind)
+        self.system.features().own_faults.is_some_and(|faults| faults.needs_restart(kind))
     }
 
     fn set_exclusive(&self, is_exclusive: bool) {
@@ -96,14 +96,19 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         }
         let started = Instant::now();
         let had_crashed = self.crashed_node().is_some();
-        let mut result = self.system.run_fault(kind, command, node);
+        let features = self.system.features();
+        let run = || match features.own_faults {
+            Some(faults) => faults.run_fault(kind, command, node),
+            None => Err(format!("the system has no fault {kind}")),
+        };
+        let mut result = run();
         if result.is_err()
             && command == Command::Heal
             && let Some(crashed) = self.crashed_node()
         {
             // The command may need that node.
             if self.restart_after_crash(crashed)? {
-                result = self.system.run_fault(kind, command, node);
+                result = run();
             } else if had_crashed {
                 // The final checks report its exit.
                 return Ok(false);
@@ -111,7 +116,7 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         }
         let Err(why) = result else { return Ok(true) };
         self.note(why.clone());
-        if command == Command::Heal || self.needs_restart(kind) || self.system.is_already_running()
+        if command == Command::Heal || self.needs_restart(kind) || features.is_already_running
         {
             self.report(NodeEvent::CommandFailed { started, error: why.clone() });
             return Err(io::Error::other(why));
@@ -123,7 +128,8 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
     }
 
     fn command_effect(&self, kind: Kind, node: NodeId) -> CommandEffect {
-        self.system.command_effect(kind, node)
+        let faults = self.system.features().own_faults;
+faults.map_or(CommandEffect::Seen, |faults| faults.effect(kind, node))
     }
 
     fn serves(&self, node: NodeId) -> bool {

@@ -97,9 +97,10 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         }
         let log = self.dir.join("members.log");
         let log = File::options().create(true).append(true).open(&log).map_err(located(&log))?;
-        let means = match self.system.member_calls(id) {
+        let members = self.members()?;
+let means = match members.calls(id) {
             Some(calls) => Means::Calls(calls),
-            None => Means::Commands(self.system.member_commands(id)?.into()),
+            None => Means::Commands(members.commands(id)?.into()),
         };
         let change = Change::start(id, means, removes, log)?;
         *lock(&self.change) = Some(change);

@@ -75,9 +75,14 @@ impl<S: System + ?Sized> Nodes<S> {
         }
     }
 
+    fn restart_policy(&self, id: NodeId) -> RestartPolicy {
+        let starts = self.system.features().starts;
+        starts.map_or(RestartPolicy::Never, |starts| starts.restart_policy(id))
+    }
+
     /// Whether some node has a supervisor.
     pub fn has_supervisor(&self) -> bool {
-        self.ids().into_iter().any(|id| self.system.restart_policy(id) != RestartPolicy::Never)
+        self.ids().into_iter().any(|id| self.restart_policy(id) != RestartPolicy::Never)
     }
 
     /// Whether a supervisor has lately restarted a node. If that `is_overdue`, its next exit counts as a crash.
@@ -151,7 +156,7 @@ impl<S: System + ?Sized> Nodes<S> {
             let is_running = node.state.phase() == Phase::Running;
             if !is_running
                 || (lifecycle.is_overdue && !status.success())
-                || !self.system.restart_policy(id).covers(status)
+                || !self.restart_policy(id).covers(status)
             {
                 return false;
             }
@@ -177,7 +182,7 @@ impl<S: System + ?Sized> Nodes<S> {
         if self.with_node(id, |node| node.lifecycle.kill_at.is_some()) {
             return Ok(true);
         }
-        if self.system.restart_policy(id) == RestartPolicy::Never {
+        if self.restart_policy(id) == RestartPolicy::Never {
             return Ok(false);
         }
         let exited_at = self.with_node(id, |node| {

@@ -11,7 +11,7 @@ use quorate_terminal::printable::is_unprintable;
 
 use super::fatal_error::{self, Sign, TAIL_LINES};
 use super::log_entries::Line;
-use super::{Error, Nodes, System, files};
+use super::{Error, FailedStart, Nodes, System, files};
 use crate::lock::lock;
 
 const LINE_CHARS_MAX: usize = 2_000;
@@ -44,7 +44,7 @@ impl Error {
 impl<S: System + ?Sized> Nodes<S> {
     /// The last lines of a node's log. If they lack its fatal error, that comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
-        self.system.flush_log(id);
+        if let Some(router) = self.system.features().router { router.flush_log(id); }
         // The error of an earlier process must not pass for that of this one.
         let start = lock(&self.log_starts).get(&id).copied().unwrap_or(0);
         let log = read_end(&files::log(&self.dir, id), start).unwrap_or_default();
@@ -54,16 +54,17 @@ impl<S: System + ?Sized> Nodes<S> {
     /// The error for a node that has ended during its start.
     #[doc(hidden)]
     pub fn ended_error(&self, id: NodeId, status: ExitStatus) -> Error {
-        Error::Ended { id, status, log: self.log_excerpt(id, self.system.advice(status)) }
+        let advice = self.system.advice(FailedStart::Ended(status));
+Error::Ended { id, status, log: self.log_excerpt(id, advice) }
     }
 
     /// The error for a node that has not become ready in time.
     pub(super) fn not_ready_error(&self, id: NodeId, why: String) -> Error {
-        if self.system.is_already_running() {
+        if self.system.features().is_already_running {
             return Error::InitFailed(format!("n{} does not serve: {why}; start it", id.0));
         }
         let log = self.log_excerpt(id, None);
-        let Some(advice) = self.system.client_advice() else {
+        let Some(advice) = self.system.advice(FailedStart::NotReady) else {
             return Error::NotReady { id, why, log };
         };
         let log = if self.log_tail(id).is_empty() {

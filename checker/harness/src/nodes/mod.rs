@@ -12,6 +12,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
+use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
@@ -26,6 +27,7 @@ use quorate_scheduler::guest;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::assertions::{AssertionFiles, Assertions};
+use crate::client::Mistake;
 use crate::disk::Disk;
 use crate::faults::Kind;
 use crate::lock::lock;
@@ -75,7 +77,7 @@ pub use quorate_lab::clocks;
 pub use stack_traces::{StackTrace, most_frequent_trace};
 use state::NodeState;
 pub use supervisor::Health;
-pub use system::{Digest, Messages, NotReady, Replica, Status, StatusReader, System, Traffic};
+pub use system::*;
 pub use test_commands::{CommandKind, TestCommand, TestCommands};
 
 /// Interval between two checks of an expected condition.
@@ -203,6 +205,18 @@ impl<S: System + ?Sized> Nodes<S> {
         &self.system
     }
 
+    /// The mistakes of client programs so far, the gravest kind first.
+    #[doc(hidden)]
+    pub fn client_mistakes(&self) -> Vec<Mistake> {
+        self.system.features().mistakes.map(ClientMistakes::all).unwrap_or_default()
+    }
+
+    /// Number of operations so far that are indeterminate because of these mistakes.
+    #[doc(hidden)]
+    pub fn operations_lost_by_clients(&self) -> u64 {
+        self.system.features().mistakes.map_or(0, ClientMistakes::lost_operations)
+    }
+
     /// The ids of all nodes, ascending.
     pub fn ids(&self) -> Vec<NodeId> {
         self.system.ids()
@@ -211,7 +225,7 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Starts a node, unless it runs or the cluster is frozen. Call it only from the main thread,
     /// because the node ends with the thread that starts it.
     pub fn start(&self, id: NodeId) -> Result<(), Error> {
-        if self.system.is_already_running() {
+        if self.system.features().is_already_running {
             return Ok(());
         }
         let failed = |error| Error::Io { path: PathBuf::from("a node"), error };
@@ -270,7 +284,8 @@ impl<S: System + ?Sized> Nodes<S> {
         if let Some(change) = lock(&self.change).as_ref().filter(|change| change.node == id)
             && *lock(&change.phase) == Phase::Discarded
         {
-            self.system.replace_disk(id).map_err(Error::io(&files::data(&self.dir, id)))?;
+            let replaced = self.members().and_then(|members| members.replace_disk(id));
+            replaced.map_err(failed(&files::data(&self.dir, id)))?;
             *lock(&change.phase) = Phase::NewDisk;
         }
         if let Some(disk) = self.disk(id) {
@@ -389,6 +404,10 @@ impl<S: System + ?Sized> Nodes<S> {
         let Some(child) = child else { return false };
         self.end(child);
         true
+    }
+
+    fn members(&self) -> io::Result<Box<dyn Members + '_>> {
+        self.system.features().members.ok_or(io::ErrorKind::Unsupported.into())
     }
 
     fn host_number(&self, id: NodeId) -> u16 {
@@ -534,7 +553,7 @@ impl<S: System + ?Sized> Nodes<S> {
 
     /// The status of a node's replicas, or `None` if it does not reply in time.
     pub fn status(&self, id: NodeId) -> Option<Vec<Replica>> {
-        if self.process(id).is_none() && !self.system.is_already_running() {
+        if self.process(id).is_none() && !self.system.features().is_already_running {
             return None;
         }
         let requested = Instant::now();

@@ -22,7 +22,7 @@ impl<S: System + ?Sized> Nodes<S> {
                 continue;
             }
 
-            let is_listening = self.system.is_listening(id);
+            let is_listening = self.is_listening(id);
             let was_restarted =
                 self.state(id).latest_start().is_some_and(|latest| latest.began != start.began);
             if was_restarted {
@@ -44,8 +44,12 @@ impl<S: System + ?Sized> Nodes<S> {
         self.ids().into_iter().map(|id| self.with_node(id, |node| node.starts)).sum()
     }
 
+    pub(super) fn is_listening(&self, id: NodeId) -> Option<bool> {
+        self.system.features().starts?.is_listening(id)
+    }
+
     pub(super) fn start_timeout(&self) -> Duration {
-        self.system.start_timeout().unwrap_or(START_TIMEOUT)
+        self.system.features().start_timeout.unwrap_or(START_TIMEOUT)
     }
 
     pub(super) fn finish_start(&self, id: NodeId) {

@@ -1,4 +1,7 @@
 //! The interface between a run and the system under test.
+//!
+//! [`System`] is what every system has: processes, their status, and clients. Everything else is a small trait that
+//! a system may offer among its [`Features`], as in Jepsen's `db.clj`. A system knows no schedule and no verdict.
 
 use std::io;
 use std::process::{Command, ExitStatus};
@@ -17,10 +20,19 @@ pub trait System: Send + Sync {
     /// The ids of all nodes, ascending.
     fn ids(&self) -> Vec<NodeId>;
 
-    /// Whether the user runs the nodes, so that they have no processes of ours.
-    #[doc(hidden)]
-    fn is_already_running(&self) -> bool {
-        false
+    /// The members of each replication group.
+    fn groups(&self) -> Vec<Vec<NodeId>> {
+        vec![self.ids()]
+    }
+
+    /// The group of a key, as a position in [`System::groups`].
+    fn group_of(&self, _key: &str) -> u64 {
+        0
+    }
+
+    /// The version of the system, if it is known.
+    fn version(&self) -> Option<&str> {
+        None
     }
 
     /// The command that starts a node. Called once for each start.
@@ -32,82 +44,14 @@ pub trait System: Send + Sync {
         None
     }
 
-    /// Replaces the data directory of a stopped node by an empty one, which does not vote yet.
-    fn replace_disk(&self, _id: NodeId) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    /// The commands that change the membership of a node.
-    fn member_commands(&self, _id: NodeId) -> io::Result<MemberCommands> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    /// The calls that take the place of these commands, if there are any.
-    #[doc(hidden)]
-    fn member_calls(&self, _id: NodeId) -> Option<Box<dyn MemberCalls>> {
+    /// Advice for the user, if there is any for this failure.
+    fn advice(&self, _failure: FailedStart) -> Option<String> {
         None
     }
 
     /// Checks that a node which reports its status also serves clients.
     fn check_ready(&self, _id: NodeId) -> Result<(), NotReady> {
         Ok(())
-    }
-
-    /// Whether the port of a node is open; `None` if that is not known. Must return quickly.
-    #[doc(hidden)]
-    fn is_listening(&self, _id: NodeId) -> Option<bool> {
-        None
-    }
-
-    /// The exits after which a node is started again.
-    #[doc(hidden)]
-    fn restart_policy(&self, _id: NodeId) -> RestartPolicy {
-        RestartPolicy::Never
-    }
-
-    /// Whether a fault of the description needs its node to be down.
-    #[doc(hidden)]
-    fn fault_needs_restart(&self, _kind: Kind) -> bool {
-        false
-    }
-
-    /// Runs a command of a fault of the description. Fails with one line.
-    #[doc(hidden)]
-    fn run_fault(&self, kind: Kind, _command: faults::Command, _id: NodeId) -> Result<(), String> {
-        Err(format!("the system has no fault {kind}"))
-    }
-
-    /// The effect so far of the command that has started a fault.
-    #[doc(hidden)]
-    fn command_effect(&self, _kind: Kind, _id: NodeId) -> faults::CommandEffect {
-        faults::CommandEffect::Seen
-    }
-
-    /// The user's own commands, if there are any.
-    #[doc(hidden)]
-    fn test_commands(&self) -> Option<&TestCommands> {
-        None
-    }
-
-    /// How long all nodes may take to become ready; `None` for the usual time.
-    fn start_timeout(&self) -> Option<Duration> {
-        None
-    }
-
-    /// Returns advice for the user if a node ends with `status` during its start; `None` if there
-    /// is none.
-    fn advice(&self, _status: ExitStatus) -> Option<String> {
-        None
-    }
-
-    /// Cause and remedy, if the client may be the reason why the latest check of a node failed.
-    fn client_advice(&self) -> Option<String> {
-        None
-    }
-
-    /// The version of the system, if it is known.
-    fn version(&self) -> Option<&str> {
-        None
     }
 
     /// The status of a running node, or `None` if it does not reply in time.
@@ -117,60 +61,111 @@ pub trait System: Send + Sync {
     /// so. Fails if no socket can be opened.
     fn status_reader(&self) -> io::Result<StatusReader>;
 
-    /// The digest of a node's data, if the system has a way to get one apart from its status. Fails with
-    /// one line.
-    #[doc(hidden)]
-    fn digest(&self, _id: NodeId) -> Option<Result<Digest, String>> {
-        None
-    }
-
-    /// The members of each replication group.
-    fn groups(&self) -> Vec<Vec<NodeId>>;
-
-    /// The group of a key, as a position in [`System::groups`].
-    fn group_of(&self, key: &str) -> u64;
-
     /// Creates a client that uses the nodes as `access` describes. `proxy`: the network between
     /// clients and nodes. Fails if no socket can be opened.
     fn client(&self, access: &Access, proxy: &Proxy) -> io::Result<Box<dyn Client>>;
 
-    /// The timeout of an operation of the load; `None` for the usual one. `is_pinned`: whether the
-    /// client uses only one node.
-    fn operation_timeout(&self, _is_pinned: bool) -> Option<Duration> {
+    /// What the system offers beyond this trait. Must return quickly.
+    fn features(&self) -> Features<'_>;
+}
+
+/// The optional parts of a [`System`], and the values in which it differs from the usual.
+#[derive(Default)]
+#[allow(missing_docs, reason = "the types describe their fields")]
+pub struct Features<'a> {
+    /// Whether the user runs the nodes, so that they have no processes of ours.
+    pub is_already_running: bool,
+    /// How long all nodes may take to become ready.
+    pub start_timeout: Option<Duration>,
+    /// The timeout of an operation of the load.
+    pub timeout: Option<Duration>,
+    /// As `timeout`, for a client that uses only one node.
+    pub pinned_timeout: Option<Duration>,
+
+    /// Boxed, because a system of the released trait is unsized, and so cannot be borrowed as another trait.
+    pub members: Option<Box<dyn Members + 'a>>,
+    pub starts: Option<&'a dyn Starts>,
+    pub own_faults: Option<&'a dyn OwnFaults>,
+    pub digests: Option<&'a dyn Digests>,
+    pub mistakes: Option<&'a dyn ClientMistakes>,
+    pub router: Option<&'a dyn Router>,
+    pub space: Option<&'a dyn Space>,
+    pub test_commands: Option<&'a TestCommands>,
+}
+
+/// Changes of members.
+pub trait Members {
+    /// Replaces the data directory of a stopped node by an empty one, which does not vote yet.
+    fn replace_disk(&self, id: NodeId) -> io::Result<()>;
+    /// The commands that change the membership of a node.
+    fn commands(&self, id: NodeId) -> io::Result<MemberCommands>;
+    /// The calls that take the place of these commands, if there are any.
+    fn calls(&self, _id: NodeId) -> Option<Box<dyn MemberCalls>> {
         None
     }
+}
 
+/// What a supervisor of the nodes needs to know.
+pub trait Starts {
+    /// Whether the port of a node is open; `None` if that is not known. Must return quickly.
+    fn is_listening(&self, id: NodeId) -> Option<bool>;
+    /// The exits after which a node is started again.
+    fn restart_policy(&self, _id: NodeId) -> RestartPolicy {
+        RestartPolicy::Never
+    }
+}
+
+/// Faults that the user has defined as commands.
+pub trait OwnFaults {
+    /// Runs a command of a fault. Fails with one line.
+    fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String>;
+    /// Whether a fault needs its node to be down.
+    fn needs_restart(&self, _kind: Kind) -> bool {
+        false
+    }
+    /// The effect so far of the command that has started a fault.
+    fn effect(&self, _kind: Kind, _id: NodeId) -> faults::CommandEffect {
+        faults::CommandEffect::Seen
+    }
+}
+
+/// Digests that are not a part of the status.
+pub trait Digests {
+    /// The digest of a node's data; `None` if this node has none. Fails with one line.
+    fn digest(&self, id: NodeId) -> Option<Result<Digest, String>>;
+}
+
+/// The mistakes of client programs.
+pub trait ClientMistakes {
+    /// The mistakes so far, the gravest kind first.
+    fn all(&self) -> Vec<Mistake>;
+    /// Number of operations so far that are indeterminate because of a mistake.
+    fn lost_operations(&self) -> u64;
+}
+
+/// The part of the checker that passes on the messages which nodes print.
+pub trait Router {
     /// How a node has broken the protocol between it and the checker, in one line. That ends the run.
-    #[doc(hidden)]
-    fn protocol_error(&self) -> Option<String> {
-        None
-    }
+    fn protocol_error(&self) -> Option<String>;
+    /// Writes to the log of a node all that the node has printed.
+    fn flush_log(&self, id: NodeId);
+    /// The numbers of messages so far.
+    fn messages(&self) -> Messages;
+}
 
-    /// Which node of a running cluster is nearly full, in one line with the remedy. That ends the run.
-    #[doc(hidden)]
-    fn lack_of_space(&self) -> Option<String> {
-        None
-    }
+/// The free space of nodes that the user runs.
+pub trait Space {
+    /// Which node is nearly full, in one line with the remedy. That ends the run.
+    fn shortage(&self) -> Option<String>;
+}
 
-    /// Writes to the log of a node all that it has printed, if another thread copies its output there.
-    #[doc(hidden)]
-    fn flush_log(&self, _id: NodeId) {}
-
-    /// The numbers of messages so far, if the checker can count them.
-    #[doc(hidden)]
-    fn messages(&self) -> Option<Messages> {
-        None
-    }
-
-    /// The mistakes of the clients so far, the gravest kind first.
-    fn client_mistakes(&self) -> Vec<Mistake> {
-        Vec::new()
-    }
-
-    /// Number of operations so far that are indeterminate because of a mistake of a client.
-    fn operations_lost_by_clients(&self) -> u64 {
-        0
-    }
+/// How the start of a node has failed.
+#[derive(Clone, Copy)]
+pub enum FailedStart {
+    /// The node has ended.
+    Ended(ExitStatus),
+    /// The latest check of the node has failed, perhaps because of the client.
+    NotReady,
 }
 
 /// Numbers of messages.

@@ -113,10 +113,11 @@ impl RunContext<'_> {
             let fact = Fact::BudgetExceeded { what: exceeded.to_string() };
             self.facts.add_once_at(time.as_nanos() as u64, fact);
         }
-        if let Some(what) = self.nodes.system().lack_of_space() {
+        let features = self.nodes.system().features();
+        if let Some(what) = features.space.and_then(|space| space.shortage()) {
             self.facts.add_once(Fact::BudgetExceeded { what });
         }
-        if let Some(error) = self.nodes.system().protocol_error() {
+        if let Some(error) = features.router.and_then(|router| router.protocol_error()) {
             self.facts.add_once(Fact::ProtocolError { error });
         }
         self.facts
@@ -129,6 +130,6 @@ impl RunContext<'_> {
 
     /// Whether a client program may have recorded wrong results.
     pub fn has_unreliable_client(&self) -> bool {
-        self.nodes.system().client_mistakes().iter().any(|mistake| mistake.spoils_history)
+        self.nodes.client_mistakes().iter().any(|mistake| mistake.spoils_history)
     }
 }

@@ -60,10 +60,10 @@ impl Retried for FinalClient<'_> {
     type Error = Error;
 
     fn try_once(&mut self, operation: &Operation) -> Completion {
-        let system = self.checks.context.nodes.system();
-        let lost_before = system.operations_lost_by_clients();
+        let nodes = self.checks.context.nodes;
+        let lost_before = nodes.operations_lost_by_clients();
         let completion = self.process.run(operation);
-        self.is_client_mistake = system.operations_lost_by_clients() > lost_before;
+        self.is_client_mistake = nodes.operations_lost_by_clients() > lost_before;
         completion
     }
 

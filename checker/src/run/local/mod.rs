@@ -297,8 +297,8 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
         record.half_open = context.proxy.half_open();
     }
     record.last_error = recorder.last_error();
-    record.client_mistakes = nodes.system().client_mistakes();
-    record.lost_by_clients = nodes.system().operations_lost_by_clients();
-    record.messages = nodes.system().messages();
+    record.client_mistakes = nodes.client_mistakes();
+    record.lost_by_clients = nodes.operations_lost_by_clients();
+    record.messages = nodes.system().features().router.map(|router| router.messages());
     record.narration = context.narrator.lines();
 }

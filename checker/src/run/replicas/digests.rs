@@ -133,7 +133,7 @@ pub(crate) fn read_position(
     context: &RunContext<'_>,
     id: NodeId,
 ) -> Option<Result<String, String>> {
-    let digest = context.nodes.system().digest(id)?;
+    let digest = context.nodes.system().features().digests?.digest(id)?;
     if let Ok(digest) = &digest {
         lock(context.digests).add_described(id, digest);
     }

@@ -73,7 +73,7 @@ impl<'a> CommandRunner<'a> {
         assertions: &'a Assertions,
         log: PathBuf,
     ) -> Option<CommandRunner<'a>> {
-        let commands = nodes.system().test_commands()?;
+        let commands = nodes.system().features().test_commands?;
         let records =
             commands.all.iter().map(|command| CommandRecord::new(&command.name, command.kind));
         let state = Mutex::new(State { records: records.collect(), ..State::default() });

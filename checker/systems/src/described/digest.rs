@@ -8,7 +8,7 @@ use super::commands::Hook;
 use super::description::{ClientName, Description};
 use super::{Config, Source};
 use crate::clients::{BuiltIn, DigestCall};
-use crate::nodes::Digest;
+use crate::nodes::{Digest, Digests};
 
 /// The value of the field that selects the call of a built-in client.
 const BUILT_IN: &str = "built-in";
@@ -46,9 +46,9 @@ impl Description {
     }
 }
 
-impl Config {
+impl Digests for Config {
     /// `None` if the description names no digest, or its command is empty on this node.
-    pub(super) fn digest(&self, id: NodeId) -> Option<Result<Digest, String>> {
+    fn digest(&self, id: NodeId) -> Option<Result<Digest, String>> {
         let command = self.description.digest.as_ref()?.get_ref();
         let node = id.0;
         if command == BUILT_IN {

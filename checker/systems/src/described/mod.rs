@@ -2,25 +2,21 @@
 
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
-use std::process::{Command, ExitStatus};
+use std::process::Command;
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 use std::{io, thread};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Mistake;
 
 use crate::assertions::Assertions;
 use crate::budget::Meter;
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
 use crate::disk::Disk;
-use crate::faults::{self, Kind};
 use crate::lock::lock;
-use crate::nodes::{
-    self, Digest, MemberCalls, MemberCommands, NotReady, Replica, Status, StatusReader, System,
-    TestCommands,
-};
+use crate::nodes::{self, FailedStart, Features, NotReady, Replica, Starts, Status, StatusReader};
+use crate::nodes::{System, TestCommands};
 use crate::proxy::Proxy;
 use crate::quorate::Operator;
 use crate::running::RunningCluster;
@@ -298,60 +294,12 @@ impl System for Described {
         Some(self.config.host(id))
     }
 
-    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
-        self.config.replace_disk(id)
-    }
-
-    fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
-        self.operator.as_ref().ok_or(io::ErrorKind::Unsupported)?.member_commands(id)
-    }
-
-    fn member_calls(&self, id: NodeId) -> Option<Box<dyn MemberCalls>> {
-        self.config.description.set.get("members").filter(|means| *means == "etcd")?;
-        let peer = self.operator.as_ref()?.cluster.node(id).ok()?.address;
-        let others = self.ids().into_iter().filter(|other| *other != id);
-        let others = others.map(|other| self.config.address(other)).collect();
-        Some(Box::new(crate::clients::Rejoin::new(self.config.address(id), others, peer)))
-    }
-
     fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
         lock(&self.readiness).check(&self.config, id)
     }
 
-    fn is_listening(&self, id: NodeId) -> Option<bool> {
-        // The relay of a store opens its port only after a read, for which the store may need its peers.
-        if self.config.description.has_store() {
-            return None;
-        }
-        let address = self.config.address(id);
-        (address.port() != 0 && self.config.description.serves(id.0)).then_some(())?;
-        match TcpStream::connect_timeout(&address, STATUS_TIMEOUT) {
-            Ok(_) => Some(true),
-            Err(error) => (error.kind() == io::ErrorKind::ConnectionRefused).then_some(false),
-        }
-    }
-
-    fn restart_policy(&self, id: NodeId) -> nodes::RestartPolicy {
-        self.config.description.restart_policy(id.0)
-    }
-
-    fn fault_needs_restart(&self, kind: Kind) -> bool {
-        self.config.description.faults.get(kind.name).is_some_and(|fault| fault.restart)
-    }
-
-    fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
-        self.config.run_fault(kind, command, id)
-    }
-
-    fn test_commands(&self) -> Option<&TestCommands> {
-        self.test_commands.as_ref()
-    }
-
-    fn start_timeout(&self) -> Option<Duration> {
-        self.config.description.start_timeout()
-    }
-
-    fn advice(&self, status: ExitStatus) -> Option<String> {
+    fn advice(&self, failure: FailedStart) -> Option<String> {
+let FailedStart::Ended(status) = failure else { return lock(&self.readiness).client_advice() };
         let Config { name, description, names, .. } = &self.config;
         let quoting = description.commands().find_map(|(_, run)| names.quoting_advice(run));
         match status.code()? {
@@ -365,10 +313,6 @@ impl System for Described {
             NOT_FOUND if quoting.is_none() => Some(self.config.missing_program()),
             _ => quoting.map(|advice| format!("{name}: {advice}")),
         }
-    }
-
-    fn client_advice(&self) -> Option<String> {
-        lock(&self.readiness).client_advice()
     }
 
     fn version(&self) -> Option<&str> {
@@ -406,31 +350,42 @@ impl System for Described {
         }))
     }
 
-    fn digest(&self, id: NodeId) -> Option<Result<Digest, String>> {
-        self.config.digest(id)
-    }
-
-    fn groups(&self) -> Vec<Vec<NodeId>> {
-        vec![self.ids()]
-    }
-
-    fn group_of(&self, _key: &str) -> u64 {
-        0
-    }
-
     fn client(&self, access: &Access, _proxy: &Proxy) -> io::Result<Box<dyn Client>> {
         Ok(self.config.client(access, &self.mistakes))
     }
 
-    fn operation_timeout(&self, is_pinned: bool) -> Option<Duration> {
-        self.config.description.timeout(is_pinned)
+    fn features(&self) -> Features<'_> {
+        let description = &self.config.description;
+        Features {
+            start_timeout: description.start_timeout(),
+            timeout: description.timeout(false),
+            pinned_timeout: description.timeout(true),
+            members: self.operator.is_some().then(|| Box::new(self) as _),
+            starts: Some(&self.config),
+            own_faults: Some(&self.config),
+            digests: Some(&self.config),
+            mistakes: Some(&*self.mistakes),
+            test_commands: self.test_commands.as_ref(),
+            ..Features::default()
+        }
+    }
+}
+
+impl Starts for Config {
+    fn is_listening(&self, id: NodeId) -> Option<bool> {
+        // The relay of a store opens its port only after a read, for which the store may need its peers.
+        if self.description.has_store() {
+            return None;
+        }
+        let address = self.address(id);
+        (address.port() != 0 && self.description.serves(id.0)).then_some(())?;
+        match TcpStream::connect_timeout(&address, STATUS_TIMEOUT) {
+            Ok(_) => Some(true),
+            Err(error) => (error.kind() == io::ErrorKind::ConnectionRefused).then_some(false),
+        }
     }
 
-    fn client_mistakes(&self) -> Vec<Mistake> {
-        self.mistakes.all()
-    }
-
-    fn operations_lost_by_clients(&self) -> u64 {
-        self.mistakes.lost_operations()
+    fn restart_policy(&self, id: NodeId) -> nodes::RestartPolicy {
+        self.description.restart_policy(id.0)
     }
 }

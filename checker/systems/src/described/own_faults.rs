@@ -10,6 +10,7 @@ use super::needs::Need;
 use super::{Config, Source};
 use crate::faults::kinds::own;
 use crate::faults::{Command, Kind};
+use crate::nodes::OwnFaults;
 use crate::workloads::Workload;
 
 /// A fault. Its commands run on the host of its target.
@@ -96,8 +97,12 @@ impl Source {
     }
 }
 
-impl Config {
-    pub(super) fn run_fault(&self, kind: Kind, command: Command, id: NodeId) -> Result<(), String> {
+impl OwnFaults for Config {
+    fn needs_restart(&self, kind: Kind) -> bool {
+        self.description.faults.get(kind.name).is_some_and(|fault| fault.restart)
+    }
+
+    fn run_fault(&self, kind: Kind, command: Command, id: NodeId) -> Result<(), String> {
         let fault = self.description.faults.get(kind.name);
         let template = fault
             .and_then(|it| if command == Command::Run { Some(&it.run) } else { it.heal.as_ref() });

@@ -8,9 +8,10 @@ use quorate_client::wire::NodeId;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::Config;
 use super::commands::Hook;
-use crate::nodes::{Error, files};
+use super::{Config, Described};
+use crate::clients::Rejoin;
+use crate::nodes::{Error, MemberCalls, MemberCommands, Members, System, files};
 use crate::quorate::{Operator, kv_beside, program};
 use quorate_lab::internal::Secrets;
 
@@ -38,21 +39,34 @@ impl Config {
         let kv = program(None).map(|program| kv_beside(&program)).unwrap_or_default();
         Operator::new(file, kv, secrets).map(Some)
     }
+}
 
-    /// Gives a stopped node an empty disk, with which it does not vote yet.
-    pub(super) fn replace_disk(&self, id: NodeId) -> io::Result<()> {
-        let nodes = self.description.quorate.as_ref().ok_or(io::ErrorKind::Unsupported)?;
-        let disk = self.host(id).disk.as_ref();
+impl Members for &Described {
+    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
+        let config = &self.config;
+        let nodes = config.description.quorate.as_ref().ok_or(io::ErrorKind::Unsupported)?;
+        let disk = config.host(id).disk.as_ref();
+        let data = config.data(id);
         match disk {
             Some(disk) => disk.erase()?,
-            None => {
-                fs::remove_dir_all(self.data(id)).and_then(|()| fs::create_dir(self.data(id)))?
-            }
+            None => fs::remove_dir_all(&data).and_then(|()| fs::create_dir(&data))?,
         }
-        self.write_files(id).map_err(|error| io::Error::other(error.to_string()))?;
-        let joined = self.run(Hook::Setup, id, nodes.join.get_ref());
+        config.write_files(id).map_err(|error| io::Error::other(error.to_string()))?;
+        let joined = config.run(Hook::Setup, id, nodes.join.get_ref());
         joined.map_err(|failure| io::Error::other(failure.to_string()))?;
         disk.into_iter().for_each(|disk| disk.sync());
         Ok(())
+    }
+
+    fn commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+        self.operator.as_ref().ok_or(io::ErrorKind::Unsupported)?.member_commands(id)
+    }
+
+    fn calls(&self, id: NodeId) -> Option<Box<dyn MemberCalls>> {
+        self.config.description.set.get("members").filter(|means| *means == "etcd")?;
+        let peer = self.operator.as_ref()?.cluster.node(id).ok()?.address;
+        let others = self.ids().into_iter().filter(|other| *other != id);
+        let others = others.map(|other| self.config.address(other)).collect();
+        Some(Box::new(Rejoin::new(self.config.address(id), others, peer)))
     }
 }

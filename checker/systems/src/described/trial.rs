@@ -131,7 +131,7 @@ impl Trial {
 
     /// Adds the mistakes of the client to the result of the steps.
     fn explain(&self, tried: Result<(), String>) -> Result<(), String> {
-        let mistakes = self.nodes.system().client_mistakes();
+        let mistakes = self.nodes.client_mistakes();
         let lines = tried.err().into_iter().chain(mistakes.iter().map(ToString::to_string));
         let lines: Vec<String> = lines.collect();
         // Stray output and tracebacks do no harm to a run.
@@ -172,7 +172,7 @@ impl Trial {
     }
 
     fn run(&self, source: &Source) -> Result<(), String> {
-        if let Some(commands) = self.nodes.system().test_commands() {
+        if let Some(commands) = self.nodes.system().features().test_commands {
             let names = Vec::from_iter(commands.all.iter().map(|command| printable(&command.name)));
             report(&format!("commands, which `checker run` will run: {}", names.join(", ")))?;
             if !commands.ignored.is_empty() {
@@ -269,8 +269,9 @@ impl Trial {
 
     /// Reports the field `digest` at each node. A failure does not end the trial.
     fn read_digests(&self) -> Result<(), String> {
+        let Some(digests) = self.nodes.system().features().digests else { return Ok(()) };
         for id in self.nodes.ids() {
-            match self.nodes.system().digest(id) {
+            match digests.digest(id) {
                 Some(Ok(Digest { position, value })) => {
                     report(&printable(format!("n{} has the digest {value} at {position}", id.0)))?;
                 }

@@ -10,7 +10,7 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus};
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ use quorate_terminal::quoted;
 use crate::clients::{Access, Client};
 use crate::guard;
 use crate::lock::lock;
-use crate::nodes::{self, Messages, NotReady, Status, StatusReader, System};
+use crate::nodes::{self, FailedStart, Features, Messages, NotReady, Router, Starts};
+use crate::nodes::{Status, StatusReader, System};
 use crate::proxy::Proxy;
 use crate::sandbox::Host;
 use crate::scratch::Scratch;
@@ -139,15 +140,8 @@ impl System for Maelstrom {
         lock(&self.network.0).check_ready(id)
     }
 
-    fn is_listening(&self, id: NodeId) -> Option<bool> {
-        Some(self.check_ready(id).is_ok())
-    }
-
-    fn start_timeout(&self) -> Option<Duration> {
-        Some(INIT_TIMEOUT + INIT_TIMEOUT_EACH * (self.ids.len() as u32 - 1))
-    }
-
-    fn advice(&self, status: ExitStatus) -> Option<String> {
+    fn advice(&self, failure: FailedStart) -> Option<String> {
+let FailedStart::Ended(status) = failure else { return None };
         let advice = match program::lacks_interpreter(&self.options.program) {
             true => Some("a script needs a first line such as #!/usr/bin/env python3"),
             false => status.success().then_some("a node must read messages until its input ends"),
@@ -163,24 +157,31 @@ impl System for Maelstrom {
         Ok(Box::new(|_| Some(Vec::new())))
     }
 
-    fn groups(&self) -> Vec<Vec<NodeId>> {
-        vec![self.ids()]
-    }
-
-    fn group_of(&self, _: &str) -> u64 {
-        0
-    }
-
     fn client(&self, access: &Access, _: &Proxy) -> io::Result<Box<dyn Client>> {
         let access = Access { timeout: access.timeout.min(self.timeout.max(TIMEOUT)), ..*access };
         let offsets = self.log_offsets.clone();
         Ok(Box::new(client::NodeClient::new(self.network.clone(), offsets, self.ids(), access)))
     }
 
-    fn operation_timeout(&self, _: bool) -> Option<Duration> {
-        Some(self.timeout)
+    fn features(&self) -> Features<'_> {
+        Features {
+            start_timeout: Some(INIT_TIMEOUT + INIT_TIMEOUT_EACH * (self.ids.len() as u32 - 1)),
+            timeout: Some(self.timeout),
+            pinned_timeout: Some(self.timeout),
+            starts: Some(self),
+            router: Some(self),
+            ..Features::default()
+        }
     }
+}
 
+impl Starts for Maelstrom {
+    fn is_listening(&self, id: NodeId) -> Option<bool> {
+        Some(self.check_ready(id).is_ok())
+    }
+}
+
+impl Router for Maelstrom {
     fn flush_log(&self, id: NodeId) {
         lock(&self.network.0).flush_log(id);
     }
@@ -189,7 +190,7 @@ impl System for Maelstrom {
         lock(&self.network.0).protocol_error.clone()
     }
 
-    fn messages(&self) -> Option<Messages> {
-        Some(lock(&self.network.0).journal.counts())
+    fn messages(&self) -> Messages {
+        lock(&self.network.0).journal.counts()
     }
 }

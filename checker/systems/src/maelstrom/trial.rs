@@ -69,7 +69,7 @@ fn try_workload(
         let completion = reads.chain([generator.draw(&seen)]).fold(write, |last, operation| {
             if last.is_ok() { client.perform(0, &operation) } else { last }
         });
-        match nodes.system().protocol_error() {
+        match nodes.system().features().router.and_then(|router| router.protocol_error()) {
             Some(protocol_error) => return Ok(Err(protocol_error)),
             None if completion.is_ok() => return Ok(Ok(())),
             None => last = completion.to_string(),

@@ -15,7 +15,7 @@ use quorate_client::wire::NodeId;
 use crate::clients::{Access, Client};
 use crate::disk::Disk;
 use crate::guard;
-use crate::nodes::{Error, MemberCommands, Status, StatusReader, System};
+use crate::nodes::{Error, Features, MemberCommands, Members, Status, StatusReader, System};
 use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox::Host;
 use quorate_lab::internal::Secrets;
@@ -117,26 +117,6 @@ impl System for Quorate {
         self.hosts.get(at)
     }
 
-    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
-        let ClusterConfig { program, dir, .. } = &self.config;
-        let (data, number) = (files::data(dir, id), id.0.to_string());
-        match self.host(id).and_then(|host| host.disk.as_ref()) {
-            Some(disk) => disk.erase()?,
-            None => fs::remove_dir_all(&data)?,
-        }
-        let mut format = Command::new(program);
-        // Ctrl-C must reach only the checker, which then needs the node for its final checks.
-        format.process_group(0);
-        format.args(["format", "--join", "--id", &number, "--cluster"]);
-        format.arg(files::cluster(dir, id)).arg("--data").arg(data);
-        let format = Preparation::start(&mut format).and_then(Preparation::finish);
-        format.map_err(|error| io::Error::other(error.to_string()))
-    }
-
-    fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
-        self.operator.member_commands(id)
-    }
-
     fn version(&self) -> Option<&str> {
         self.version.get_or_init(|| version_of(&self.config.program)).as_deref()
     }
@@ -168,6 +148,32 @@ impl System for Quorate {
             });
         let only = access.is_pinned.then_some(access.node);
         Ok(Box::new(QuorateClient::new(cluster, secret, access.timeout, only)?))
+    }
+
+    fn features(&self) -> Features<'_> {
+        Features { members: Some(Box::new(self)), ..Features::default() }
+    }
+}
+
+impl Members for &Quorate {
+    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
+        let ClusterConfig { program, dir, .. } = &self.config;
+        let (data, number) = (files::data(dir, id), id.0.to_string());
+        match self.host(id).and_then(|host| host.disk.as_ref()) {
+            Some(disk) => disk.erase()?,
+            None => fs::remove_dir_all(&data)?,
+        }
+        let mut format = Command::new(program);
+        // Ctrl-C must reach only the checker, which then needs the node for its final checks.
+        format.process_group(0);
+        format.args(["format", "--join", "--id", &number, "--cluster"]);
+        format.arg(files::cluster(dir, id)).arg("--data").arg(data);
+        let format = Preparation::start(&mut format).and_then(Preparation::finish);
+        format.map_err(|error| io::Error::other(error.to_string()))
+    }
+
+    fn commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+        self.operator.member_commands(id)
     }
 }
 

@@ -16,6 +16,7 @@ use super::risks::{FreeSpace, RESERVE_BYTES};
 use super::{Connector, RunningCluster};
 use crate::clients::Client;
 use crate::lock::lock;
+use crate::nodes::Space;
 use crate::workloads::transactions::APPEND;
 use crate::workloads::{Completion, Operation};
 
@@ -101,9 +102,10 @@ impl SpaceGuard {
     pub fn guard(&self, client: Box<dyn Client>, timeout: Duration) -> Box<dyn Client> {
         Box::new(GuardedClient { client, usage: self.0.clone(), timeout })
     }
+}
 
-    /// One line with the cause and the remedy, once a node has reached its reserve.
-    pub fn stop_reason(&self) -> Option<String> {
+impl Space for SpaceGuard {
+    fn shortage(&self) -> Option<String> {
         lock(&self.0).stop_reason.clone()
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::{Mistake, Prefixed};
+use quorate_harness::internal::client::Prefixed;
 
 use super::commands::{self, ActiveFault};
 use super::silence::SilenceWatch;
@@ -19,7 +19,7 @@ use crate::clients::{Access, Client};
 use crate::described::{COMMAND_PAUSE, replica};
 use crate::faults::{self, CommandEffect, Kind};
 use crate::lock::lock;
-use crate::nodes::{NotReady, Status, StatusReader, System};
+use crate::nodes::{Features, NotReady, OwnFaults, Space, Status, StatusReader, System};
 use crate::proxy::Proxy;
 
 pub(super) struct RunningSystem {
@@ -78,40 +78,12 @@ impl System for RunningSystem {
         self.cluster.ids()
     }
 
-    fn is_already_running(&self) -> bool {
-        true
-    }
-
     fn command(&self, _: NodeId) -> io::Result<Command> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
     fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
         self.connector.check(id)
-    }
-
-    fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
-        let mut active = lock(&self.active);
-        if command == faults::Command::Heal {
-            return active.remove(&(kind, id)).map_or(Ok(()), |running| running.fault.heal());
-        }
-        let mut watch = None;
-        if self.cluster.faults.alias_of(kind).is_some_and(Kind::stops_node) {
-            let started = SilenceWatch::start(self.connector.clone(), id, self.cluster.prefix());
-            watch = Some(started.map_err(|error| format!("cannot watch {id}: {error}"))?);
-        }
-        let fault = ActiveFault::start(&self.cluster, kind, id, &self.log)?;
-        if let Some(watch) = &watch {
-            watch.note_end_of_command();
-        }
-        active.insert((kind, id), Running { fault, watch });
-        Ok(())
-    }
-
-    fn command_effect(&self, kind: Kind, id: NodeId) -> CommandEffect {
-        let active = lock(&self.active);
-        let watch = active.get(&(kind, id)).and_then(|running| running.watch.as_ref());
-        watch.map_or(CommandEffect::Seen, SilenceWatch::effect)
     }
 
     /// A node that is too far away to report its status in time may still serve.
@@ -144,19 +116,41 @@ impl System for RunningSystem {
         Ok(Box::new(Prefixed { client, prefix: self.cluster.prefix().to_string() }))
     }
 
-    fn operation_timeout(&self, is_pinned: bool) -> Option<Duration> {
-        self.connector.operation_timeout(is_pinned)
+    fn features(&self) -> Features<'_> {
+        Features {
+            is_already_running: true,
+            timeout: self.connector.operation_timeout(false),
+            pinned_timeout: self.connector.operation_timeout(true),
+            own_faults: Some(self),
+            mistakes: Some(&*self.mistakes),
+            space: self.space.as_ref().map(|guard| guard as &dyn Space),
+            ..Features::default()
+        }
+    }
+}
+
+impl OwnFaults for RunningSystem {
+    fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
+        let mut active = lock(&self.active);
+        if command == faults::Command::Heal {
+            return active.remove(&(kind, id)).map_or(Ok(()), |running| running.fault.heal());
+        }
+        let mut watch = None;
+        if self.cluster.faults.alias_of(kind).is_some_and(Kind::stops_node) {
+            let started = SilenceWatch::start(self.connector.clone(), id, self.cluster.prefix());
+            watch = Some(started.map_err(|error| format!("cannot watch {id}: {error}"))?);
+        }
+        let fault = ActiveFault::start(&self.cluster, kind, id, &self.log)?;
+        if let Some(watch) = &watch {
+            watch.note_end_of_command();
+        }
+        active.insert((kind, id), Running { fault, watch });
+        Ok(())
     }
 
-    fn lack_of_space(&self) -> Option<String> {
-        self.space.as_ref()?.stop_reason()
-    }
-
-    fn client_mistakes(&self) -> Vec<Mistake> {
-        self.mistakes.all()
-    }
-
-    fn operations_lost_by_clients(&self) -> u64 {
-        self.mistakes.lost_operations()
+    fn effect(&self, kind: Kind, id: NodeId) -> CommandEffect {
+        let active = lock(&self.active);
+        let watch = active.get(&(kind, id)).and_then(|running| running.watch.as_ref());
+        watch.map_or(CommandEffect::Seen, SilenceWatch::effect)
     }
 }

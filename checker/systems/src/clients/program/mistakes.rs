@@ -8,6 +8,7 @@ use quorate_harness::internal::client::Mistake;
 use serde_json::Value as Json;
 
 use crate::lock::lock;
+use crate::nodes::ClientMistakes;
 use crate::workloads::{Completion, Operation};
 
 /// Kinds of mistakes.
@@ -69,16 +70,17 @@ struct Values {
     read: HashSet<String>,
 }
 
-impl Mistakes {
-    /// The mistakes so far, the gravest kind first.
-    pub fn all(&self) -> Vec<Mistake> {
+impl ClientMistakes for Mistakes {
+    fn all(&self) -> Vec<Mistake> {
         lock(&self.found).values().cloned().collect()
     }
 
-    pub fn lost_operations(&self) -> u64 {
+    fn lost_operations(&self) -> u64 {
         self.lost_operations.load(Ordering::Relaxed)
     }
+}
 
+impl Mistakes {
     pub(super) fn lose_operation(&self) {
         self.lost_operations.fetch_add(1, Ordering::Relaxed);
     }

@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 
 use super::{Trial, report};
 use crate::described::{LOCAL_READS_ADVICE, Source};
+use crate::nodes::ClientMistakes;
 use crate::nodes::subject::Subject;
 use crate::text::printable;
 use crate::workloads::register::REGISTER;
