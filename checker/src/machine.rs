@@ -41,7 +41,7 @@ pub(crate) fn machine_for_test(test: &Test) -> Machine {
 /// The same for a plan whose faults are not selected yet.
 pub(crate) fn machine_for(plan: &Plan) -> Machine {
     // A written schedule is refused with the line that needs disks.
-    let asks_for_disks = (plan.is_all || plan.has_written_schedule) && plan.has_disks();
+    let asks_for_disks = (plan.faults.is_all() || plan.faults.is_written()) && plan.has_disks();
     machine(plan, plan.may_run_without_sandbox() || asks_for_disks)
 }
 
@@ -53,13 +53,13 @@ pub(crate) fn machine(plan: &Plan, probes_sandbox: bool) -> Machine {
         machine.lacks_sandbox = hosts.is_err();
         machine.obstacle_to_disks = disks.err();
     }
-    if plan.nemesis.iter().any(|kind| kind.needs == Needs::Clocks) {
+    if plan.faults.kinds.iter().any(|kind| kind.needs == Needs::Clocks) {
         machine.lacks_clock_library = Library::find().is_none();
         machine.obstacle_to_time_of_day = check_time().err().map(String::from);
     }
-    if let (Some(system), None) = (&plan.system, &plan.running) {
+    if let (Some(system), None) = (plan.target.description(), plan.target.running()) {
         let obstacles =
-            plan.nemesis.iter().filter_map(|&kind| Some((kind, system.unmet_needs(kind)?)));
+            plan.faults.kinds.iter().filter_map(|&kind| Some((kind, system.unmet_needs(kind)?)));
         machine.obstacles_to_faults = obstacles.collect();
     }
     machine

@@ -1,5 +1,8 @@
 //! The runs of one command line: one run, many seeds, several schedules, a search, or the runs that shrink a finding.
-//! Start with `execute.rs`, which takes one run from its plan to its output.
+//!
+//! A [`Request`] goes in; the runs in the store, their text and an exit code come out. Start with `execute`, which takes
+//! one run from its plan to its output. `jobs` is the loop over the seeds of `series` and `search`, and adds them to the
+//! `journal` and the `results`, from which `summary` reads. Nothing here parses a command line, or decides a verdict.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,7 +11,7 @@ use quorate_terminal::stdio;
 
 use crate::error::Error;
 use crate::exit_code::BAD_ARGUMENTS;
-use crate::plan::{self, Machine, Plan, Planned, Test};
+use crate::plan::{self, Machine, Mode, Plan, Planned, Test};
 use crate::run::RunOptions;
 use crate::storage::passwords;
 use crate::{machine, output, report};
@@ -30,7 +33,7 @@ mod tests;
 pub(crate) use execute::clean::clean;
 pub(crate) use execute::orders::{find_again, replay_quietly};
 pub(crate) use execute::worker::{WORKER, WorkerLine, work};
-use jobs::Jobs;
+use jobs::Setup;
 pub(crate) use journal::Header;
 pub(crate) use journal::build::Build;
 pub(crate) use journal::merge::{Merged, Role, StoredJournal};
@@ -130,42 +133,32 @@ impl Campaign {
         }
         Ok(Prepared { campaign: self, machine, outline, remarks, junit })
     }
-
-    /// Whether the campaign is a search, or has deterministic seeds. They are too many to print each one.
-    fn has_many_seeds(&self) -> bool {
-        self.test.deterministic.is_some()
-    }
 }
 
 impl Prepared<'_> {
     fn run(self, options: RunOptions) -> Result<u8, Error> {
-        let Prepared { campaign, machine, outline, remarks, junit } = self;
+        let Prepared { campaign, ref machine, ref outline, ref remarks, ref junit } = self;
         let Campaign { test, seed, .. } = campaign;
         if !test.is_search() {
-            stdio::print_error(output::introduction(&outline));
+            stdio::print_error(output::introduction(outline));
         }
         remarks.iter().for_each(stdio::print_error);
 
         let Some(seeds) = campaign.seeds else {
-            let plan = plan::plan(test, &machine, *seed)?.plan;
+            let plan = plan::plan(test, machine, *seed)?.plan;
+            let is_written = plan.faults.is_written();
             let options = RunOptions {
-                narrates: true,
-                captures: plan.has_written_schedule || test.finding.is_some(),
+                narrates: is_written,
+                captures: is_written || test.finding.is_some(),
                 ..options
             };
-            return single::run(&plan, &options, &junit);
+            return single::run(&plan, &options, junit);
         };
-        let mut jobs = Jobs::start(campaign, seeds, machine, outline, junit, options)?;
-        let code = if test.is_search() { search::run(&mut jobs) } else { series::run(&mut jobs) };
-        code.inspect_err(|_| {
-            let journal = jobs.journal();
-            journal.remove_if_empty();
-            // The error may be a full disk, and then only this output has the findings.
-            let findings = &journal.results.findings;
-            if let Some(worst) = findings.worst().filter(|run| run.verdict.is_accusation()) {
-                let _ = stdio::print(format_args!("{}{findings}", worst.text));
-            }
-        })
+        let setup = Setup::new(self, seeds, options);
+        match &test.mode {
+            Mode::Search(options) => search::run(setup, options),
+            Mode::Run | Mode::Maelstrom(_) => series::run(setup),
+        }
     }
 }
 

@@ -27,6 +27,7 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
         let name = name_of(campaign);
         stdio::print_error(format_args!("\nschedule {number} of {}: {name}", campaigns.len()));
 
+        let may_leave_damage = prepared.outline.may_leave_damage();
         let ended = prepared.run(RunOptions { spin: Default::default(), ..options.clone() });
         let is_refused = ended.as_ref().is_err_and(Error::is_refusal);
         let result = match ended {
@@ -39,7 +40,10 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
             }
         };
         results.push(result);
-        if is_refused || options.interrupts.received() || ends_campaign(campaign, result) {
+        // By the same rules as for seeds.
+        let must_stop = (may_leave_damage && !result.passes())
+            || (campaign.test.stop_at_first && result.is_accusation());
+        if is_refused || options.interrupts.received() || must_stop {
             break;
         }
     }
@@ -58,22 +62,13 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
 }
 
 fn name_of(campaign: &Campaign) -> String {
-    typed(campaign.test.faults.schedule_name.as_deref().unwrap_or_default())
+    typed(&campaign.test.requested(campaign.seed).schedule_name.clone().unwrap_or_default())
 }
 
 /// The result that the exit code of one schedule stands for.
 fn result_of(code: u8) -> RunResult {
     let mut verdicts = [Valid, Invalid, Unknown, Vacuous, Crashed].into_iter();
     verdicts.find(|verdict| verdict.code() == code).map_or(RunResult::Failed, RunResult::of)
-}
-
-/// Whether no further schedule may start, by the same rules as for seeds.
-fn ends_campaign(campaign: &Campaign, result: RunResult) -> bool {
-    let test = &campaign.test;
-    // A running cluster may still be broken, and further faults would add to that.
-    let may_be_broken =
-        test.system.running.is_some() && !test.faults.kinds.is_empty() && !result.passes();
-    may_be_broken || (test.stop_at_first && result.is_accusation())
 }
 
 fn decide(results: &[RunResult], is_interrupted: bool) -> Decision {

@@ -38,7 +38,7 @@ impl ReplayRequest {
             return Err(Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why)));
         }
         if self.shrinks {
-            if plan.running.is_some() {
+            if plan.target.is_running() {
                 let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
                 return Err(Error::WithCode(BAD_ARGUMENTS, why.to_string()));
             }
@@ -54,7 +54,7 @@ impl ReplayRequest {
             stop_at: self.stop_at,
             trace: self.trace.clone(),
             captures: true,
-            narrates: true,
+            narrates: plan.faults.is_written(),
             ..self.output.run_options()?
         };
         run(&plan, &options, &junit)
@@ -63,7 +63,7 @@ impl ReplayRequest {
 
 /// Plans a replay on this machine, and prints the remarks.
 pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
-    let Planned { plan, remarks } = replay.plan(machine::machine_for)?;
+    let Planned { plan, remarks } = storage::plan_replay(replay, machine::machine_for)?;
     remarks.into_iter().for_each(terminal::print_once);
     Ok(plan)
 }

@@ -57,7 +57,7 @@ struct FileWrites {
 impl Recorder {
     /// `violation_ns`: the time in the history up to which later frames replace the oldest ones.
     pub fn new(plan: &Plan, violation_ns: Option<u64>) -> Recorder {
-        let latencies = plan.schedule.faults().filter_map(|step| step.fault.lateness());
+        let latencies = plan.faults.schedule.faults().filter_map(|step| step.fault.lateness());
         let latency_ms = latencies.map(|lateness| lateness.latency_ms).max().unwrap_or(0);
         Recorder {
             frames: VecDeque::new(),

@@ -126,13 +126,13 @@ pub(super) fn plan_of(request: Request) -> Option<cli::Plan> {
         Request::Test(campaign) => {
             let requested = campaign.test.requested(campaign.seed);
             let is_single = campaign.seeds.is_none() && is_plain(&campaign.output);
-            if !is_single || requested.deterministic.is_some() || requested.running.is_some() {
+            if !is_single || requested.time.is_virtual() || requested.target.is_running() {
                 return None;
             }
             Some(cli::Plan::Run(Plan {
-                is_lenient: requested.is_all,
+                is_lenient: requested.faults.is_all(),
                 store: campaign.output.store,
-                node_bin: requested.node_bin.clone(),
+                node_bin: requested.target.node_bin().map(PathBuf::from),
                 starts: Arc::default(),
                 test: Test::of(requested).ok()?,
             }))
@@ -159,7 +159,7 @@ pub(super) fn plan_of(request: Request) -> Option<cli::Plan> {
 impl Plan {
     /// Duration of the load.
     pub fn time_limit(&self) -> Duration {
-        self.current().time_limit()
+        self.current().load.time_limit()
     }
 
     /// Checks that this machine and the system support all faults, or removes the others if the
@@ -184,17 +184,17 @@ impl Plan {
 
     /// How long the system may take to replace a leader.
     pub fn failover(&self) -> Duration {
-        self.current().profile().failover
+        self.current().target.profile().failover
     }
 
     /// Whether the system must accept writes while a minority of its nodes is lost.
     pub fn survives_minority(&self) -> bool {
-        self.current().profile().survives_minority
+        self.current().target.profile().survives_minority
     }
 
     /// Whether faults can be aimed at the leader.
     pub fn finds_leader(&self) -> bool {
-        self.current().profile().finds_leader
+        self.current().target.profile().finds_leader
     }
 
     /// The operations of the workload that the system supports.
@@ -214,7 +214,7 @@ impl Plan {
 
     /// Returns the command that replays the run whose results are in `dir`.
     pub fn replay_command(&self, dir: &RunDir) -> String {
-        self.current().replay_command(dir, &self.store)
+        self.current().replay_command(dir.path(), &self.store)
     }
 
     /// Returns the generator of the operations of `client`.
@@ -225,7 +225,7 @@ impl Plan {
     fn current(&self) -> plan::Plan {
         let Plan { test, is_lenient, node_bin, starts, .. } = self.clone();
         let original = OriginalRun { starts, ..OriginalRun::default() };
-        test.current().with_options(is_lenient, node_bin, original)
+        test.current().with_options(is_lenient, node_bin).with_original(original)
     }
 
     fn select_faults(&self, machine: &Machine) -> Result<plan::Plan, Error> {

@@ -103,17 +103,17 @@ impl Test {
     // Both types have the same stored form. The paths of a system need not be text, as JSON requires.
 
     pub(super) fn of(plan: Plan) -> serde_json::Result<Test> {
-        let mut kinds = plan.nemesis.clone();
-        kinds.retain(|kind| !plan.is_all || Kind::deserialize(json!(kind)).is_ok());
-        let system = plan.system.clone();
-        let mut stored = json!(plan.with_system(None));
+        let mut kinds = plan.faults.kinds.clone();
+        kinds.retain(|kind| !plan.faults.is_all() || Kind::deserialize(json!(kind)).is_ok());
+        let system = plan.target.description().cloned();
+        let mut stored = plan.with_system(None).json();
         stored["nemesis"] = json!(kinds);
         stored["workload"] = json!(Workload::deserialize(&stored["workload"]).unwrap_or_default());
         Ok(Test { system, ..Test::deserialize(stored)? })
     }
 
     pub(super) fn current(&self) -> Plan {
-        let plan = Plan::deserialize(json!(Test { system: None, ..self.clone() }));
+        let plan = Plan::from_keys(json!(Test { system: None, ..self.clone() }));
         plan.expect("settings can store any test").with_system(self.system.clone())
     }
 }

@@ -107,7 +107,7 @@ impl Output<'_> {
             .iter()
             .any(|finding| finding.rule == rules::VIOLATION && finding.is_accusation());
         if has_violation {
-            let entries = self.plan.documented(&self.plan.nemesis).into_iter();
+            let entries = self.plan.known_causes().documented(&self.plan.faults.kinds).into_iter();
             lines.extend(
                 entries.filter(|entry| entry.causes.is_empty()).map(|entry| entry.to_string()),
             );
@@ -176,8 +176,11 @@ impl Output<'_> {
     fn cause(&self, finding: &Finding, name: String, reason: String, time_ns: u64) -> Cause {
         let faults = self.record.load.faults.iter().map(|fault| &fault.record);
         let earlier = faults.filter(|fault| fault.started <= time_ns);
-        let entry =
-            if finding.is_accusation() { self.plan.entry_for(&name, earlier) } else { None };
+        let entry = if finding.is_accusation() {
+            self.plan.known_causes().entry_for(&name, earlier)
+        } else {
+            None
+        };
         Cause {
             name,
             verdict: finding.verdict().unwrap_or(finding.rule.verdict),

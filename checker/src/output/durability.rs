@@ -14,11 +14,12 @@ impl Output<'_> {
     /// What a valid run has not shown, with the fault that would.
     pub(super) fn untested_durability(&self) -> Option<String> {
         let Output { plan, policy, record, outcome, .. } = self;
-        let claims_durability = plan.survives_restart_all() || plan.running.is_some();
-        if outcome.verdict != Verdict::Valid || !claims_durability || plan.as_maelstrom.is_some() {
+        let claims_durability = plan.survives_restart_all() || plan.target.is_running();
+        if outcome.verdict != Verdict::Valid || !claims_durability || plan.load.is_maelstrom_test()
+        {
             return None;
         }
-        let all = Vec::from_iter(plan.ids().iter().map(|id| id.0));
+        let all = Vec::from_iter(plan.target.ids().iter().map(|id| id.0));
         let has_lost_all = |down: BTreeSet<u16>| {
             let down = Vec::from_iter(down);
             // The description does not state which role has the data.
@@ -29,14 +30,14 @@ impl Output<'_> {
             return None;
         }
 
-        let remedy = if plan.running.is_some() {
+        let remedy = if plan.target.is_running() {
             String::from("write `kill all for 5s` into a schedule")
-        } else if plan.has_written_schedule {
+        } else if plan.faults.is_written() {
             format!("add the line `{RESTART_ALL}`")
-        } else if plan.nemesis.is_empty() {
+        } else if plan.faults.kinds.is_empty() {
             format!("use --nemesis {RESTART_ALL}")
         } else {
-            format!("use --nemesis {},{RESTART_ALL}", Kind::join(&plan.nemesis, ","))
+            format!("use --nemesis {},{RESTART_ALL}", Kind::join(&plan.faults.kinds, ","))
         };
         Some(format!("durability; to restart all nodes at once, {remedy}"))
     }

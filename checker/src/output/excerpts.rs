@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::SystemTime;
 
-use crate::report::dated;
+use crate::storage::dated;
 
 /// The most characters of a message that a sentence quotes.
 pub(super) const QUOTED_CHARS_MAX: usize = 300;

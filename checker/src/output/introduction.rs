@@ -15,7 +15,7 @@ pub(crate) fn introduction(plan: &Plan) -> String {
     let system = Label::of(plan).system;
     let mut text =
         format!("testing {system} · {} · {} · {}", nodes(plan), faults(plan), duration(plan));
-    let starts_quorate = plan.system.is_none() && plan.running.is_none();
+    let starts_quorate = plan.target.description().is_none() && !plan.target.is_running();
     if starts_quorate && plan.is_new() && Path::new("cluster.json").is_file() {
         text += "\nthe nodes of ./cluster.json are not tested; to test those, add --cluster cluster.json";
     }
@@ -34,9 +34,13 @@ pub(crate) fn search_introduction(base: &Plan, first: u64, budget: Option<Durati
 }
 
 fn nodes(plan: &Plan) -> String {
-    let count = plan.nodes.into();
-    let Some(cluster) = &plan.running else {
-        let roles = if plan.has_roles { format!(": {}", plan.roles()) } else { String::new() };
+    let count = plan.target.nodes.into();
+    let Some(cluster) = plan.target.running() else {
+        let roles = if plan.target.has_roles() {
+            format!(": {}", plan.target.roles())
+        } else {
+            String::new()
+        };
         return format!("{} on this machine{roles}", counted(count, "new node"));
     };
     let nodes =
@@ -45,17 +49,20 @@ fn nodes(plan: &Plan) -> String {
 }
 
 fn faults(plan: &Plan) -> String {
-    if plan.has_written_schedule {
-        return format!("a schedule of {}", counted(plan.schedule.steps.len() as u64, "fault"));
+    if plan.faults.is_written() {
+        return format!(
+            "a schedule of {}",
+            counted(plan.faults.schedule.steps.len() as u64, "fault")
+        );
     }
-    if plan.is_all {
+    if plan.faults.is_all() {
         return String::from("faults: all that the system and this machine allow");
     }
     named_faults(plan)
 }
 
 fn named_faults(plan: &Plan) -> String {
-    let requests = plan.nemesis.iter().flat_map(|kind| plan.requests_of(*kind));
+    let requests = plan.faults.kinds.iter().flat_map(|kind| plan.faults.requests_of(*kind));
     let names = Vec::from_iter(requests.map(|request| request.to_string()));
     if names.is_empty() {
         String::from("no faults")
@@ -67,14 +74,15 @@ fn named_faults(plan: &Plan) -> String {
 fn duration(plan: &Plan) -> String {
     // A load continues until it has covered its faults.
     let is_exact =
-        plan.as_maelstrom.is_some() || plan.nemesis.is_empty() || plan.has_written_schedule;
+        plan.load.is_maelstrom_test() || plan.faults.kinds.is_empty() || plan.faults.is_written();
     let open_waits = plan
-        .directives
+        .faults
+        .directives()
         .iter()
         .filter_map(Directive::condition)
         .filter(|condition| condition.duration_ms().is_none());
     let open_ms: u64 = open_waits.map(Condition::planned_ms).sum();
-    let mut duration_ms = plan.time_limit_ms.saturating_sub(open_ms);
+    let mut duration_ms = plan.load.time_limit_ms.saturating_sub(open_ms);
     if open_ms > 0 {
         // The time limit lacks the planned millisecond of a wait after the last heal.
         duration_ms = duration_ms.next_multiple_of(10);
@@ -83,6 +91,6 @@ fn duration(plan: &Plan) -> String {
         "{} s{}{}",
         duration_ms as f64 / 1000.0,
         if is_exact && open_ms == 0 { "" } else { " or more" },
-        if plan.deterministic.is_some() { ", in virtual time" } else { "" }
+        if plan.time.is_virtual() { ", in virtual time" } else { "" }
     )
 }

@@ -40,7 +40,7 @@ pub(super) fn write_files(
     let Output { plan, dir, record, checked, .. } = output;
     let logs = dir.path().join("node-logs");
     fs::create_dir_all(&logs).map_err(located(&logs))?;
-    for NodeId(id) in plan.ids() {
+    for NodeId(id) in plan.target.ids() {
         // Some file systems have no links.
         let _ = symlink(format!("../nodes/{id}/node.log"), logs.join(format!("n{id}.log")));
     }

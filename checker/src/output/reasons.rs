@@ -63,7 +63,7 @@ impl Output<'_> {
 
         if self.outcome.verdict.is_accusation() {
             reasons.extend(self.plan.unfairness().map(String::from));
-            if self.plan.final_crash.is_some()
+            if self.plan.faults.final_crash().is_some()
                 && let Some(crash) = self.record.load.faults.get(self.record.load.steps.len())
             {
                 reasons.push(format!(
@@ -85,15 +85,16 @@ impl Output<'_> {
         if self.outcome.verdict == Verdict::Valid || self.outcome.is_accepted() {
             return None;
         }
-        let trace = most_frequent_trace(&self.dir.nodes(), &self.plan.ids())?;
+        let trace = most_frequent_trace(&self.dir.nodes(), &self.plan.target.ids())?;
         let exits = self.record.facts().filter(|fact| matches!(fact, Fact::NodeExited { .. }));
         (trace.count > exits.count()).then(|| trace.to_string())
     }
 
     /// A store that reads locally fails each seed, which hides its other bugs.
     fn advice_on_local_reads(&self) -> Option<&'static str> {
-        let is_described = self.policy.has_foreign_client && self.plan.nodes > 1;
-        if !is_described || *self.plan.workload != REGISTER || !self.known_causes().is_empty() {
+        let is_described = self.policy.has_foreign_client && self.plan.target.nodes > 1;
+        if !is_described || *self.plan.load.workload != REGISTER || !self.known_causes().is_empty()
+        {
             return None;
         }
         let checked = self.checked?;
@@ -123,7 +124,7 @@ impl Output<'_> {
         let hang = causes.iter().find(|finding| hangs.contains(&finding.rule))?;
 
         let node_at = |address: SocketAddrV4| {
-            (1..=self.plan.nodes).find(|node| sandbox::address(*node) == *address.ip())
+            (1..=self.plan.target.nodes).find(|node| sandbox::address(*node) == *address.ip())
         };
         let mut connections = Vec::from_iter(self.record.half_open.iter().filter_map(|end| {
             // The lower port is that of the server.

@@ -35,20 +35,21 @@ pub(crate) fn clean_command(dir: &RunDir) -> String {
 
 /// What a run lacks because the checker did not start its nodes; `None` if it did.
 pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
-    plan.running.as_ref()?;
-    let faults = if plan.nemesis.is_empty() {
+    plan.target.running()?;
+    let faults = if plan.faults.kinds.is_empty() {
         String::from("any fault, unless you caused it")
     } else {
-        format!("faults other than {}", Kind::join(&plan.nemesis, ", "))
+        format!("faults other than {}", Kind::join(&plan.faults.kinds, ", "))
     };
-    let has_alias = plan.nemesis.iter().any(|kind| plan.acts_as(*kind) != *kind);
-    let failover = if plan.nodes > 1 && !plan.nemesis.is_empty() && !has_alias {
+    let has_alias = plan.faults.kinds.iter().any(|kind| plan.target.acts_as(*kind) != *kind);
+    let failover = if plan.target.nodes > 1 && !plan.faults.kinds.is_empty() && !has_alias {
         "a failover, which no fault of yours demands; "
     } else {
         ""
     };
-    let values = if plan.value_bytes.is_none() { "large values; " } else { "" };
-    let has_digest = plan.nodes > 1 && plan.system.as_ref().is_some_and(Source::has_digest);
+    let values = if plan.load.value_bytes.is_none() { "large values; " } else { "" };
+    let has_digest =
+        plan.target.nodes > 1 && plan.target.description().is_some_and(Source::has_digest);
     let digests = if has_digest { "the digests of the replicas; " } else { "" };
     Some(format!(
         "{faults}; a restart before the final reads; {failover}{values}{digests}the logs and files of the nodes"
@@ -58,7 +59,7 @@ pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
 impl Output<'_> {
     /// The outages that the clients of a running cluster saw: those of writes, and then those of each node.
     pub(super) fn outages(&self) -> Option<Vec<Outage>> {
-        self.plan.running.as_ref()?;
+        self.plan.target.running()?;
         let availability = &self.record.load.availability;
         let mut outages = list(None, &availability.write_outages);
 
@@ -76,8 +77,8 @@ impl Output<'_> {
         let outages = self.outages().unwrap_or_default();
         if outages.is_empty() {
             writeln!(out, "  outages: none of {} or more", seconds(OUTAGE_NS_MIN))?;
-            let is_unwatched = |kind: &Kind| !self.plan.acts_as(*kind).stops_node();
-            if self.plan.nemesis.iter().any(is_unwatched) {
+            let is_unwatched = |kind: &Kind| !self.plan.target.acts_as(*kind).stops_node();
+            if self.plan.faults.kinds.iter().any(is_unwatched) {
                 writeln!(
                     out,
                     "  note: the checker knows only the exit codes of your commands; check that they had an effect"

@@ -4,6 +4,7 @@ use quorate_harness::internal::faults::written;
 use quorate_harness::internal::faults::written::Hit;
 
 use super::Output;
+use crate::plan::Written;
 use crate::storage::Label;
 use crate::verdict::record::{Fact, InjectedFault};
 
@@ -11,15 +12,15 @@ impl Output<'_> {
     pub(super) fn schedule_text(&self) -> String {
         let Output { plan, record, .. } = self;
         let faults = &record.load.faults;
-        let lines = if plan.has_written_schedule {
+        let lines = if let Some(Written { heal_lines, directives }) = plan.faults.written() {
             let struck =
                 Vec::from_iter(faults.iter().filter_map(|fault| fault.record.struck.as_ref()));
             written::text_of_written(
-                &plan.schedule,
-                &plan.heal_lines,
-                &plan.directives,
+                &plan.faults.schedule,
+                heal_lines,
+                directives,
                 &struck,
-                plan.time_limit_ms,
+                plan.load.time_limit_ms,
             )
         } else {
             let end_ns = record.time_of(&Fact::LoadEnded).unwrap_or(record.ended_ns);
@@ -31,18 +32,18 @@ impl Output<'_> {
         let label = Label::of(plan);
         let mut options = format!(
             "--workload {} --concurrency {} --rate {} --keys {}",
-            label.workload, plan.concurrency, plan.rate, plan.keys
+            label.workload, plan.load.concurrency, plan.load.rate, plan.load.keys
         );
-        if let Some(bytes) = &plan.value_bytes {
+        if let Some(bytes) = &plan.load.value_bytes {
             options += &format!(" --value-size {}..{}", bytes.start(), bytes.end());
         }
-        if plan.partitions > 1 {
-            options += &format!(" --groups {}", plan.partitions);
+        if plan.target.partitions > 1 {
+            options += &format!(" --groups {}", plan.target.partitions);
         }
         options.extend(label.settings.iter().map(|setting| format!(" --set {setting}")));
         format!(
             "# The faults of a run of {} with seed {}. For a similar load:\n#   {options}\nnodes {}\n\n{lines}",
-            label.system, plan.seed, plan.nodes
+            label.system, plan.seed, plan.target.nodes
         )
     }
 
@@ -56,7 +57,7 @@ impl Output<'_> {
                 let when = if hit.in_recovery { "and in its recovery " } else { "" };
                 moment += &format!(", {when}at the call: {}", hit.class);
             }
-        } else if let Some(last) = &self.plan.final_crash {
+        } else if let Some(last) = self.plan.faults.final_crash() {
             moment = format!(", at the call: {}", last.call.class);
         }
         Some(Hit {

@@ -46,8 +46,7 @@ impl Output<'_> {
             return text;
         }
 
-        let same =
-            if plan.deterministic.is_some() { "run" } else { "operations at the same times" };
+        let same = if plan.time.is_virtual() { "run" } else { "operations at the same times" };
         text += &commented(format!("  replay: {}", self.replay), &format!("the same {same}"));
         if plan.follows_from_seed() {
             text += &commented(format!("  again: {}", plan.command), "a new run of the same test");
@@ -86,7 +85,7 @@ impl Output<'_> {
     }
 
     fn write_expectations(&self, out: &mut Vec<u8>) -> io::Result<()> {
-        let conditions = self.plan.directives.iter().filter_map(Directive::condition);
+        let conditions = self.plan.faults.directives().iter().filter_map(Directive::condition);
         let all = conditions.filter(|condition| condition.is_expectation()).count();
         if all == 0 {
             return Ok(());
@@ -240,7 +239,7 @@ impl Output<'_> {
                 writeln!(out, "    its log said: {:.200}", printable(message).to_string())?;
             }
         }
-        if let Some(last) = &self.plan.final_crash
+        if let Some(last) = self.plan.faults.final_crash()
             && self.record.load.faults.len() == self.record.load.steps.len()
         {
             writeln!(
@@ -257,7 +256,7 @@ impl Output<'_> {
     /// Writes what limits the meaning of the verdict.
     fn write_coverage(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let availability = &self.record.load.availability;
-        if self.plan.concurrency == 1 && self.policy.has_client {
+        if self.plan.load.concurrency == 1 && self.policy.has_client {
             writeln!(out, "  overlap: none, because the run has one client")?;
         } else if let Some(percent) =
             (100 * availability.overlapping).checked_div(availability.answered)
@@ -317,7 +316,7 @@ impl Output<'_> {
 
     fn write_paths(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let Output { plan, dir, .. } = self;
-        let level = plan.consistency.map(|level| format!(" --consistency {}", level.name()));
+        let level = plan.load.consistency.map(|level| format!(" --consistency {}", level.name()));
         let model = plan.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
         let history = crate::terminal::typed(&dir.history().to_string_lossy());

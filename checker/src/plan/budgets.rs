@@ -89,16 +89,16 @@ pub(super) fn of(plan: &Plan, options: &[BudgetOption], memory_bytes: u64) -> Bu
 fn default_budgets(plan: &Plan, memory_bytes: u64) -> Budgets {
     const MIB: u64 = 1 << 20;
     let share = |parts: u64| (memory_bytes / parts.max(1) / MIB).max(1) * MIB;
-    let nodes = u64::from(plan.nodes);
-    let periods = plan.time_limit().as_secs().div_ceil(LOG_PERIOD_S).max(1);
+    let nodes = u64::from(plan.target.nodes);
+    let periods = plan.load.time_limit().as_secs().div_ceil(LOG_PERIOD_S).max(1);
 
     let mut budgets = Budgets { messages: default_messages(plan), ..Budgets::default() };
     budgets.log_bytes = budgets.log_bytes.saturating_mul(periods);
     budgets.queue_bytes = budgets.queue_bytes.min(share(3));
-    if plan.has_disks() || plan.deterministic.is_some() {
+    if plan.has_disks() || plan.time.is_virtual() {
         budgets.disk_bytes = budgets.disk_bytes.min(share(nodes));
     }
-    if plan.deterministic.is_some() {
+    if plan.time.is_virtual() {
         // The clients and the journal of messages have the other three parts.
         budgets.log_bytes = budgets.log_bytes.min(share(nodes + 3));
     }
@@ -108,40 +108,42 @@ fn default_budgets(plan: &Plan, memory_bytes: u64) -> Budgets {
 /// Several times the messages of a design in which each node passes everything on to all others.
 fn default_messages(plan: &Plan) -> u64 {
     let rate = peak_rate(plan);
-    let pairs = f64::from(plan.nodes).powi(2);
-    let value_kib = plan.value_bytes.as_ref().map_or(0, |sizes| sizes.end() >> 10) as f64;
+    let pairs = f64::from(plan.target.nodes).powi(2);
+    let value_kib = plan.load.value_bytes.as_ref().map_or(0, |sizes| sizes.end() >> 10) as f64;
 
     let per_operation = (100.0 + 10.0 * pairs) * (1.0 + value_kib);
-    let idle_per_second = 500.0 * pairs * f64::from(plan.partitions);
+    let idle_per_second = 500.0 * pairs * f64::from(plan.target.partitions);
     let per_second = idle_per_second + f64::from(rate) * per_operation;
-    MESSAGES_MIN + ((per_second * plan.time_limit().as_secs_f64()) as u64).min(VALUE_MAX)
+    MESSAGES_MIN + ((per_second * plan.load.time_limit().as_secs_f64()) as u64).min(VALUE_MAX)
 }
 
 fn peak_rate(plan: &Plan) -> u32 {
-    match plan.rate {
+    match plan.load.rate {
         0 => UNLIMITED_RATE,
-        rate if plan.phases.is_empty() => rate,
-        rate => rate.max(plan.workload.peak_rate),
+        rate if plan.load.phases().is_empty() => rate,
+        rate => rate.max(plan.load.workload.peak_rate),
     }
 }
 
 /// The probes per second that write: one for each key, and a few for the whole function.
 fn probe_rate(plan: &Plan) -> u64 {
-    (plan.keys as u64 + 4).min(quorate_harness::internal::service::PROBES_PER_SECOND_MAX / 2)
+    (plan.load.keys as u64 + 4).min(quorate_harness::internal::service::PROBES_PER_SECOND_MAX / 2)
 }
 
 /// Estimates the space that a run takes in a running cluster.
 pub(crate) fn volume(plan: &Plan) -> Volume {
     const OVERHEAD_BYTES: u64 = 200;
     let entry_bytes =
-        OVERHEAD_BYTES + plan.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
+        OVERHEAD_BYTES + plan.load.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
     // Every second client only reads, but a transaction has several writes.
-    let probes = if plan.has_probes && !plan.nemesis.is_empty() { probe_rate(plan) } else { 0 };
-    let writes = (u64::from(peak_rate(plan)) + probes) * plan.time_limit().as_secs();
+    let probes =
+        if plan.load.has_probes && !plan.faults.kinds.is_empty() { probe_rate(plan) } else { 0 };
+    let writes = (u64::from(peak_rate(plan)) + probes) * plan.load.time_limit().as_secs();
     let written_bytes = writes.saturating_mul(entry_bytes);
-    let has_fixed_keys = plan.workload.is_basic && plan.workload.values == Values::Replaced;
+    let has_fixed_keys =
+        plan.load.workload.is_basic && plan.load.workload.values == Values::Replaced;
     let live_bytes = if has_fixed_keys {
-        (plan.keys + plan.concurrency) as u64 * entry_bytes
+        (plan.load.keys + plan.load.concurrency) as u64 * entry_bytes
     } else {
         written_bytes
     };

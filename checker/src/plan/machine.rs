@@ -6,7 +6,7 @@ use quorate_harness::internal::faults::{Kind, Needs};
 use quorate_lab::internal::MessageEvent;
 use serde::{Deserialize, Serialize};
 
-use super::{Plan, Test};
+use super::{Plan, Selection, Test, Time};
 
 pub(crate) const WITHOUT_SANDBOX: &str = "no sandbox here (see `checker doctor`): the node uses the real ports \
      and the real disk of this machine, and can only be killed or paused";
@@ -46,35 +46,39 @@ pub(super) fn fit(plan: &mut Plan, test: &Test, machine: &Machine) -> Vec<String
         omissions.push(format!(
             "searching in real time, which is slower and does not repeat exactly: {why}"
         ));
-        plan.deterministic = None;
+        plan.time = Time::Real;
     }
-    if plan.may_run_without_sandbox() && !test.system.needs_disk {
+    if plan.may_run_without_sandbox() && !test.needs_disk {
         omissions.extend(fit_single_node(plan, machine));
     }
-    if test.is_search() && plan.deterministic.is_none() && machine.lacks_sandbox {
-        let named = plan.named_kinds();
+    if test.is_search() && !plan.time.is_virtual() && machine.lacks_sandbox {
+        let named = plan.faults.named_kinds();
         let needs_sandbox = |kind: &Kind| matches!(kind.needs, Needs::Processes | Needs::Clocks);
-        plan.nemesis.retain(|kind| !needs_sandbox(kind) || named.contains(kind));
+        plan.faults.kinds.retain(|kind| !needs_sandbox(kind) || named.contains(kind));
     }
     omissions
 }
 
 /// As [`fit`], for a stored run. None of its faults is left out.
 pub(super) fn fit_replay(plan: &mut Plan, machine: &Machine) -> Option<String> {
-    plan.without_sandbox = machine.lacks_sandbox
+    let is_possible = machine.lacks_sandbox
         && plan.may_run_without_sandbox()
         && !plan.has_disks()
-        && plan.schedule.steps.iter().all(|step| step.fault.kind().needs_only_signals);
-    plan.without_sandbox.then(|| WITHOUT_SANDBOX.to_string())
+        && plan.faults.schedule.steps.iter().all(|step| step.fault.kind().needs_only_signals);
+    plan.target.set_without_sandbox(is_possible);
+    is_possible.then(|| WITHOUT_SANDBOX.to_string())
 }
 
 /// Changes nothing if the user has named a fault that the machine lacks: the run then fails with the remedy.
 fn fit_single_node(plan: &mut Plan, machine: &Machine) -> Vec<String> {
     let Some(obstacle) = &machine.obstacle_to_disks else { return Vec::new() };
-    let (possible, impossible): (Vec<Kind>, Vec<Kind>) = plan.nemesis.iter().partition(|kind| {
-        if machine.lacks_sandbox { kind.needs_only_signals } else { kind.needs != Needs::Disks }
-    });
-    let is_named = |kind: &Kind| !plan.has_default_faults && plan.named_kinds().contains(kind);
+    let (possible, impossible): (Vec<Kind>, Vec<Kind>) =
+        plan.faults.kinds.iter().partition(|kind| {
+            if machine.lacks_sandbox { kind.needs_only_signals } else { kind.needs != Needs::Disks }
+        });
+    let is_named = |kind: &Kind| {
+        plan.faults.selection() != Selection::Default && plan.faults.named_kinds().contains(kind)
+    };
     if impossible.iter().any(is_named) || (possible.is_empty() && !impossible.is_empty()) {
         return Vec::new();
     }
@@ -91,9 +95,9 @@ fn fit_single_node(plan: &mut Plan, machine: &Machine) -> Vec<String> {
             Kind::join(&impossible, ", ")
         ));
     }
-    plan.without_sandbox = machine.lacks_sandbox;
-    plan.disk = None;
-    plan.requests.retain(|request| possible.contains(&request.kind));
-    plan.nemesis = possible;
+    plan.target.set_without_sandbox(machine.lacks_sandbox);
+    plan.target.set_disk(None);
+    plan.faults.requests.retain(|request| possible.contains(&request.kind));
+    plan.faults.kinds = possible;
     omissions
 }

@@ -1,188 +1,85 @@
-//! From a test to the plan of one of its runs.
+//! The plan of a run: all that it is to do, as one value that never changes.
 //!
 //! ```text
 //!   Test ────┐
 //!   Machine ─┼─► select the kinds of faults ─► draw the schedule ─► set the budgets ─► Plan
 //!   seed ────┘
 //! ```
-//! Nothing here prints or starts a process. Only `replay.rs` reads files.
+//! A [`Plan`] has a [`Target`], a [`Load`], [`Faults`], a [`Time`] and a [`Purpose`]. The phases of a run do not get
+//! the plan, but the [`Policy`] and their own part from `policy/parts.rs`. So the differences between kinds of runs
+//! end in this directory. Nothing here prints, reads a run or starts a process. Only `test_json.rs` knows the stored
+//! formats and the earlier releases.
 
-use std::ops::{Range, RangeInclusive};
-use std::path::PathBuf;
-
-use quorate_consistency::transactions::Level;
-use quorate_harness::internal::faults::{Directive, FaultRequest, HealLines, Kind, Schedule};
-use quorate_harness::internal::nodes::CrashSelection;
-use quorate_harness::internal::workloads::{Phases, Workload};
 use quorate_lab::internal::budget::Budgets;
-use quorate_lab::internal::disk::Rules;
-use quorate_systems::described::Source;
-use quorate_systems::running::RunningCluster;
-use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 
 mod budgets;
 mod derive;
 mod faults;
+mod load;
 mod machine;
-mod parts;
 #[cfg(test)]
 mod pinned;
 mod policy;
 mod properties;
 mod purpose;
-mod replay;
 mod search;
+mod target;
 mod test;
+mod test_json;
 
 pub(crate) use budgets::{BudgetOption, size_bytes, volume};
+pub(crate) use derive::bounds::check_bounds;
 pub(crate) use derive::survey::survey;
-pub(crate) use derive::{Derived, smaller};
-pub(crate) use faults::claims::Claim;
+pub(crate) use derive::{Derived, Replay, smaller};
+pub(crate) use faults::claims::{Claim, ClaimTests};
 pub(crate) use faults::copies::{Crash, FinalCrash};
+pub(crate) use faults::{
+    Drawn, FaultSource, Faults, SearchSeed, Selection, Written, latency_of_operation,
+};
 use faults::{draw, selection};
+pub(crate) use load::{AsMaelstrom, Endings, Load, LoadKind, is_pinned};
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
-pub(crate) use parts::{AsMaelstrom, Determinism, OriginalRun, SearchSeed, is_default};
-pub(crate) use policy::{FinalOperations, Policy, Probes};
+pub(crate) use policy::known::KnownCauses;
+pub(crate) use policy::parts::*;
+pub(crate) use policy::{FinalOperations, Policy, Probes, VIOLATION_RULE};
 pub use properties::DEFAULT_STORE;
-pub(crate) use properties::{is_pinned, latency_of_operation};
-pub(crate) use purpose::Purpose;
-pub(crate) use replay::{Replay, check_stored, read_finding};
+pub(crate) use purpose::{Determinism, OriginalRun, Purpose, Time};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
-pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test, with_schedule_name};
+pub(crate) use target::{Deployment, Hosts, Target};
+pub(crate) use test::{Mode, RequestedFaults, SeedCommand, Test, with_schedule_name};
+pub(crate) use test_json::is_default;
 
-/// All that a run is to do. A field that an earlier release did not store needs a default.
+/// All that a run is to do.
 ///
 /// The attribute makes all fields private, and lets other modules read them.
 #[readonly::make]
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Plan {
-    /// The command line that starts a run with this configuration.
-    pub command: String,
-    /// The system under test, unless it is Quorate.
-    pub system: Option<Source>,
-    /// The nodes, if the user runs them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub running: Option<RunningCluster>,
-    /// Whether the only node runs directly on this machine, which offers no sandbox.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub without_sandbox: bool,
-    /// The version that the system reports, if it is known.
-    pub system_version: Option<String>,
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Plan {
+    pub target: Target,
+    pub load: Load,
+    pub faults: Faults,
+    pub time: Time,
+    pub purpose: Purpose,
+
     /// Seed for operations and faults.
     pub seed: u64,
-    /// Number of nodes.
-    pub nodes: u16,
-    /// Duration of the load.
-    pub time_limit_ms: u64,
-    /// Number of clients.
-    pub concurrency: usize,
-    /// Operations per second over all clients; 0 means as fast as they complete.
-    pub rate: u32,
-    /// Number of keys in use at a time.
-    pub keys: usize,
-    /// The operations of the clients.
-    #[serde(default, bound(deserialize = ""))]
-    pub workload: &'static Workload,
-    /// The level at which transactions are checked, if it is not the strictest.
-    pub consistency: Option<Level>,
-    /// Kinds of faults.
-    pub nemesis: Vec<Kind>,
-    /// Approximate time between the starts of two faults.
-    pub nemesis_interval_ms: u64,
-    /// Number of replication groups.
-    pub partitions: u32,
+    /// The limits on what the nodes may use; `None` until the faults are selected.
+    pub budgets: Option<Budgets>,
     /// Whether the first violation ends the load and freezes the nodes for a debugger.
     pub stop_at_first: bool,
-    #[serde(flatten)]
-    pub purpose: Purpose,
-    /// The faults.
-    pub schedule: Schedule,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub heal_lines: HealLines,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub directives: Vec<Directive>,
-    /// The crash that confirms what a copy of a disk has shown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub final_crash: Option<FinalCrash>,
-    /// Whether the user has written the schedule, so that the run has no further faults.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_written_schedule: bool,
-    /// The name of its file, for the table of runs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub schedule_name: Option<String>,
-    /// The faults that the user has named, with their aims.
-    #[serde(default)]
-    pub requests: Vec<FaultRequest>,
-    /// The part of the schedule whose faults are targeted. Each waits until the system has recovered.
-    #[serde(rename = "chosen_ms", default)]
-    pub targeted_ms: Range<u64>,
-    /// The start of the short faults at crash points that end the schedule. Each waits as a targeted one does.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sweep_from_ms: Option<u64>,
-    /// The rules of the disks, if these are simulated whatever the faults are.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disk: Option<Rules>,
-    /// The limits on what the nodes may use. Early releases did not store them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub budgets: Option<Budgets>,
-    /// What decides the crash points that faults hit.
-    #[serde(rename = "aiming", default, skip_serializing_if = "is_default")]
-    pub crash_selection: CrashSelection,
-    /// The sizes of the values of all clients, if they are padded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub value_bytes: Option<RangeInclusive<usize>>,
-    /// If the run has a background client: the size of its largest value, or 0 if it only reads.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub background_bytes_max: Option<usize>,
-    /// The phases of the load.
-    #[serde(default)]
-    pub phases: Phases,
-    /// Whether the load ends after the first violation: as soon as no fault is active, or soon in a search.
-    #[serde(default)]
-    pub ends_at_violation: bool,
-    /// Present if the run follows the rules of `maelstrom test`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub as_maelstrom: Option<AsMaelstrom>,
-    /// Present if the run is a seed of `checker search`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub search: Option<SearchSeed>,
-    /// The settings of the scheduler; `None` for a run in real time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub deterministic: Option<Determinism>,
-    /// Whether `all` was requested, which leaves out kinds that the machine or the system lacks.
-    #[serde(default)]
-    pub is_all: bool,
-    /// Whether the user has named no faults, so that the run has the default kinds.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_default_faults: bool,
-    /// Whether a new schedule starts with targeted faults, instead of ending with the missing ones.
-    #[serde(default)]
-    pub has_opening: bool,
-    /// The node program; by default `quorate-node` beside this program, or on PATH.
-    #[serde(default)]
-    pub node_bin: Option<PathBuf>,
-    /// Whether the seed selects one of the test commands that end a run. In release 0.4, all of them ran.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_one_ending: bool,
-    /// Whether a host without power is silent, and the timeouts of TCP work in virtual time. Both came with 0.6.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_dead_peers: bool,
-    /// Whether faults and verdicts distinguish the roles of the description. Before 0.6, only its templates did.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_roles: bool,
-    /// Whether the run must also test claims that its schedule lacks. Before 0.7, it had to kill each node at most.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_claims: bool,
-    /// Whether the run asks where its load has not. Probes came with 0.8.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub has_probes: bool,
-    /// The identity of the test, if the run belongs to a campaign.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub campaign: Option<String>,
-    #[serde(skip)]
     pub original: OriginalRun,
+
+    // The following fields only name the run.
+    /// The command line that starts a run with this configuration.
+    pub command: String,
+    /// The version that the system reports, if it is known.
+    pub system_version: Option<String>,
+    /// The name of the file of `--schedule`.
+    pub schedule_name: Option<String>,
+    /// The identity of the test, if the run belongs to a campaign.
+    pub campaign: Option<String>,
 }
 
 /// A plan, with a sentence for each thing that it leaves out or warns of.
@@ -210,7 +107,7 @@ pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Plann
     } else {
         Vec::from_iter(machine::fit_replay(&mut plan, machine))
     };
-    let mut omitted = test.faults.omitted.clone();
+    let mut omitted = test.faults.omitted().to_vec();
     omitted.extend(selection::omit_impossible_faults(&mut plan, &test.mode, machine)?);
     remarks.extend(selection::describe(omitted, &test.mode));
     remarks.extend(plan.remarks_on_roles());
@@ -226,12 +123,28 @@ pub(crate) fn select_faults(mut plan: Plan, machine: &Machine) -> Result<Planned
     Ok(Planned { plan, remarks })
 }
 
-/// Adds to an outline what follows from its faults. A replay, a search and `--schedule` bring their own schedules.
+/// Adds to an outline what follows from its faults. A replay brings its own schedule.
 pub(crate) fn complete(mut plan: Plan, budgets: &[BudgetOption], machine: &Machine) -> Plan {
-    if plan.is_new() && plan.search.is_none() && !plan.has_written_schedule {
+    if plan.is_new() {
         draw::draw(&mut plan);
     }
-    plan.consistency = plan.promised_level();
+    plan.load.consistency = plan.target.promised_level(plan.load.workload);
     plan.budgets = Some(budgets::of(&plan, budgets, machine.memory_bytes));
     plan
+}
+
+/// Fits a stored plan to this machine. `budgets`: the values of `--budget`.
+pub(crate) fn fit_replay(
+    mut plan: Plan,
+    budgets: &[BudgetOption],
+    machine: &Machine,
+) -> Result<Planned, Error> {
+    let mut remarks = Vec::from_iter(machine::fit_replay(&mut plan, machine));
+    if plan.original.repeats.is_some() {
+        plan.budgets = Some(budgets::of(&plan, budgets, machine.memory_bytes));
+        return Ok(Planned { plan, remarks });
+    }
+    let selected = select_faults(plan, machine)?;
+    remarks.extend(selected.remarks);
+    Ok(Planned { plan: complete(selected.plan, budgets, machine), remarks })
 }

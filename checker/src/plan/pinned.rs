@@ -30,15 +30,15 @@ fn hash_of(plan: &Plan) -> String {
     for field in ["has_one_ending", "has_dead_peers", "has_claims", "has_probes"] {
         stored.as_object_mut().expect("a map").remove(field);
     }
-    if plan.deterministic.is_none() {
+    if !plan.time.is_virtual() {
         // Before 0.6, only deterministic runs stored these.
         for field in ["is_all", "has_opening", "is_shrinking", "node_bin"] {
             stored.as_object_mut().expect("a map").remove(field);
         }
     }
     stored["version"].take();
-    stored["system"] = json!(plan.system.as_ref().map(|system| (&system.name, &system.set)));
-    stored["running"] = json!(plan.running.as_ref().map(|cluster| &cluster.nodes));
+    stored["system"] = json!(plan.target.description().map(|system| (&system.name, &system.set)));
+    stored["running"] = json!(plan.target.running().map(|cluster| &cluster.nodes));
     if let Some(environment) = stored.pointer_mut("/deterministic/environment") {
         environment.take();
     }
@@ -105,16 +105,16 @@ fn stored_and_derived_plans_keep_their_rules_and_their_programs() {
     lines.extend(running.iter().map(String::as_str));
 
     let rules = |plan: &Plan| {
-        let Plan { purpose, node_bin, system, running, .. } = plan;
-        format!("{:?} {purpose:?} {node_bin:?} {system:?} {running:?}", Policy::of(plan))
+        let Plan { purpose, target, .. } = plan;
+        format!("{:?} {purpose:?} {target:?}", Policy::of(plan))
     };
     let plans =
         Vec::from_iter(lines.iter().filter_map(|line| plan_of("full", line, random.u64(..9_999))));
-    assert!(plans.iter().any(|plan| plan.node_bin.is_some()));
+    assert!(plans.iter().any(|plan| plan.target.node_bin().is_some()));
     for plan in plans {
         let replay = plan.derive(Derived::Replay(&Replay::of(dir.path())));
         let attempt = plan.derive(Derived::Try { order: 1 });
-        assert_eq!(replay.node_bin, plan.node_bin);
+        assert_eq!(replay.target.node_bin(), plan.target.node_bin());
         assert_eq!(Policy::of(&replay).load.unnamed, Policy::of(&plan).load.unnamed);
         assert_eq!(Policy::of(&attempt).pace.call_timeout, Policy::of(&plan).pace.call_timeout);
 

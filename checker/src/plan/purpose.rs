@@ -1,10 +1,17 @@
-//! Why a run takes place. Its rules follow from that, and not from a guess about its other fields.
+//! Why a run takes place, in which time, and what it takes from an earlier run.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use quorate_harness::internal::nodes::CrashHit;
 use serde::{Deserialize, Serialize};
 
+/// The default time of day at the start: 15 January 2027.
+const DATE_S: u64 = 1_799_971_200;
+
 /// An exact replay has the purpose of its original, because it takes the very same steps.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(from = "StoredPurpose", into = "StoredPurpose")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Purpose {
     /// Its faults follow from its test and its seed.
     #[default]
@@ -19,16 +26,46 @@ pub enum Purpose {
     Survey,
 }
 
-/// The keys in `test.json`. Releases before 0.6 have only the first two.
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default)]
-struct StoredPurpose {
-    is_replay: bool,
-    is_shrinking: bool,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_regression: bool,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_survey: bool,
+#[derive(Clone, Debug, Default)]
+pub enum Time {
+    #[default]
+    Real,
+    /// All programs run below the scheduler, so that the run repeats exactly.
+    Virtual(Determinism),
+}
+
+/// The settings of the scheduler.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Determinism {
+    /// Selects one of the orders of threads for the seed. A new run has 0.
+    pub order: u64,
+    /// The time of day at the start, in seconds since 1970.
+    pub date_s: u64,
+    /// Whether clock faults change the monotonic clock, whatever the system.
+    pub sets_monotonic_clock: bool,
+    /// With `--clean-env`: the variables of the run, except for secret ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub environment: Option<BTreeMap<String, String>>,
+}
+
+/// What a replay takes from its original run, beside the plan. It is empty in a new run, and is never stored.
+#[derive(Clone, Debug, Default)]
+pub struct OriginalRun {
+    /// Its directory, if the replay must repeat it exactly.
+    pub repeats: Option<PathBuf>,
+    /// Of a deterministic run: the names of its variables, and the paths of its programs and scripts.
+    pub variables: Option<BTreeSet<String>>,
+    pub programs: BTreeSet<String>,
+    /// Its copy of the description's files, if their own directory no longer exists.
+    pub description: Option<PathBuf>,
+    /// Of a finding: the file in the present checkout that the user evidently means, although the replay
+    /// tests another.
+    pub namesake: Option<PathBuf>,
+    /// If its results were kept: the causes of its findings, and the calls that its faults have hit.
+    pub causes: Vec<String>,
+    pub hits: Vec<CrashHit>,
+    /// Start times of its operations, by client, in nanoseconds since its start.
+    pub starts: Arc<[Vec<u64>]>,
 }
 
 impl Purpose {
@@ -38,25 +75,33 @@ impl Purpose {
     }
 }
 
-impl From<StoredPurpose> for Purpose {
-    fn from(stored: StoredPurpose) -> Purpose {
-        match stored {
-            StoredPurpose { is_survey: true, .. } => Purpose::Survey,
-            StoredPurpose { is_regression: true, .. } => Purpose::Regression,
-            StoredPurpose { is_shrinking: true, .. } => Purpose::Try,
-            StoredPurpose { is_replay: true, .. } => Purpose::Replay,
-            _ => Purpose::New,
+impl Time {
+    pub fn is_virtual(&self) -> bool {
+        self.determinism().is_some()
+    }
+
+    pub fn determinism(&self) -> Option<&Determinism> {
+        match self {
+            Time::Real => None,
+            Time::Virtual(settings) => Some(settings),
         }
+    }
+
+    /// The variables that a run with `--clean-env` stores.
+    pub fn stored_environment(&self) -> Option<&BTreeMap<String, String>> {
+        self.determinism()?.environment.as_ref()
     }
 }
 
-impl From<Purpose> for StoredPurpose {
-    fn from(purpose: Purpose) -> StoredPurpose {
-        StoredPurpose {
-            is_replay: purpose != Purpose::New,
-            is_shrinking: purpose.is_auxiliary(),
-            is_regression: purpose == Purpose::Regression,
-            is_survey: purpose == Purpose::Survey,
-        }
+impl From<Option<Determinism>> for Time {
+    fn from(settings: Option<Determinism>) -> Time {
+        settings.map_or(Time::Real, Time::Virtual)
+    }
+}
+
+impl Determinism {
+    /// The settings without any option.
+    pub fn usual() -> Determinism {
+        Determinism { date_s: DATE_S, ..Determinism::default() }
     }
 }

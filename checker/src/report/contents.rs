@@ -52,8 +52,12 @@ impl Contents<'_> {
         let started_at = humantime::parse_rfc3339(&results.begun_at)
             .map_err(|error| Error::malformed(&dir.join(storage::RESULTS), error))?;
         let history = dir.join(storage::HISTORY);
-        let usual =
-            test.workload.functions.iter().filter(|function| function.origin != Origin::Optional);
+        let usual = test
+            .load
+            .workload
+            .functions
+            .iter()
+            .filter(|function| function.origin != Origin::Optional);
         let mut functions = Vec::from_iter(usual.map(|function| function.name.into()));
         let spans = operations::read(&history, &mut functions)?;
         let healed = results.faults.iter().map(|fault| fault.healed.unwrap_or(fault.started));
@@ -65,8 +69,11 @@ impl Contents<'_> {
         let core: Vec<usize> = lines.filter_map(|&line| invoked_in(line, &spans)).collect();
         let stops = stops::of(&results.faults, end_ns);
         // Otherwise the record is only a guess, by which no node leads.
-        let readings =
-            if test.profile().finds_leader { leaders::read(dir)? } else { Default::default() };
+        let readings = if test.target.profile().finds_leader {
+            leaders::read(dir)?
+        } else {
+            Default::default()
+        };
         Ok(Contents {
             checked,
             started_at,
@@ -79,7 +86,7 @@ impl Contents<'_> {
             has_journal: dir.join("nodes").join(quorate_systems::maelstrom::journal::FILE).exists(),
             has_schedule: dir.join(storage::SCHEDULE).exists(),
             has_capture: dir.join(crate::capture::FILE).exists(),
-            logs: logs::read(dir, &test.ids(), started_at)?,
+            logs: logs::read(dir, &test.target.ids(), started_at)?,
             functions,
             label: Label::of(&test),
             test,

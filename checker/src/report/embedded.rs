@@ -137,13 +137,13 @@ fn lanes(test: &Plan, probe_lanes: u64) -> Vec<String> {
 }
 
 fn lanes_of_clients(test: &Plan) -> Vec<String> {
-    if !test.workload.has_clients() {
+    if !test.load.workload.has_clients() {
         return Vec::new();
     }
-    let clients = (0..test.concurrency).map(|client| format!("client {client}"));
-    let background = test.background_bytes_max.map(|_| String::from("background"));
+    let clients = (0..test.load.concurrency).map(|client| format!("client {client}"));
+    let background = test.load.background_bytes_max.map(|_| String::from("background"));
     clients
-        .chain(test.ids().into_iter().map(|id| format!("final n{}", id.0)))
+        .chain(test.target.ids().into_iter().map(|id| format!("final n{}", id.0)))
         .chain(background)
         .collect()
 }
@@ -157,15 +157,18 @@ fn lane(process: u64, test: &Plan) -> u64 {
             lanes_of_clients(test).len() as u64 + process - COMMAND_PROCESSES
         }
         None if process >= AUDIT_PROCESSES => {
-            test.concurrency as u64 + (process - AUDIT_PROCESSES) % u64::from(test.nodes.max(1))
+            test.load.concurrency as u64
+                + (process - AUDIT_PROCESSES) % u64::from(test.target.nodes.max(1))
         }
         None if process >= PROBE_PROCESSES => {
             (lanes_of_clients(test).len() + test.command_lanes()) as u64
                 + probe_client(process).unwrap_or(0)
         }
-        None if process >= BACKGROUND_PROCESSES => test.concurrency as u64 + u64::from(test.nodes),
-        None => process % test.concurrency.max(1) as u64,
-        Some(reader) => test.concurrency as u64 + reader % u64::from(test.nodes.max(1)),
+        None if process >= BACKGROUND_PROCESSES => {
+            test.load.concurrency as u64 + u64::from(test.target.nodes)
+        }
+        None => process % test.load.concurrency.max(1) as u64,
+        Some(reader) => test.load.concurrency as u64 + reader % u64::from(test.target.nodes.max(1)),
     }
 }
 

@@ -9,7 +9,7 @@ use quorate_client::wire::NodeId;
 use serde::Serialize;
 
 use super::text::cut;
-use crate::storage::Error;
+use crate::storage::{Error, dated};
 
 /// Number of lines shown from the end of each log.
 const LAST_LINES: usize = 10;
@@ -98,18 +98,6 @@ fn scan(lines: impl Iterator<Item = io::Result<Line>>) -> io::Result<Log> {
     let first = log.last.first().map_or(0, |line| line.number);
     log.warnings.retain(|line| line.number < first);
     Ok(log)
-}
-
-/// Splits a line into its time, in nanoseconds after `started`, and its text. The time is `None` if
-/// the line has none.
-pub(crate) fn dated(line: &str, started: SystemTime) -> (Option<i64>, &str) {
-    let Some((date, text)) = line.split_once(' ') else { return (None, line) };
-    let Ok(time) = humantime::parse_rfc3339(date) else { return (None, line) };
-    let since = match time.duration_since(started) {
-        Ok(after) => after.as_nanos() as i64,
-        Err(before) => -(before.duration().as_nanos() as i64),
-    };
-    (Some(since), text.trim_start())
 }
 
 fn push_last(lines: &mut Vec<Line>, line: Line, max: usize) {

@@ -47,7 +47,6 @@ mod violations;
 
 pub(crate) use histories::Histories;
 pub(crate) use leaders::count_elections;
-pub(crate) use logs::dated;
 pub(crate) use runs::{INDEX, address, list_runs, write_list};
 pub(crate) use template::render_page;
 pub(crate) use timeline::Payloads;

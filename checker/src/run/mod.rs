@@ -15,11 +15,11 @@ use quorate_lab::sandbox::{self, Host};
 use crate::plan;
 use crate::storage::{RunDir, TEST};
 
+mod clients;
 mod context;
 pub(crate) mod deterministic;
 mod disks;
 mod final_checks;
-mod load;
 mod local;
 mod nemesis;
 mod options;
@@ -45,7 +45,7 @@ pub(crate) fn perform(
     dir: &RunDir,
     options: &RunOptions,
 ) -> Result<PerformedRun, FailedRun> {
-    if plan.deterministic.is_some() {
+    if plan.time.is_virtual() {
         return deterministic::perform(plan, dir, options);
     }
     let (record, cluster) = local::perform(plan, dir, options).inspect_err(|failed| {

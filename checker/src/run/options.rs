@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
+use crate::plan::Plan;
 
 #[derive(Clone)]
 pub(crate) struct RunOptions {
@@ -19,7 +20,7 @@ pub(crate) struct RunOptions {
     /// The command that replays the run, if its directory will be moved.
     pub replay_command: Option<String>,
 
-    /// Whether to print the course of a written schedule.
+    /// Whether to print the course of the run, as for a written schedule.
     pub narrates: bool,
 
     // Only for deterministic runs.
@@ -73,6 +74,12 @@ impl RunOptions {
 
     pub fn is_cut_short(&self) -> bool {
         self.interrupts.received() || self.is_late()
+    }
+
+    /// Whether the run was cut short, and counts only if it has evidence.
+    pub fn abandons(&self, plan: &Plan) -> bool {
+        (plan.time.is_virtual() && self.is_late())
+            || (plan.is_new_search_seed() && self.interrupts.received())
     }
 
     pub fn is_late(&self) -> bool {

@@ -24,12 +24,12 @@ impl Label {
     pub fn of(test: &Plan) -> Label {
         let pair =
             |(name, value): (&String, &String)| one_line(&format!("{name}={}", quoted(value)));
-        let source = test.system.as_ref();
+        let source = test.target.description();
         let defaults = source.map(|source| source.defaults()).unwrap_or_default();
         Label {
             system: one_line(source.map_or("Quorate", |source| source.short_name())),
             version: test.system_version.as_deref().map(one_line),
-            workload: test.workload.name.to_string(),
+            workload: test.load.workload.name.to_string(),
             settings: source.iter().flat_map(|source| &source.set).map(pair).collect(),
             defaults: defaults.iter().map(pair).collect(),
         }

@@ -36,21 +36,22 @@ mod final_restarts;
 mod found;
 mod label;
 pub(crate) mod passwords;
-mod plan_file;
+mod replay;
 mod results;
 
 pub(crate) use copy::copy;
 pub(crate) use determinism::{CHECKPOINTS, Calls, TRACE};
 pub(crate) use found::{Found, is_journal, journal_name};
 pub(crate) use label::Label;
-pub(crate) use plan_file::TEST;
+pub(crate) use replay::{plan_replay, read_finding};
 pub(crate) use results::{
     Cause, Expectation, Outage, RESULTS, Results, ServiceOutage, StoredFinding, UsedWaiver,
 };
 
 pub use crate::error::FileError as Error;
 
-// Names of further files in the directory of a run.
+// Names of files in the directory of a run.
+pub(crate) const TEST: &str = "test.json";
 pub(crate) const HISTORY: &str = "history.jsonl";
 pub(crate) const LEADERS: &str = "leaders.jsonl";
 pub(crate) const SCHEDULE: &str = "schedule.txt";
@@ -178,6 +179,19 @@ impl RunDir {
     }
 }
 
+impl Plan {
+    /// Reads the plan of the run in `dir`.
+    pub fn read(dir: &Path) -> Result<Plan, Error> {
+        let file = dir.join(TEST);
+        Plan::from_json(read(&file)?).map_err(|why| Error::malformed(&file, why))
+    }
+}
+
+/// The version of the checker that has made the run in `dir`, unless it is this one.
+pub(crate) fn other_version(dir: &Path) -> Option<String> {
+    Plan::other_version(&read(&dir.join(TEST)).ok()?).map(String::from)
+}
+
 /// A time in the name of a file. Like Jepsen's, it has no colons, which have a meaning in some tools.
 pub(crate) fn time_in_name(time: SystemTime) -> String {
     humantime::format_rfc3339_millis(time).to_string().replace([':', '-'], "")
@@ -209,6 +223,18 @@ pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
 fn read<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
     let text = fs::read(file).map_err(|error| Error::io(file, error))?;
     serde_json::from_slice(&text).map_err(|error| Error::malformed(file, error))
+}
+
+/// Splits a line into its time, in nanoseconds after `started`, and its text. The time is `None` if
+/// the line has none.
+pub(crate) fn dated(line: &str, started: SystemTime) -> (Option<i64>, &str) {
+    let Some((date, text)) = line.split_once(' ') else { return (None, line) };
+    let Ok(time) = humantime::parse_rfc3339(date) else { return (None, line) };
+    let since = match time.duration_since(started) {
+        Ok(after) => after.as_nanos() as i64,
+        Err(before) => -(before.duration().as_nanos() as i64),
+    };
+    (Some(since), text.trim_start())
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use super::coverage::has_misfired;
 use super::observation::Observation;
 use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
 use crate::exit_code::Verdict;
-use crate::plan::{FinalOperations, Policy};
+use crate::plan::{FinalOperations, Policy, VIOLATION_RULE};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Rule {
@@ -19,7 +19,7 @@ pub(crate) struct Rule {
 
 /// Defines a constant for each rule, and the list of all.
 macro_rules! rules {
-    ($($constant:ident, $name:literal, $verdict:ident, $(is_coverage: $is_coverage:literal,)? $condition:literal;)*) => {
+    ($($constant:ident, $name:expr, $verdict:ident, $(is_coverage: $is_coverage:literal,)? $condition:literal;)*) => {
         $(pub(crate) const $constant: Rule =
             Rule { name: $name, verdict: Verdict::$verdict, condition: $condition,
                 is_coverage: false $(|| $is_coverage)? };)*
@@ -31,7 +31,7 @@ macro_rules! rules {
 rules! {
     UNPROVEN, "unproven", Unproven,
         "the checker cannot write or read its own records, or its checks contradict each other";
-    VIOLATION, "violation", Invalid,
+    VIOLATION, VIOLATION_RULE, Invalid,
         "no correct system could have given the replies in the history";
     REPLICAS_DIFFER, "replicas-differ", Invalid,
         "two replicas are at the same position, but their data differs";

@@ -33,7 +33,7 @@ pub fn clean(dir: &Path) -> Result<(), Error> {
     let mut keys = keys_in(&history).map_err(Error::file(&history))?;
     // The history of a killed run lacks its last operations, which may have moved on to further keys.
     let next = (0..).find(|key| !keys.contains(key)).unwrap_or_default();
-    keys.extend(0..next + 2 * plan.keys);
+    keys.extend(0..next + 2 * plan.load.keys);
 
     let own_data = subject.own_data();
     let removed = subject.remove_data(&Vec::from_iter(keys));

@@ -63,7 +63,7 @@ impl FinishedRun {
                     output::clean_command(&self.dir)
                 ));
             }
-        } else if let Err(error) = self.dir.remove_data(&plan.ids()) {
+        } else if let Err(error) = self.dir.remove_data(&plan.target.ids()) {
             stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
         }
     }
@@ -94,7 +94,7 @@ pub(super) fn execute(plan: Plan, options: &RunOptions) -> Result<FinishedRun, E
             });
             conclude_failure(&plan, &dir, &run.record, error, options)
         }),
-        Err(_) if is_abandoned(&plan, options) => {
+        Err(_) if options.abandons(&plan) => {
             // If this fails, only an unfinished run remains.
             let _ = dir.remove();
             Err(nodes::Error::Cancelled.into())
@@ -108,12 +108,6 @@ pub(super) fn execute(plan: Plan, options: &RunOptions) -> Result<FinishedRun, E
         }
         Err(FailedRun { error, record: None }) => Err(error),
     }
-}
-
-/// Whether the run was cut short, and counts only if it has evidence.
-pub(super) fn is_abandoned(plan: &Plan, options: &RunOptions) -> bool {
-    (plan.deterministic.is_some() && options.is_late())
-        || (plan.is_new_search_seed() && options.interrupts.received())
 }
 
 /// Lets a run whose scheduler was killed have a verdict, if the history that remains is invalid.
@@ -148,7 +142,7 @@ fn mask_passwords(plan: &Plan, dir: &RunDir) {
 
 /// Lets the run be replayed where the directory of its description is missing.
 fn store_description(plan: &Plan, dir: &RunDir) -> Result<(), Error> {
-    match (&plan.original.description, &plan.system) {
+    match (&plan.original.description, plan.target.description()) {
         (Some(stored), _) => {
             storage::copy(stored, &dir.description()).map_err(Error::io("the store"))
         }
@@ -175,7 +169,7 @@ fn conclude(
         run.freeze();
     }
     let frozen = run.end_unless_frozen();
-    if plan.deterministic.is_none() {
+    if !plan.time.is_virtual() {
         // The nodes have written their logs until now.
         mask_passwords(plan, dir);
     }
@@ -280,5 +274,8 @@ fn conclude_failure(
 }
 
 fn replay_command(plan: &Plan, dir: &RunDir, options: &RunOptions) -> String {
-    options.replay_command.clone().unwrap_or_else(|| plan.replay_command(dir, &options.store))
+    options
+        .replay_command
+        .clone()
+        .unwrap_or_else(|| plan.replay_command(dir.path(), &options.store))
 }

@@ -28,7 +28,7 @@ pub(crate) fn test(
         "the finding has a crash at {class:?}, which did not occur; testing the same kind of crash at the present calls"
     ));
     let options = &options.for_further_run();
-    if plan.copied_crashes().is_empty() {
+    if plan.faults.copied_crashes().is_empty() {
         aim_again(plan, replay.disks.crash_points.clone(), options)
     } else {
         test_copies(plan, options)
@@ -36,14 +36,15 @@ pub(crate) fn test(
 }
 
 fn missed_class<'a>(plan: &'a Plan, replay: &FinishedRun) -> Option<&'a str> {
-    if let Some(crash) = &plan.final_crash
+    if let Some(crash) = plan.faults.final_crash()
         && replay.load.faults.len() == replay.load.steps.len()
     {
         return Some(&crash.call.class);
     }
-    let mut wanted = plan.crash_selection.repeated.iter().flatten().chain(&plan.original.hits);
+    let mut wanted =
+        plan.faults.crash_selection.repeated.iter().flatten().chain(&plan.original.hits);
     let missed = wanted.find(|hit| {
-        plan.schedule.steps.iter().any(|step| step.at_ms == hit.at_ms)
+        plan.faults.schedule.steps.iter().any(|step| step.at_ms == hit.at_ms)
             && !replay.disks.hits.contains(hit)
     });
     missed.map(|hit| hit.class.as_str())

@@ -106,7 +106,7 @@ fn has_same_cause(plan: &Plan, run: &FinishedRun) -> Option<bool> {
 /// Of a deterministic plan that comes from a finding: its verdict, and what differs now, in words.
 fn change_since_finding(plan: &Plan) -> Option<(&'static str, String)> {
     let Some(original) = plan.original.repeats.as_deref() else {
-        let is_regression = plan.purpose == Purpose::Regression && plan.deterministic.is_some();
+        let is_regression = plan.purpose == Purpose::Regression && plan.time.is_virtual();
         return is_regression
             .then(|| ("kept as a finding", String::from("the system is that of this checkout")));
     };

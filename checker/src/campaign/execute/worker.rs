@@ -18,7 +18,6 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::is_abandoned;
 use super::orders::execute_and_confirm;
 use crate::campaign::results::coverage::SeedCoverage;
 use crate::campaign::results::row::{Finished, State};
@@ -82,7 +81,7 @@ pub(crate) fn run_here(plan: &Plan, options: &RunOptions) -> SeedResult {
         }
     };
 
-    if is_abandoned(plan, options)
+    if options.abandons(plan)
         && run.was_cut_short
         && !run.outcome.has_evidence()
         && !options.keeps_unfinished
@@ -104,11 +103,7 @@ pub(crate) fn run_here(plan: &Plan, options: &RunOptions) -> SeedResult {
 
 /// As [`run_here`], in any thread.
 pub(crate) fn run_beside_others(plan: &Plan, options: &RunOptions) -> SeedResult {
-    if plan.deterministic.is_some() {
-        run_here(plan, options)
-    } else {
-        run_in_process(plan, options)
-    }
+    if plan.time.is_virtual() { run_here(plan, options) } else { run_in_process(plan, options) }
 }
 
 /// As [`run_here`], in a new process that ends with the calling thread.
@@ -126,7 +121,7 @@ fn run_in_process(plan: &Plan, options: &RunOptions) -> SeedResult {
 
 /// Runs `checker worker`.
 pub(crate) fn work(line: WorkerLine) -> io::Result<()> {
-    let plan = Plan::from_json(serde_json::from_reader(io::stdin())?)?;
+    let plan = Plan::from_json(serde_json::from_reader(io::stdin())?).map_err(io::Error::other)?;
     let mut options = RunOptions::new(&line.store).map_err(io::Error::other)?;
     options.keeps_data = line.keep_data;
     options.is_latest = line.latest;
@@ -139,9 +134,9 @@ fn spawn_and_wait(plan: &Plan, options: &RunOptions) -> io::Result<Output> {
     command.args(options.is_latest.then_some("--latest")).arg("--").arg(&options.store);
     // Ctrl-C must reach only this process, which passes it on once.
     command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let input = serde_json::to_vec(plan)?;
+    let input = plan.json().to_string();
     let mut child = command.spawn()?;
-    child.stdin.take().expect("it is piped").write_all(&input)?;
+    child.stdin.take().expect("it is piped").write_all(input.as_bytes())?;
 
     let pid = Pid::from_child(&child);
     let waiter = thread::Builder::new().spawn(move || child.wait_with_output())?;

@@ -1,10 +1,14 @@
 //! The loop of a campaign. Each job takes the next seed, runs it, and adds it to the journal.
+//!
+//! A series and a search share this loop, and differ in their [`Setup`] and their [`Strategy`]. The loop does not know
+//! which of the two it serves, and prints no final result.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use copies::Copies;
 use queue::Queue;
 use quorate_harness::internal::nodes::CrashPoints;
 use quorate_lab::internal::lock::lock;
@@ -16,17 +20,18 @@ use super::execute::worker::SeedResult;
 use super::journal::build::{Base, Build};
 use super::journal::merge::StoredJournal;
 use super::journal::{FORMAT, Header, Journal, named_files};
+use super::results::coverage::{Coverage, SeedCoverage};
 use super::results::junit::{Junit, Suite};
 use super::results::row::{Row, State};
-use super::search::{Copies, Search, Survey, count_or_remove};
 use super::single::{hold, print_start};
-use super::{Campaign, Seeds};
+use super::{Campaign, Prepared, Seeds};
 use crate::error::Error;
-use crate::plan::{self, Machine, Mode, Plan, SearchPlanner};
+use crate::plan::{self, Machine, Plan, Style, Time};
 use crate::run::RunOptions;
 use crate::storage::Calls;
 use crate::verdict::many::{Decision, Requirements, RunResult};
 
+mod copies;
 mod progress;
 mod queue;
 pub(super) mod resume;
@@ -34,11 +39,76 @@ pub(super) mod resume;
 /// After this many consecutive runs without a verdict, further ones would probably fail, too.
 const FAILURES_MAX: usize = 3;
 
-/// A search ends after this many seeds without a verdict, whose directories remain.
-const SEARCH_FAILURES_MAX: u64 = 10;
-
 /// However short `--for` is, the first deterministic seed of each job gets this much real time.
 const FIRST_SEED_GRACE: Duration = Duration::from_secs(15);
+
+/// What a campaign does around its seeds. The defaults run each seed of the test as it is.
+pub(super) trait Strategy: Sync {
+    /// Performs the runs that come before the first seed of a job.
+    fn start_job(&self, _jobs: &Jobs<'_>, _job: usize, _options: &RunOptions) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// The next seed, if another one may start.
+    fn take_seed(&self, jobs: &Jobs<'_>) -> Option<Taken> {
+        jobs.take_seed(true)
+    }
+
+    fn plan(&self, jobs: &Jobs<'_>, seed: u64) -> Result<Plan, Error> {
+        jobs.plan_on(&jobs.machine, seed)
+    }
+
+    /// Whether a seed that is unfinished after `time` may hang, and so must not be abandoned.
+    fn may_hang(&self, _time: Duration) -> bool {
+        false
+    }
+
+    fn review(
+        &self,
+        _jobs: &Jobs<'_>,
+        _plan: &Plan,
+        _row: &Row,
+        _options: &RunOptions,
+    ) -> Result<Review, Error> {
+        Ok(Review::Counts)
+    }
+
+    /// Learns from a seed that counts, before it is added to `known`.
+    fn learn(&self, _plan: &Plan, _row: &Row, _seed: Option<&SeedCoverage>, _known: &Coverage) {}
+
+    /// Performs the runs that are due after a seed, once each style has had its turn.
+    fn after_rotation(&self, _jobs: &Jobs<'_>, _options: &RunOptions) -> Result<(), Error> {
+        Ok(())
+    }
+}
+
+/// What becomes of a seed that has run.
+pub(super) enum Review {
+    Counts,
+    /// The seed is planned and run again.
+    Repeat,
+    /// The seed does not count, and its job ends.
+    EndJob,
+}
+
+/// A campaign before its first run.
+pub(super) struct Setup<'a> {
+    pub prepared: Prepared<'a>,
+    /// The identity of its test.
+    pub id: String,
+    pub seeds: Seeds,
+    pub options: RunOptions,
+    /// The order of the styles, if the seeds have such.
+    pub rotation: Vec<Style>,
+    /// What the seeds must cover in sum.
+    pub requirements: Option<Requirements>,
+    /// Whether each seed gets a row for the table. Otherwise only the findings remain.
+    pub keeps_rows: bool,
+    /// The campaign ends after this many seeds without a verdict.
+    pub failures_max: u64,
+    /// The journals to resume.
+    earlier: Vec<StoredJournal>,
+}
 
 /// The jobs of a campaign, and all that they share.
 pub(super) struct Jobs<'a> {
@@ -52,68 +122,90 @@ pub(super) struct Jobs<'a> {
     pub options: RunOptions,
     pub started: Instant,
     junit: Junit<'a>,
-    /// Present in a search.
-    pub survey: Option<Survey>,
-    /// The first seed of a search that tests the claims of progress.
-    seed_for_claims: Option<u64>,
+    strategy: &'a dyn Strategy,
+    /// Number of jobs.
+    pub count: usize,
+    /// Whether each seed gets a line when it ends. Deterministic seeds are too many for that.
+    pub lists_seeds: bool,
+    failures_max: u64,
     copies: Copies,
     shared: Mutex<Shared>,
 }
 
 struct Shared {
     journal: Journal,
-    /// For the table, by seed. A search has none.
-    rows: BTreeMap<u64, Row>,
+    /// For the table, by seed. `None` without a table.
+    rows: Option<BTreeMap<u64, Row>>,
     /// The journals to resume.
     earlier: Vec<StoredJournal>,
-    search: Search,
+
     /// The counts of all seeds so far.
     crash_points: CrashPoints,
     queue: Queue,
 }
 
 /// A seed that a job is to run.
-struct Taken {
+pub(super) struct Taken {
     /// Its position among the seeds of the shard, from 1.
     number: usize,
     seed: u64,
     deadline: Option<Instant>,
 }
 
-impl<'a> Jobs<'a> {
-    /// Creates the journal.
-    pub fn start(
-        campaign: &'a Campaign,
-        mut seeds: Seeds,
-        machine: Machine,
-        outline: Plan,
-        junit: Junit<'a>,
-        options: RunOptions,
-    ) -> Result<Jobs<'a>, Error> {
-        let Campaign { test, output, .. } = campaign;
-        let options = RunOptions { is_latest: !test.is_search(), ..options };
-        let id = test.id(&outline, &named_files::hash(&test.system));
+impl<'a> Setup<'a> {
+    /// Reads the journals to resume, whose first seed may replace that of `seeds`.
+    pub fn new(prepared: Prepared<'a>, mut seeds: Seeds, options: RunOptions) -> Setup<'a> {
+        let Prepared { campaign, outline, junit, .. } = &prepared;
+        let id = campaign.test.id(outline, &named_files::hash(&campaign.test.target));
         let mut earlier = Vec::new();
         if campaign.resumes {
-            earlier =
-                resume::read_journals(&output.store, &id, &junit.name, junit.schedule.as_deref());
+            earlier = resume::read_journals(
+                &campaign.output.store,
+                &id,
+                &junit.name,
+                junit.schedule.as_deref(),
+            );
         }
         if !campaign.has_stated_seed
             && let Some(latest) = earlier.last()
         {
             seeds = seeds.starting_at(latest.header.seeds.first_of_all());
         }
-
-        let planner = search_planner(campaign, &machine, &outline);
-        let seed_for_claims =
-            planner.as_ref().and_then(|planner| planner.seed_for_claims(seeds.first_of_all()));
-        if let Some(seed) = seed_for_claims {
-            seeds = seeds.including(seed);
+        Setup {
+            prepared,
+            id,
+            seeds,
+            options,
+            rotation: Vec::new(),
+            requirements: None,
+            keeps_rows: true,
+            failures_max: u64::MAX,
+            earlier,
         }
-        let rotation = planner.as_ref().map(SearchPlanner::rotation).unwrap_or_default();
-        let survey = planner.as_ref().map(|planner| Survey::new(planner, &output.store, &id));
-        let requirements = planner.as_ref().map(|planner| requirements(planner, &outline));
+    }
 
+    /// Creates the journal, and calls `run` with the jobs. Returns its exit code.
+    pub fn run(
+        self,
+        strategy: &'a dyn Strategy,
+        run: impl FnOnce(&mut Jobs<'a>) -> Result<u8, Error>,
+    ) -> Result<u8, Error> {
+        let mut jobs = self.start(strategy)?;
+        run(&mut jobs).inspect_err(|_| {
+            let journal = jobs.journal();
+            journal.remove_if_empty();
+            // The error may be a full disk, and then only this output has the findings.
+            let findings = &journal.results.findings;
+            if let Some(worst) = findings.worst().filter(|run| run.verdict.is_accusation()) {
+                let _ = stdio::print(format_args!("{}{findings}", worst.text));
+            }
+        })
+    }
+
+    fn start(self, strategy: &'a dyn Strategy) -> Result<Jobs<'a>, Error> {
+        let Setup { id, seeds, .. } = self;
+        let Prepared { campaign, machine, outline, junit, .. } = self.prepared;
+        let Campaign { test, output, .. } = campaign;
         let header = Header {
             format: FORMAT,
             test: id.clone(),
@@ -122,37 +214,45 @@ impl<'a> Jobs<'a> {
             seeds,
             has_time_limit: campaign.budget.is_some(),
             store: output.store.to_string_lossy().into_owned(),
-            requirements,
+            requirements: self.requirements,
             expected_entries: outline.expected_entries(),
         };
         let shared = Mutex::new(Shared {
             journal: Journal::create(&output.store, header).map_err(Error::io("the store"))?,
-            rows: BTreeMap::new(),
-            earlier,
-            search: Search::default(),
+            rows: self.keeps_rows.then(BTreeMap::new),
+            earlier: self.earlier,
             crash_points: CrashPoints::default(),
-            queue: Queue::new(seeds, rotation),
+            queue: Queue::new(seeds, self.rotation),
         });
-        let started = Instant::now();
+
+        // Runs in real time disturb each other, unless their load is as light as in a search.
+        let (usual_count, lists_seeds) = match test.time {
+            Time::Real => (1, true),
+            Time::Virtual(_) => (thread::available_parallelism().map_or(1, usize::from), false),
+        };
         let jobs = Jobs {
             base: Base::of(&outline),
+            count: campaign.jobs.unwrap_or(usual_count).min(seeds.count()),
+            copies: Copies::new(test.stop_at_first),
+            options: self.options,
+            failures_max: self.failures_max,
+            started: Instant::now(),
             campaign,
             id,
             seeds,
             machine,
             outline,
-            options,
-            started,
             junit,
-            survey,
-            seed_for_claims,
-            copies: Copies::new(test.stop_at_first),
+            strategy,
+            lists_seeds,
             shared,
         };
         jobs.write_junit(&lock(&jobs.shared), None)?;
         Ok(jobs)
     }
+}
 
+impl Jobs<'_> {
     /// Records the result of the survey, and takes over the earlier seeds of that build.
     pub fn set_build_and_resume(&self, mut build: Build) -> Result<(), Error> {
         let mut shared = lock(&self.shared);
@@ -169,7 +269,7 @@ impl<'a> Jobs<'a> {
         ));
         shared.journal.results = merged.results;
         shared.queue.resumed = merged.finished;
-        shared.rows = rows;
+        shared.rows = shared.rows.take().map(|_| rows);
         Ok(())
     }
 
@@ -180,11 +280,6 @@ impl<'a> Jobs<'a> {
     /// As [`Jobs::journal`], while the jobs run.
     pub fn with_journal<T>(&self, act: impl FnOnce(&mut Journal) -> T) -> T {
         act(&mut lock(&self.shared).journal)
-    }
-
-    /// A planner that knows nothing of the survey; `None` unless the campaign is a search.
-    pub fn search_planner(&self) -> Option<SearchPlanner<'_>> {
-        search_planner(self.campaign, &self.machine, &self.outline)
     }
 
     /// Lets no further seed start.
@@ -207,14 +302,11 @@ impl<'a> Jobs<'a> {
         if self.is_in_foreground() {
             return self.work(0);
         }
-        if !self.campaign.test.is_search() {
-            self.outline.caveats().iter().for_each(stdio::print_error);
-        }
+
         thread::scope(|scope| {
             let work = |job| self.work(job).inspect_err(|_| self.close());
-            let threads =
-                Vec::from_iter((0..self.count()).map(|job| scope.spawn(move || work(job))));
-            if self.campaign.has_many_seeds() {
+            let threads = Vec::from_iter((0..self.count).map(|job| scope.spawn(move || work(job))));
+            if !self.lists_seeds {
                 let counts = || {
                     let findings = &lock(&self.shared).journal.results.findings;
                     (findings.count(), findings.valid())
@@ -248,42 +340,32 @@ impl<'a> Jobs<'a> {
 
     /// A row for each seed, ascending. With a limit of time, only for those that have started.
     pub fn rows(&self) -> Vec<Row> {
-        self.rows_so_far(&lock(&self.shared))
+        self.rows_so_far(&lock(&self.shared)).unwrap_or_default()
     }
 
-    fn rows_so_far(&self, shared: &Shared) -> Vec<Row> {
+    fn rows_so_far(&self, shared: &Shared) -> Option<Vec<Row>> {
         let count =
             if self.campaign.budget.is_some() { shared.queue.position() } else { usize::MAX };
-        let mut rows = shared.rows.clone();
+        let mut rows = shared.rows.clone()?;
         for seed in self.seeds.of_shard().take(count) {
             rows.entry(seed).or_insert_with(|| self.planned_row(seed));
         }
-        rows.into_values().collect()
+        Some(rows.into_values().collect())
     }
 
     fn planned_row(&self, seed: u64) -> Row {
         Row::planned(seed, self.campaign.test.command.with_seed(seed))
     }
 
-    /// Number of jobs.
-    pub fn count(&self) -> usize {
-        // Runs in real time disturb each other, unless their load is as light as in a search.
-        let cores = || thread::available_parallelism().map_or(1, usize::from);
-        let usual = || if self.campaign.has_many_seeds() { cores() } else { 1 };
-        self.campaign.jobs.unwrap_or_else(usual).min(self.seeds.count())
-    }
-
     /// Whether the runs have the terminal for themselves, one after the other.
-    fn is_in_foreground(&self) -> bool {
-        !self.campaign.has_many_seeds() && self.count() == 1
+    pub fn is_in_foreground(&self) -> bool {
+        self.lists_seeds && self.count == 1
     }
 
     fn work(&self, job: usize) -> Result<(), Error> {
         let options = RunOptions { turn: self.options.turn + job, ..self.options.clone() };
-        if let Some(survey) = &self.survey {
-            survey.take_part(self, job, &options)?;
-        }
-        while let Some(taken) = self.take_seed()
+        self.strategy.start_job(self, job, &options)?;
+        while let Some(taken) = self.strategy.take_seed(self)
             && self.run_and_record(taken, &options)?
         {}
         Ok(())
@@ -291,7 +373,7 @@ impl<'a> Jobs<'a> {
 
     /// Runs one seed whose plan does not need the survey, if there is one.
     pub fn run_seed_before_survey(&self, options: &RunOptions) -> Result<(), Error> {
-        if let Some(taken) = self.take_possible_seed(false) {
+        if let Some(taken) = self.take_seed(false) {
             self.run_and_record(taken, options)?;
         }
         Ok(())
@@ -308,29 +390,28 @@ impl<'a> Jobs<'a> {
         let Taken { number, seed, deadline } = taken;
         let options = RunOptions { deadline, ..options.clone() };
         let (mut plan, mut row, mut result) = self.plan_and_run(seed, &options)?;
-        if let Some(survey) = &self.survey {
-            if !survey.await_start() {
+        match self.strategy.review(self, &plan, &row, &options)? {
+            Review::Counts => {}
+            Review::Repeat => {
+                row.remove_run();
+                (plan, row, result) = self.plan_and_run(seed, &options)?;
+            }
+            Review::EndJob => {
                 row.remove_run();
                 return Ok(false);
-            }
-            if !survey.confirm_nodes(self, &plan, &row, &options)? {
-                row.remove_run();
-                if options.is_cut_short() {
-                    return Ok(false);
-                }
-                (plan, row, result) = self.plan_and_run(seed, &options)?;
             }
         }
         let frozen = result.frozen.take();
 
         let mut shared = lock(&self.shared);
-        if !self.campaign.has_many_seeds() {
+        if self.lists_seeds
+            && let Some(rows) = &shared.rows
+        {
             let mut position = number.to_string();
             if self.campaign.budget.is_none() {
                 position += &format!(" of {}", self.seeds.count());
             }
-            progress::announce(&row, &position, &shared.rows)
-                .map_err(Error::io("standard output"))?;
+            progress::announce(&row, &position, rows).map_err(Error::io("standard output"))?;
         }
         let recorded = self.record(&mut shared, &plan, &row, result);
         self.write_junit(&shared, None)?;
@@ -338,10 +419,8 @@ impl<'a> Jobs<'a> {
         let has_rotated = shared.queue.has_rotated();
         drop(shared);
 
-        if let Some(survey) = &self.survey
-            && has_rotated
-        {
-            survey.check_repetition(self, &options)?;
+        if has_rotated {
+            self.strategy.after_rotation(self, &options)?;
         }
         if self.is_in_foreground() {
             hold(frozen, &self.options.interrupts)?;
@@ -354,13 +433,12 @@ impl<'a> Jobs<'a> {
         seed: u64,
         options: &RunOptions,
     ) -> Result<(Plan, Row, SeedResult), Error> {
-        let plan = self.plan_of(seed)?;
+        let plan = self.strategy.plan(self, seed)?;
         let started = Instant::now();
         let mut result = self
             .run_seed(&plan, RunOptions { copies: self.copies.request(&plan), ..options.clone() });
         for run in self.copies.conclude(&plan, &mut result, started.elapsed(), options) {
-            count_or_remove(
-                self,
+            self.count_or_remove(
                 &plan,
                 &Row { state: State::Finished(run), ..self.planned_row(seed) },
             )?;
@@ -377,21 +455,11 @@ impl<'a> Jobs<'a> {
             || self.options.interrupts.received()
             || results.changed_file.is_some()
             || (test.stop_at_first && results.findings.results().any(RunResult::is_accusation))
-            || (test.is_search() && results.findings.count_of(None) >= SEARCH_FAILURES_MAX)
+            || results.findings.count_of(None) >= self.failures_max
     }
 
-    /// The next seed, if another one may start. Waits if all that are left need the survey.
-    fn take_seed(&self) -> Option<Taken> {
-        let Some(survey) = self.survey.as_ref().filter(|survey| !survey.is_over()) else {
-            return self.take_possible_seed(true);
-        };
-        self.take_possible_seed(false).or_else(|| {
-            survey.await_end();
-            self.take_possible_seed(true)
-        })
-    }
-
-    fn take_possible_seed(&self, has_survey: bool) -> Option<Taken> {
+    /// The next seed, if another one may start. `has_survey`: whether its plan may need the survey.
+    pub fn take_seed(&self, has_survey: bool) -> Option<Taken> {
         let is_late = self.is_late();
         let mut shared = lock(&self.shared);
         let end = self.campaign.budget.map(|time| self.started + time);
@@ -402,28 +470,17 @@ impl<'a> Jobs<'a> {
 
         let queue = &mut shared.queue;
         let seed = queue.take(has_survey)?;
-        let deadline = if queue.started <= self.count() { self.first_deadline() } else { end };
+        let deadline = if queue.started <= self.count { self.first_deadline() } else { end };
         Some(Taken { number: queue.position(), seed, deadline })
     }
 
-    fn plan_of(&self, seed: u64) -> Result<Plan, Error> {
-        let mut machine = self.machine.clone();
-        if let Some(survey) = &self.survey {
-            survey.add_results(&mut machine);
-        }
-
-        let mut shared = lock(&self.shared);
-        if self.seed_for_claims != Some(seed)
-            && let Some(planner) = search_planner(self.campaign, &machine, &self.outline)
-            && let Some(continuation) = shared.search.feedback.next(&planner, seed)
-        {
-            return Ok(continuation);
-        }
-        let mut plan = plan::plan(&self.campaign.test, &machine, seed)?.plan;
-        if plan.is_new() && self.copies.have_ended(&plan) {
+    /// The plan that a seed has by itself, with what the earlier seeds have tested.
+    pub fn plan_on(&self, machine: &Machine, seed: u64) -> Result<Plan, Error> {
+        let mut plan = plan::plan(&self.campaign.test, machine, seed)?.plan;
+        if self.copies.have_ended(&plan) {
             plan = plan.without_copies();
         }
-        Ok(plan.after_seeds(&shared.crash_points).in_campaign(&self.id))
+        Ok(plan.after_seeds(&lock(&self.shared).crash_points).in_campaign(&self.id))
     }
 
     fn run_seed(&self, plan: &Plan, options: RunOptions) -> SeedResult {
@@ -436,7 +493,7 @@ impl<'a> Jobs<'a> {
         let result = worker::run_beside_others(plan, &options);
 
         let is_abandoned = matches!(result.state, State::NotRun) && !options.interrupts.received();
-        if !is_abandoned || !time.is_some_and(|time| lock(&self.shared).search.may_hang(time)) {
+        if !is_abandoned || !time.is_some_and(|time| self.strategy.may_hang(time)) {
             return result;
         }
         stdio::print_error(format_args!(
@@ -454,7 +511,6 @@ impl<'a> Jobs<'a> {
         row: &Row,
         result: SeedResult,
     ) -> Result<(), Error> {
-        let is_search = self.campaign.test.is_search();
         if let Err(error) = self.check_build(&mut shared.journal, row) {
             shared.journal.results.findings.add(row, None);
             return Err(Error::io("the store")(error));
@@ -462,18 +518,19 @@ impl<'a> Jobs<'a> {
         let is_changed = shared.journal.results.changed_file.is_some();
         let is_cut_short =
             (self.options.interrupts.received() || is_changed) && !row.has_evidence();
-        let is_listed = !is_cut_short || !self.campaign.has_many_seeds();
-        if is_listed && !is_search {
-            shared.rows.insert(row.seed, row.clone());
+        if let Some(rows) = &mut shared.rows
+            && (self.lists_seeds || !is_cut_short)
+        {
+            rows.insert(row.seed, row.clone());
         }
         if is_cut_short || !row.has_run() {
-            if is_search && let Some(run) = row.finished() {
-                run.remove();
+            if shared.rows.is_none() {
+                row.remove_run();
             }
             return Ok(());
         }
 
-        let Shared { journal, queue, search, crash_points, .. } = shared;
+        let Shared { journal, queue, crash_points, .. } = shared;
         if let State::Failed { error, exit_code, is_fatal } = &row.state {
             if *is_fatal
                 && journal.results.findings.results().all(|result| result == RunResult::Failed)
@@ -485,21 +542,35 @@ impl<'a> Jobs<'a> {
         } else {
             queue.consecutive_failures = 0;
         }
-        // A running cluster may still be broken, and further faults would add to that.
-        queue.is_closed |=
-            plan.running.is_some() && !plan.nemesis.is_empty() && !row.state.result().passes();
+        queue.is_closed |= plan.may_leave_damage() && !row.state.result().passes();
 
         // An added seed must not change the plans of the seeds that the user has asked for.
         if self.seeds.added() != Some(row.seed) {
             crash_points.add(&result.crash_points);
-            if let Some(planner) = self.search_planner() {
-                let known = &journal.results.coverage;
-                search.learn(&planner, plan, row, result.coverage.as_ref(), known);
-            }
+            self.strategy.learn(plan, row, result.coverage.as_ref(), &journal.results.coverage);
         }
         journal
             .add_seed(row, result.coverage, self.remark_on(plan, row))
             .map_err(Error::io("the store"))
+    }
+
+    /// Adds a run that is not a seed to the journal if it has a new finding. Otherwise removes it.
+    pub fn count_or_remove(&self, plan: &Plan, row: &Row) -> Result<(), Error> {
+        if !self.count_if_new(plan, row)? {
+            row.remove_run();
+        }
+        Ok(())
+    }
+
+    /// Adds such a run to the journal if it has a new finding. Returns whether it has.
+    pub fn count_if_new(&self, plan: &Plan, row: &Row) -> Result<bool, Error> {
+        self.with_journal(|journal| {
+            if !row.has_evidence() || journal.results.findings.has_cause_of(row) {
+                return Ok(false);
+            }
+            journal.add_survey(row, self.remark_on(plan, row)).map_err(Error::io("the store"))?;
+            Ok(true)
+        })
     }
 
     /// Adds the files of a run to the build, and notes if a known one has changed.
@@ -513,18 +584,19 @@ impl<'a> Jobs<'a> {
     }
 
     /// A line about an accusation or a failure that may come from the choices of a search.
-    pub fn remark_on(&self, plan: &Plan, row: &Row) -> Option<String> {
+    fn remark_on(&self, plan: &Plan, row: &Row) -> Option<String> {
         let result = row.state.result();
         let mut remarks = Vec::new();
-        let nodes = self.outline.nodes;
-        if result.is_accusation() && plan.nodes > nodes {
+        let nodes = self.outline.target.nodes;
+        if result.is_accusation() && plan.target.nodes > nodes {
             remarks.push(format!(
                 "this seed has {} nodes; if the description is only for {nodes}, add --nodes {nodes}",
-                plan.nodes
+                plan.target.nodes
             ));
         }
 
-        if let (Some(own), Some(usual)) = (&plan.system, &self.outline.system)
+        if let (Some(own), Some(usual)) =
+            (plan.target.description(), self.outline.target.description())
             && (result.is_accusation() || result == RunResult::Failed)
         {
             let varied = own.set.iter().filter(|(name, _)| !usual.set.contains_key(*name));
@@ -544,7 +616,7 @@ impl<'a> Jobs<'a> {
             let results = &shared.journal.results;
             let has_gaps = decision.is_some_and(|decision| !decision.gaps().is_empty());
             let decision = decision.cloned().unwrap_or_else(|| results.decide(true, &[]));
-            let rows = (!self.campaign.test.is_search()).then(|| self.rows_so_far(shared));
+            let rows = self.rows_so_far(shared);
             let mut suite = Suite::of_campaign(name, results, rows.as_deref());
             if rows.is_none() || has_gaps {
                 let coverage = &results.coverage;
@@ -556,22 +628,4 @@ impl<'a> Jobs<'a> {
             suite
         })
     }
-}
-
-/// `None` unless the campaign is a search.
-fn search_planner<'a>(
-    campaign: &'a Campaign,
-    machine: &'a Machine,
-    outline: &Plan,
-) -> Option<SearchPlanner<'a>> {
-    let Mode::Search(options) = &campaign.test.mode else { return None };
-    Some(SearchPlanner::new(&campaign.test, options, machine, outline.clone()))
-}
-
-fn requirements(planner: &SearchPlanner<'_>, outline: &Plan) -> Requirements {
-    let mut requirements = Requirements::of(outline);
-    requirements.styles = planner.style_names().into_iter().map(String::from).collect();
-    let workloads = planner.workloads().into_iter();
-    requirements.workloads = workloads.map(|workload| workload.name.to_string()).collect();
-    requirements
 }

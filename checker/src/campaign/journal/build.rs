@@ -224,7 +224,7 @@ impl Build {
 
 impl Base {
     pub fn of(plan: &Plan) -> Base {
-        let own = plan.system.as_ref().and_then(Source::own_directory).map(Path::to_path_buf);
+        let own = plan.target.description().and_then(Source::own_directory).map(Path::to_path_buf);
         Base(own.unwrap_or_else(|| std::env::current_dir().unwrap_or_default()))
     }
 

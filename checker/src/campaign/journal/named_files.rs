@@ -6,14 +6,14 @@ use std::path::Path;
 
 use quorate_systems::described::Omission;
 
-use crate::plan::System;
+use crate::plan::{Deployment, Target};
 use crate::run::deterministic::hash_of_file;
 
 /// Paths are not part of it, so that the shards of different machines agree.
-pub(crate) fn hash(system: &System) -> String {
+pub(crate) fn hash(system: &Target) -> String {
     let mut texts = BTreeMap::new();
     let mut paths = Vec::new();
-    if let Some(description) = &system.description {
+    if let Some(description) = system.description() {
         let mut selection = description.select_files(&[]).unwrap_or_default();
         texts = selection.files;
         texts.remove(&format!("{}.toml", description.short_name()));
@@ -23,8 +23,8 @@ pub(crate) fn hash(system: &System) -> String {
             paths.extend(description.paths_of_commands_and_roots());
         }
         paths.extend(description.maelstrom().map(|options| options.program));
-    } else if system.running.is_none() {
-        paths.extend(quorate_systems::quorate::program(system.node_bin.as_deref()).ok());
+    } else if let Deployment::Quorate { node_bin, .. } = &system.deployment {
+        paths.extend(quorate_systems::quorate::program(node_bin.as_deref()).ok());
     }
     let hashes = Vec::from_iter(paths.iter().map(|path| hash_of_contents(path)));
     blake3::hash(serde_json::json!([texts, hashes]).to_string().as_bytes()).to_hex().to_string()

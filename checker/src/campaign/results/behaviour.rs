@@ -21,7 +21,7 @@ const WORDS_MAX: usize = 8;
 /// Returns a hash of each behaviour.
 pub(super) fn of_run(dir: &RunDir, plan: &Plan, crash_points: &CrashPoints) -> BTreeSet<u64> {
     let mut behaviours = BTreeSet::from_iter(crash_points.0.keys().map(hash));
-    for id in plan.ids() {
+    for id in plan.target.ids() {
         // A node that has not started has no log.
         if let Ok(log) = File::open(nodes::log(&dir.nodes(), id)) {
             behaviours.extend(of_log(BufReader::new(log.take(LOG_BYTES_MAX))));

@@ -176,13 +176,13 @@ impl SeedCoverage {
         }
         // A command of the load may end after it.
         let ok: &Tally =
-            if plan.workload.has_clients() { &run.load.ok } else { &run.results.totals.ok };
+            if plan.load.workload.has_clients() { &run.load.ok } else { &run.results.totals.ok };
         let functions = plan.functions();
         let counts = plan.all_functions().into_iter().map(|name| (name.to_string(), ok.of(name)));
         let (successes, rare_successes) =
             counts.partition(|(name, _)| functions.contains(&name.as_str()));
 
-        let asks_for_leader = plan.nodes > 1 && plan.profile().finds_leader;
+        let asks_for_leader = plan.target.nodes > 1 && plan.target.profile().finds_leader;
         let elections =
             if asks_for_leader { crate::report::count_elections(run.dir.path()) } else { None };
         let points = &run.disks.crash_points;
@@ -196,7 +196,7 @@ impl SeedCoverage {
             faults,
             roles: affected_roles(run, plan),
             claims: proven_claims(&Policy::of(plan), &run.load),
-            needs_no_links: plan.workload.is_of_maelstrom() && run.load.are_links_unused,
+            needs_no_links: plan.load.workload.is_of_maelstrom() && run.load.are_links_unused,
             may_hide_failure: false,
             tested_states: run
                 .copies
@@ -205,11 +205,16 @@ impl SeedCoverage {
             false_hints: 0,
             elections,
             lacks_leader: asks_for_leader && elections.is_none(),
-            restarts: run.starts.saturating_sub(plan.nodes.into()),
-            style: plan.search.as_ref().and_then(|search| search.style.clone()),
-            workload: Some(plan.workload.name.to_string()),
-            settings: plan.system.iter().flat_map(Source::varied_settings).collect(),
-            written_bytes: plan.workload.has_clients().then_some(run.load.written_bytes),
+            restarts: run.starts.saturating_sub(plan.target.nodes.into()),
+            style: plan.faults.search().and_then(|search| search.style.clone()),
+            workload: Some(plan.load.workload.name.to_string()),
+            settings: plan
+                .target
+                .description()
+                .into_iter()
+                .flat_map(Source::varied_settings)
+                .collect(),
+            written_bytes: plan.load.workload.has_clients().then_some(run.load.written_bytes),
             waits: run.load.waits.clone(),
             message_events: run.load.message_events.clone(),
             crash_points: points.0.keys().map(behaviour::hash).collect(),
@@ -514,7 +519,7 @@ fn affected_roles(run: &FinishedRun, plan: &Plan) -> Vec<String> {
             nodes.extend(&fault.minority);
         }
     }
-    let roles = plan.roles();
+    let roles = plan.target.roles();
     let affected = roles.all().iter().filter(|role| role.count_among(&nodes) > 0);
     affected.map(|role| role.name.clone()).collect()
 }

@@ -73,7 +73,7 @@ struct Counts {
 
 /// The name of a test, which is the same for all seeds and shards.
 fn name_of(plan: &Plan) -> String {
-    let kinds = Kind::join(&plan.nemesis, ",");
+    let kinds = Kind::join(&plan.faults.kinds, ",");
     let kinds = if kinds.is_empty() { "no faults" } else { &kinds };
     let mut name = format!("{} · {kinds}", Label::of(plan));
     if let Some(schedule) = &plan.schedule_name {

@@ -50,8 +50,8 @@ impl Measurement {
     ) -> Measurement {
         let results = row.finished().and_then(|run| Results::read(run.dir.path()).ok());
         let faults = results.map(|results| results.faults).unwrap_or_default();
-        let planned = plan.schedule.steps.len();
-        let trigger = plan.schedule.steps.first().and_then(|step| step.trigger);
+        let planned = plan.faults.schedule.steps.len();
+        let trigger = plan.faults.schedule.steps.first().and_then(|step| step.trigger);
         let timeout_ms = trigger.map_or(0, |trigger| trigger.timeout_ms);
 
         // The end of the load cuts a fault short, too.

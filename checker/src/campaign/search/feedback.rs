@@ -17,7 +17,7 @@ const CONTINUATIONS: u32 = 6;
 const PARENTS_MAX: usize = 16;
 
 #[derive(Default)]
-pub(in crate::campaign) struct Feedback {
+pub(super) struct Feedback {
     /// The newest last.
     parents: Vec<Parent>,
     /// Whether the latest seed was a continuation. At most every second one is.
@@ -38,7 +38,7 @@ impl Feedback {
         let Ok(results) = Results::read(run.dir.path()) else { return };
         let faults = results.faults.iter().filter(|fault| fault.started <= passed_ns).count();
         // Every seed has the moments before its first fault.
-        if faults == 0 || plan.deterministic.is_none() {
+        if faults == 0 || !plan.time.is_virtual() {
             return;
         }
 

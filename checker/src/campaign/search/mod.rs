@@ -5,28 +5,34 @@
 //!   survey and seeds, by the loop of any campaign ─► shrink the first finding of each cause ─► summary
 //! ```
 
+use std::path::PathBuf;
+use std::sync::Mutex;
 use std::time::Duration;
 
+use quorate_lab::internal::lock::lock;
 use quorate_terminal::stdio;
 
-use super::jobs::Jobs;
+use super::jobs::{Jobs, Review, Setup, Strategy, Taken};
 use super::results::coverage::{Coverage, SeedCoverage};
 use super::results::row::{Finished, Row, State};
 use super::shrink::shrink_finding;
-use super::{plan_replay, print_pages};
+use super::{Prepared, plan_replay, print_pages};
 use crate::error::Error;
 use crate::exit_code::Verdict;
-use crate::plan::{Plan, Replay, SearchPlanner, Technique};
+use crate::plan::{Machine, Plan, Replay, SearchOptions, SearchPlanner, Technique};
+use crate::run::RunOptions;
+use crate::verdict::many::Requirements;
 use crate::{output, terminal};
 
-mod copies;
 mod failover;
 mod feedback;
 mod survey;
 
-pub(super) use copies::Copies;
 use feedback::Feedback;
-pub(super) use survey::{Survey, count_or_remove};
+use survey::Survey;
+
+/// A search ends after this many seeds without a verdict, whose directories remain.
+const FAILURES_MAX: u64 = 10;
 
 /// A seed may hang if it has run this many times as long as any other.
 const HANG_FACTOR: u32 = 4;
@@ -35,16 +41,42 @@ const HANG_FACTOR: u32 = 4;
 const SHRINK_TIME_MIN: Duration = Duration::from_secs(45);
 const SHRINK_RUNS_MIN: u32 = 10;
 
-/// What a search learns from its seeds.
-#[derive(Default)]
-pub(super) struct Search {
-    pub feedback: Feedback,
+/// What a search knows and learns, beyond the journal.
+struct Search<'a> {
+    options: &'a SearchOptions,
+    survey: Survey,
+    /// The first seed that tests the claims of progress.
+    seed_for_claims: Option<u64>,
+    /// `None` if the search leaves out that technique.
+    feedback: Option<Mutex<Feedback>>,
     /// The time of the slowest seed that has ended.
-    longest: Duration,
+    longest: Mutex<Duration>,
 }
 
 /// Performs a search, prints its results, and returns the exit code.
-pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
+pub(super) fn run(mut setup: Setup<'_>, options: &SearchOptions) -> Result<u8, Error> {
+    let Prepared { campaign, machine, outline, .. } = &setup.prepared;
+    let planner = SearchPlanner::new(&campaign.test, options, machine, outline.clone());
+    let search = Search {
+        options,
+        survey: Survey::new(&planner, &campaign.output.store, &setup.id),
+        seed_for_claims: planner.seed_for_claims(setup.seeds.first_of_all()),
+        feedback: planner.uses(Technique::Feedback).then(Mutex::default),
+        longest: Mutex::default(),
+    };
+
+    if let Some(seed) = search.seed_for_claims {
+        setup.seeds = setup.seeds.including(seed);
+    }
+    setup.rotation = planner.rotation();
+    setup.requirements = Some(requirements(&planner, outline));
+    setup.keeps_rows = false;
+    setup.failures_max = FAILURES_MAX;
+    setup.options.is_latest = false;
+    setup.run(&search, |jobs| run_jobs(jobs, &search))
+}
+
+fn run_jobs(jobs: &mut Jobs<'_>, search: &Search<'_>) -> Result<u8, Error> {
     stdio::print_error(output::search_introduction(
         &jobs.outline,
         jobs.seeds.first(),
@@ -53,9 +85,9 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     if let Some(seed) = jobs.seeds.added() {
         stdio::print_error(format_args!("adding seed {seed}, which tests the claims of progress"));
     }
-    let planner = jobs.search_planner().expect("it is a search");
+    let planner = search.planner(jobs, &jobs.machine);
     planner.omitted_workloads().iter().for_each(stdio::print_error);
-    if jobs.outline.nodes > 1 && !jobs.outline.profile().finds_leader {
+    if jobs.outline.target.nodes > 1 && !jobs.outline.target.profile().finds_leader {
         stdio::print_error(
             "the description names no leader, so elections are not counted; faults aim at the busiest node",
         );
@@ -65,9 +97,7 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
         stdio::print_error(format_args!("leaving out copies of disks: {why}"));
     }
     jobs.run()?;
-    if let Some(survey) = &jobs.survey {
-        survey.check_repetition(jobs, &jobs.options)?;
-    }
+    search.survey.check_repetition(jobs, &jobs.options)?;
     if jobs.campaign.shrinks {
         shrink_findings(jobs)?;
     }
@@ -95,29 +125,82 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     Ok(decision.code())
 }
 
-impl Search {
-    /// Learns from a seed, before it is added to `known`.
-    pub fn learn(
-        &mut self,
-        planner: &SearchPlanner<'_>,
+impl Search<'_> {
+    fn planner<'a>(&'a self, jobs: &'a Jobs<'_>, machine: &'a Machine) -> SearchPlanner<'a> {
+        SearchPlanner::new(&jobs.campaign.test, self.options, machine, jobs.outline.clone())
+    }
+}
+
+impl Strategy for Search<'_> {
+    fn start_job(&self, jobs: &Jobs<'_>, job: usize, options: &RunOptions) -> Result<(), Error> {
+        self.survey.take_part(jobs, job, options)
+    }
+
+    /// Waits if all seeds that are left need the survey.
+    fn take_seed(&self, jobs: &Jobs<'_>) -> Option<Taken> {
+        if self.survey.is_over() {
+            return jobs.take_seed(true);
+        }
+        jobs.take_seed(false).or_else(|| {
+            self.survey.await_end();
+            jobs.take_seed(true)
+        })
+    }
+
+    fn plan(&self, jobs: &Jobs<'_>, seed: u64) -> Result<Plan, Error> {
+        let mut machine = jobs.machine.clone();
+        self.survey.add_results(&mut machine);
+        if self.seed_for_claims != Some(seed)
+            && let Some(feedback) = &self.feedback
+            && let Some(continuation) = lock(feedback).next(&self.planner(jobs, &machine), seed)
+        {
+            return Ok(continuation);
+        }
+        jobs.plan_on(&machine, seed)
+    }
+
+    fn may_hang(&self, time: Duration) -> bool {
+        let longest = *lock(&self.longest);
+        !longest.is_zero() && time > HANG_FACTOR * longest
+    }
+
+    fn review(
+        &self,
+        jobs: &Jobs<'_>,
         plan: &Plan,
         row: &Row,
-        coverage: Option<&SeedCoverage>,
-        known: &Coverage,
-    ) {
-        self.longest = self.longest.max(row.took);
-        if let (Some(run), Some(coverage)) = (row.finished(), coverage)
+        options: &RunOptions,
+    ) -> Result<Review, Error> {
+        if !self.survey.await_start() {
+            return Ok(Review::EndJob);
+        }
+        if self.survey.confirm_nodes(jobs, plan, row, options)? {
+            return Ok(Review::Counts);
+        }
+        Ok(if options.is_cut_short() { Review::EndJob } else { Review::Repeat })
+    }
+
+    fn learn(&self, plan: &Plan, row: &Row, seed: Option<&SeedCoverage>, known: &Coverage) {
+        let mut longest = lock(&self.longest);
+        *longest = row.took.max(*longest);
+        if let (Some(feedback), Some(run), Some(seed)) = (&self.feedback, row.finished(), seed)
             && run.verdict == Verdict::Valid
-            && planner.uses(Technique::Feedback)
         {
-            self.feedback.learn(plan, run, coverage, known);
+            lock(feedback).learn(plan, run, seed, known);
         }
     }
 
-    /// Whether a seed that is unfinished after `time` may hang, and so must not be abandoned.
-    pub fn may_hang(&self, time: Duration) -> bool {
-        !self.longest.is_zero() && time > HANG_FACTOR * self.longest
+    fn after_rotation(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
+        self.survey.check_repetition(jobs, options)
     }
+}
+
+fn requirements(planner: &SearchPlanner<'_>, outline: &Plan) -> Requirements {
+    let mut requirements = Requirements::of(outline);
+    requirements.styles = planner.style_names().into_iter().map(String::from).collect();
+    let workloads = planner.workloads().into_iter();
+    requirements.workloads = workloads.map(|workload| workload.name.to_string()).collect();
+    requirements
 }
 
 /// Replays and shrinks the first seed of each accusation.
@@ -152,7 +235,10 @@ fn shrink_findings(jobs: &mut Jobs<'_>) -> Result<(), Error> {
 }
 
 fn shrink(run: &Finished, time: Duration, jobs: &Jobs<'_>) -> Result<Option<Finished>, Error> {
-    let replay = Replay { node_bin: jobs.outline.node_bin.clone(), ..Replay::of(run.dir.path()) };
+    let replay = Replay {
+        node_bin: jobs.outline.target.node_bin().map(PathBuf::from),
+        ..Replay::of(run.dir.path())
+    };
     let plan = plan_replay(&replay)?.in_campaign(&jobs.id);
     shrink_finding(run.dir.path(), plan, time, &jobs.options)
 }

@@ -37,7 +37,7 @@ const FAILOVER_TIME_MIN: Duration = Duration::from_secs(15);
 /// If nodes spin, real time follows virtual time, of which a seed has this many times as much as the trial.
 const TRIALS_PER_SEED: u32 = 10;
 
-pub(in crate::campaign) struct Survey {
+pub(super) struct Survey {
     trial: Plan,
     trial_of_five: Option<Plan>,
     failover_run: Option<Plan>,
@@ -89,7 +89,7 @@ impl Survey {
         options: &RunOptions,
     ) -> Result<(), Error> {
         // Only the trial shows whether a stored result counts, and which seeds are resumed.
-        let follows_trial = self.cache.is_filled() || jobs.campaign.resumes || jobs.count() == 1;
+        let follows_trial = self.cache.is_filled() || jobs.campaign.resumes || jobs.count == 1;
         let measures = job == usize::from(!follows_trial);
         let _failover = measures.then(|| NoneOnDrop(&self.failover));
 
@@ -102,9 +102,7 @@ impl Survey {
         if !measures {
             return Ok(());
         }
-        if jobs.count() == 1
-            && self.failover_run.is_some()
-            && self.stored_measurement(jobs).is_none()
+        if jobs.count == 1 && self.failover_run.is_some() && self.stored_measurement(jobs).is_none()
         {
             jobs.run_seed_before_survey(options)?;
         }
@@ -141,7 +139,7 @@ impl Survey {
         options: &RunOptions,
     ) -> Result<bool, Error> {
         let Some(trial) = &self.trial_of_five else { return Ok(true) };
-        if plan.nodes != trial.nodes || !row.has_run() {
+        if plan.target.nodes != trial.target.nodes || !row.has_run() {
             return Ok(true);
         }
         let is_invalid = row.verdict() == Some(Verdict::Invalid);
@@ -160,7 +158,7 @@ impl Survey {
         if five.verdict() == Some(Verdict::Valid) || options.interrupts.received() {
             five.remove_run();
         } else if five.verdict() != Some(Verdict::Crashed) {
-            count_if_new(jobs, trial, &five)?;
+            jobs.count_if_new(trial, &five)?;
         }
         if options.interrupts.received() {
             return Ok(is_invalid);
@@ -198,7 +196,7 @@ impl Survey {
                 calls.caveats.first().map_or(other, String::as_str)
             ));
         }
-        count_or_remove(jobs, &self.trial, &again)
+        jobs.count_or_remove(&self.trial, &again)
     }
 
     fn run_trial(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
@@ -233,14 +231,14 @@ impl Survey {
         };
         if let Some(obstacle) = obstacle_in(&trial, jobs, options) {
             jobs.close();
-            count_if_new(jobs, &self.trial, &trial)?;
+            jobs.count_if_new(&self.trial, &trial)?;
             jobs.with_journal(|journal| journal.results.obstacle = Some(obstacle));
             return Ok(());
         }
         if self.cache.get(&build, &jobs.base).is_none() {
             *lock(&self.calls_to_repeat) = Calls::read(run.dir.path());
         }
-        count_or_remove(jobs, &self.trial, &trial)?;
+        jobs.count_or_remove(&self.trial, &trial)?;
         self.build.get_or_init(|| Some(build));
         Ok(())
     }
@@ -281,14 +279,14 @@ impl Survey {
             self.cache.put(build.clone(), measurement.clone());
         }
         if options.interrupts.received() {
-            return count_or_remove(jobs, plan, &row);
+            return jobs.count_or_remove(plan, &row);
         }
         if measurement.failover.is_some() {
             stdio::print_error(&measurement.line);
-            count_or_remove(jobs, plan, &row)?;
+            jobs.count_or_remove(plan, &row)?;
         } else {
             stdio::print_error(format_args!("{}{}", measurement.line, location(&row)));
-            count_if_new(jobs, plan, &row)?;
+            jobs.count_if_new(plan, &row)?;
         }
         self.failover.get_or_init(|| measurement.failover);
         Ok(())
@@ -302,7 +300,7 @@ fn obstacle_in(trial: &Row, jobs: &Jobs<'_>, options: &RunOptions) -> Option<Str
         .contains(&run.cause.as_deref().unwrap_or_default())
     {
         let mut obstacle = with_spin(run.reason.clone()?, options) + &location(trial);
-        if let Some(trace) = most_frequent_trace(&run.dir.nodes(), &jobs.outline.ids()) {
+        if let Some(trace) = most_frequent_trace(&run.dir.nodes(), &jobs.outline.target.ids()) {
             obstacle += &format!("\n{trace}");
         }
         return Some(obstacle);
@@ -325,29 +323,6 @@ fn perform(jobs: &Jobs<'_>, plan: &Plan, options: &RunOptions) -> (Row, Option<S
     let result = worker::run_beside_others(&plan, options);
     let planned = Row::planned(plan.seed, plan.command.clone());
     (Row { state: result.state, took: started.elapsed(), ..planned }, result.coverage)
-}
-
-/// Adds a run to the journal if it has a new finding. Otherwise removes it.
-pub(in crate::campaign) fn count_or_remove(
-    jobs: &Jobs<'_>,
-    plan: &Plan,
-    row: &Row,
-) -> Result<(), Error> {
-    if !count_if_new(jobs, plan, row)? {
-        row.remove_run();
-    }
-    Ok(())
-}
-
-/// Adds a run to the journal if it has a new finding. Returns whether it has.
-fn count_if_new(jobs: &Jobs<'_>, plan: &Plan, row: &Row) -> Result<bool, Error> {
-    jobs.with_journal(|journal| {
-        if !row.has_evidence() || journal.results.findings.has_cause_of(row) {
-            return Ok(false);
-        }
-        journal.add_survey(row, jobs.remark_on(plan, row)).map_err(Error::io("the store"))?;
-        Ok(true)
-    })
 }
 
 /// The end of a line that complains about a run.

@@ -5,7 +5,7 @@ use std::time::Instant;
 use quorate_terminal::stdio;
 use table::Table;
 
-use super::jobs::Jobs;
+use super::jobs::{Jobs, Setup, Strategy};
 use super::print_pages;
 use super::results::row::Row;
 use super::results::{describe_gaps, summary_line};
@@ -17,8 +17,16 @@ mod causes;
 mod survey;
 mod table;
 
+struct Series;
+
+impl Strategy for Series {}
+
 /// Runs the seeds, prints their results, and returns the exit code.
-pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
+pub(super) fn run(setup: Setup<'_>) -> Result<u8, Error> {
+    setup.run(&Series, run_jobs)
+}
+
+fn run_jobs(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     let campaign = jobs.campaign;
     match campaign.budget.map(humantime::format_duration) {
         Some(time) => {
@@ -29,6 +37,9 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     let (build, finding) = survey::run(jobs);
     jobs.set_build_and_resume(build)?;
     jobs.started = Instant::now();
+    if !jobs.is_in_foreground() {
+        jobs.outline.caveats().iter().for_each(stdio::print_error);
+    }
     jobs.run()?;
     if let Some(row) = finding {
         add_unless_known(jobs, &row)?;
@@ -37,7 +48,7 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
 
     let is_interrupted = jobs.options.interrupts.received();
     let mut rows = jobs.rows();
-    if campaign.has_many_seeds() || campaign.budget.is_some() {
+    if !jobs.lists_seeds || campaign.budget.is_some() {
         rows.retain(Row::has_run);
     }
     if rows.is_empty() && campaign.budget.is_some() && !is_interrupted {
@@ -48,8 +59,9 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     print_pages(&campaign.output.store, jobs.seeds);
 
     let table = Table { label: &Label::of(&jobs.outline), rows: &rows };
+    let lists_seeds = jobs.lists_seeds;
     let results = &jobs.journal().results;
-    let mut text = if campaign.has_many_seeds() {
+    let mut text = if !lists_seeds {
         causes::describe(&table, results.findings.deciding_survey())
     } else {
         let survey = results.findings.deciding_survey().and_then(Row::finished);

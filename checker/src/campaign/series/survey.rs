@@ -25,7 +25,7 @@ const TIME_WITH_RESUME_MAX: Duration = Duration::from_secs(300);
 
 /// Returns the build, and the run if that has shown a violation.
 pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
-    if jobs.outline.running.is_some() {
+    if jobs.outline.target.is_running() {
         return (Build::unknown("the programs of a running cluster may have changed"), None);
     }
     if let Some(program) = only_program(&jobs.outline) {
@@ -61,7 +61,7 @@ pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
     };
 
     let mut build = if run.was_cut_short { late() } else { Build::of_survey(&run.dir, &jobs.base) };
-    if jobs.outline.deterministic.is_none() {
+    if !jobs.outline.time.is_virtual() {
         build.doubt = build.doubt.or_else(|| gap(&run));
     }
     let finished = Finished::of(&run);
@@ -90,10 +90,10 @@ pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
 
 /// The program of Quorate's nodes, unless it is a script that may start others.
 fn only_program(outline: &Plan) -> Option<PathBuf> {
-    if outline.system.is_some() {
+    if outline.target.description().is_some() {
         return None;
     }
-    let program = quorate_systems::quorate::program(outline.node_bin.as_deref()).ok()?;
+    let program = quorate_systems::quorate::program(outline.target.node_bin()).ok()?;
     let mut magic = [0; 4];
     File::open(&program).and_then(|mut file| file.read_exact(&mut magic)).ok()?;
     if magic == *b"\x7fELF" { program.canonicalize().ok() } else { None }
@@ -116,7 +116,7 @@ fn has_violation(run: &FinishedRun, outline: &Plan) -> bool {
         Some(Fact::AssertionFailed { reporter, .. }) => {
             run.results.commands.iter().all(|command| command.name != *reporter)
         }
-        Some(Fact::NodeExited { .. }) => outline.deterministic.is_some(),
+        Some(Fact::NodeExited { .. }) => outline.time.is_virtual(),
         Some(Fact::TestCommandFailed { .. }) => false,
         _ => finding.rule.verdict == Verdict::Invalid && finding.rule != rules::UNAVAILABLE,
     })

@@ -20,7 +20,7 @@ use super::execute::{FinishedRun, execute};
 use super::results::row::Finished;
 use crate::error::Error;
 use crate::exit_code::Verdict;
-use crate::plan::{Derived, Plan, smaller};
+use crate::plan::{Derived, Plan, Time, smaller};
 use crate::run::RunOptions;
 use crate::storage::{Calls, Results};
 
@@ -69,8 +69,59 @@ pub(super) fn shrink_finding(
     Shrinker { time: Some(time), ..Shrinker::new(dir, plan, options) }.run()
 }
 
+/// How far the shrinker can go in the time of its run.
+#[derive(Clone, Copy)]
+struct Method {
+    /// Replays the original run. Returns whether the violation has shown again.
+    replay: fn(&mut Shrinker, &Plan, u32) -> Result<bool, Error>,
+    /// The most tries of a plan with many faults.
+    tries_max: u32,
+    /// Whether a plan without its last faults needs to be aimed at the crash points of the earlier run.
+    aims_prefixes: bool,
+    /// The ways to shorten a load, in their order.
+    trims: &'static [fn(&mut Plan)],
+    /// The ends of causes that count as one cause.
+    alike_causes: &'static [&'static str],
+    /// Whether the tries print nothing of their own.
+    has_quiet_tries: bool,
+    /// The stages after the load was shortened, and those at the end.
+    after_load: &'static [Stage],
+    last: &'static [Stage],
+}
+
+type Stage = fn(&mut Shrinker) -> Result<(), Error>;
+
+/// A replay keeps the times of its operations, so its start and its clients must stay.
+const IN_REAL_TIME: Method = Method {
+    replay: Shrinker::shows,
+    tries_max: TRIES,
+    aims_prefixes: true,
+    trims: &[smaller::trim_end, |_| {}],
+    // Chance decides which of these violations a missed write causes first.
+    alike_causes: &[" lost-data", " stale-read", " went-back", " double-cas", " interleaved"],
+    has_quiet_tries: false,
+    after_load: &[],
+    last: &[Shrinker::count_again],
+};
+
+const IN_VIRTUAL_TIME: Method = Method {
+    replay: Shrinker::repeat_original,
+    tries_max: TRIES_MAX,
+    aims_prefixes: false,
+    trims: &[smaller::trim_end, |_| {}, smaller::trim_start],
+    alike_causes: &[],
+    has_quiet_tries: true,
+    after_load: &[Shrinker::remove_clients],
+    last: &[
+        Shrinker::remove_late_messages,
+        Shrinker::remove_final_crash,
+        Shrinker::replay_smallest,
+    ],
+};
+
 struct Shrinker {
     original: Plan,
+    method: Method,
     verdict: Verdict,
     /// If an earlier release has stored the run, only the rule is known until the first replay.
     rule: Option<String>,
@@ -119,13 +170,15 @@ impl Reproduction {
 
     /// The plan of what has happened until its violation.
     fn until_violation(&self) -> Plan {
-        let mut plan = smaller::as_happened(&self.plan, &self.run.load);
-        smaller::end_after(&mut plan, &self.run.load, self.shows_at_ns());
+        let mut plan = smaller::as_happened(&self.plan, &self.run.load.steps);
+        let starts_ns = self.run.load.faults.iter().map(|fault| fault.record.started);
+        smaller::end_after(&mut plan, starts_ns, self.shows_at_ns());
         plan
     }
 
     fn with_crash_points(&self, plan: Plan) -> Plan {
-        smaller::with_crash_points(plan, &self.run.disks.hits)
+        let hits = &self.run.disks.hits;
+        if hits.is_empty() { plan } else { plan.with_crash_points(Some(hits.clone())) }
     }
 }
 
@@ -133,6 +186,10 @@ impl Shrinker {
     fn new(dir: &Path, original: Plan, options: &RunOptions) -> Shrinker {
         let stored = Results::read(dir).ok().filter(|results| results.verdict.is_accusation());
         Shrinker {
+            method: match original.time {
+                Time::Real => IN_REAL_TIME,
+                Time::Virtual(_) => IN_VIRTUAL_TIME,
+            },
             original,
             verdict: stored.as_ref().map_or(Verdict::Invalid, |results| results.verdict),
             rule: stored.as_ref().and_then(|results| Some(results.findings.first()?.rule.clone())),
@@ -170,7 +227,8 @@ impl Shrinker {
     }
 
     fn shrink(&mut self) -> Result<(), Error> {
-        if !self.replay_original()? {
+        let original = self.original.clone();
+        if !(self.method.replay)(self, &original, self.stated_tries.unwrap_or(TRIES))? {
             return Ok(());
         }
         // A replay in real time ends at its first violation, and so may have fewer faults.
@@ -185,44 +243,27 @@ impl Shrinker {
             self.time_share = 1.0;
             let faults = self.smallest().faults();
             self.shorten()?;
-            if self.is_deterministic() {
-                self.remove_clients()?;
-            }
+            self.method.after_load.iter().try_for_each(|stage| stage(self))?;
             if self.smallest().faults() == faults {
                 break;
             }
         }
 
-        if self.is_deterministic() {
-            self.remove_late_messages()?;
-            self.remove_final_crash()?;
-            self.replay_smallest()
-        } else {
-            self.count_again()
-        }
+        self.method.last.iter().try_for_each(|stage| stage(self))
     }
 
     fn smallest(&self) -> &Reproduction {
         self.smallest.as_ref().expect("the replay has shown the violation")
     }
 
-    fn is_deterministic(&self) -> bool {
-        self.original.deterministic.is_some()
-    }
-
-    /// Returns whether the violation has shown again.
-    fn replay_original(&mut self) -> Result<bool, Error> {
-        let plan = self.original.clone();
-        let tries = self.stated_tries.unwrap_or(TRIES);
-        if !self.is_deterministic() {
-            return self.shows(&plan, tries);
-        }
+    /// Replays a deterministic run exactly, and then with other orders. Returns whether the violation has shown again.
+    fn repeat_original(&mut self, plan: &Plan, tries: u32) -> Result<bool, Error> {
         let run = self.execute(plan.clone(), 1, tries)?;
         if self.keep_if_smaller(plan.clone(), run, 1)? {
             return Ok(true);
         }
         for number in 2..=tries {
-            if self.may_start_run() && self.try_once(&plan, number, tries)? {
+            if self.may_start_run() && self.try_once(plan, number, tries)? {
                 return Ok(true);
             }
         }
@@ -251,7 +292,7 @@ impl Shrinker {
                 smaller::trim_end(&mut plan);
                 step *= 2;
             }
-            if !self.is_deterministic() {
+            if self.method.aims_prefixes {
                 plan = smallest.with_crash_points(plan);
             }
             if !self.shows(&plan, 1)? {
@@ -281,8 +322,11 @@ impl Shrinker {
             let removal = &mut removals[next];
             let tries = match self.stated_tries {
                 Some(tries) => tries,
-                None if is_fruitless || !self.is_deterministic() => TRIES,
-                None => TRIES_MAX.min(TRIES * (removal.plan.schedule.faults().count() as u32 + 1)),
+                None if is_fruitless => TRIES,
+                None => self
+                    .method
+                    .tries_max
+                    .min(TRIES * (removal.plan.faults.schedule.faults().count() as u32 + 1)),
             };
             if removal.tries < tries {
                 removal.tries += 1;
@@ -307,11 +351,7 @@ impl Shrinker {
 
     /// Leaves out the load after the last fault, or else that after the violation, and the load before the first fault.
     fn shorten(&mut self) -> Result<(), Error> {
-        let mut trims: Vec<fn(&mut Plan)> = vec![smaller::trim_end, |_| {}];
-        if self.is_deterministic() {
-            trims.push(smaller::trim_start);
-        }
-        for trim in trims {
+        for trim in self.method.trims {
             let smallest = self.smallest();
             let mut plan = smallest.with_crash_points(smallest.until_violation());
             trim(&mut plan);
@@ -327,10 +367,10 @@ impl Shrinker {
         let halve = |count: usize| count.div_ceil(2);
         let remove_one = |count: usize| count - 1;
         for reduce in [halve, remove_one] {
-            while self.smallest().plan.concurrency > 1 {
+            while self.smallest().plan.load.concurrency > 1 {
                 let smallest = self.smallest();
                 let plan = smallest.with_crash_points(smallest.until_violation());
-                let plan = smaller::with_clients(plan, reduce(smallest.plan.concurrency));
+                let plan = smaller::with_clients(plan, reduce(smallest.plan.load.concurrency));
                 if !self.shows(&plan, self.stated_tries.unwrap_or(TRIES))? {
                     break;
                 }
@@ -346,7 +386,7 @@ impl Shrinker {
             self.smallest().run.load.late_messages.clone().into_iter().enumerate()
         {
             let base = self.smallest().until_violation();
-            let steps = base.schedule.steps.iter().enumerate();
+            let steps = base.faults.schedule.steps.iter().enumerate();
             let mut background = steps.filter(|(_, step)| smaller::is_background(step));
             let Some((at, step)) = background.nth(position) else { break };
 
@@ -368,7 +408,7 @@ impl Shrinker {
     /// Shows that the final crash is needed, or else leaves it out.
     fn remove_final_crash(&mut self) -> Result<(), Error> {
         let smallest = self.smallest();
-        if smallest.plan.final_crash.is_none() {
+        if smallest.plan.faults.final_crash().is_none() {
             return Ok(());
         }
         let plan = smaller::without_final_crash(smallest.plan.clone());

@@ -36,7 +36,7 @@ impl Removal {
 
 /// The removals for a plan, including that of each single fault. `idle`: the faults that had no effect.
 pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
-    let faults = Vec::from_iter(plan.schedule.faults());
+    let faults = Vec::from_iter(plan.faults.schedule.faults());
     let all = Vec::from_iter(0..faults.len());
     let (background, main): (Vec<usize>, Vec<usize>) =
         all.iter().partition(|number| is_background(faults[**number]));
@@ -69,7 +69,7 @@ pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
 
         // The bug may need the data that the load has written meanwhile, so both plans are tried. A replay in
         // real time keeps the times of its operations, and so its faults must keep theirs.
-        if plan.deterministic.is_some() {
+        if plan.time.is_virtual() {
             let mut shorter = with_waits.clone();
             smaller::trim_start(&mut shorter);
             if 4 * smaller::duration_ms(&shorter) < 3 * smaller::duration_ms(&with_waits) {
@@ -84,10 +84,10 @@ pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
 
 /// The faults of each storm.
 fn storms(plan: &Plan, faults: &[&Step]) -> Vec<Vec<usize>> {
-    let Some(search) = &plan.search else { return Vec::new() };
-    let mut storms = vec![Vec::new(); search.calms_ms.len() + 1];
+    let calms_ms = plan.faults.calms_ms();
+    let mut storms = vec![Vec::new(); calms_ms.len() + 1];
     for (number, step) in faults.iter().enumerate() {
-        storms[search.calms_ms.partition_point(|calm_ms| *calm_ms <= step.at_ms)].push(number);
+        storms[calms_ms.partition_point(|calm_ms| *calm_ms <= step.at_ms)].push(number);
     }
     storms
 }
@@ -118,7 +118,7 @@ mod tests {
         removals.sort_by(|one, other| one.cost().total_cmp(&other.cost()));
 
         assert_eq!(removals[0].removed, Vec::from_iter(0..28));
-        assert_eq!(removals[0].plan.schedule.steps[0].at_ms, 1_000);
+        assert_eq!(removals[0].plan.faults.schedule.steps[0].at_ms, 1_000);
         let has = |removed: Vec<usize>| removals.iter().any(|removal| removal.removed == removed);
         assert!((0..30).all(|number| has(vec![number])));
         assert!(has((0..11).collect()) && has((11..30).collect()), "whole storms");

@@ -9,20 +9,21 @@ use crate::storage::{Calls, SCHEDULE};
 
 /// The size of a plan that is tried.
 pub(super) fn of_plan(shrinker: &Shrinker, plan: &Plan) -> String {
-    let faults = plan.schedule.faults().count() + usize::from(plan.final_crash.is_some());
+    let faults =
+        plan.faults.schedule.faults().count() + usize::from(plan.faults.final_crash().is_some());
     let mut text = match shrinker.smallest {
         Some(_) => format!("{faults} of {}", counted(shrinker.original_faults as u64, "fault")),
         None => counted(faults as u64, "planned fault"),
     };
-    if plan.concurrency < shrinker.original.concurrency {
-        text += &format!(", {}", counted(plan.concurrency as u64, "client"));
+    if plan.load.concurrency < shrinker.original.load.concurrency {
+        text += &format!(", {}", counted(plan.load.concurrency as u64, "client"));
     }
     let selections =
-        Vec::from_iter(plan.schedule.faults().filter_map(|step| step.fault.only_messages()));
+        Vec::from_iter(plan.faults.schedule.faults().filter_map(|step| step.fault.only_messages()));
     if !selections.is_empty() {
         text += &format!(", {}", counted(selections.concat().len() as u64, "selected message"));
     }
-    text + &format!(", {:.1} s", plan.time_limit().as_secs_f64())
+    text + &format!(", {:.1} s", plan.load.time_limit().as_secs_f64())
 }
 
 pub(super) fn without_violation(shrinker: &Shrinker) -> String {
@@ -47,7 +48,7 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
         faults.len(),
         counted(shrinker.original_faults as u64, "fault"),
         other_sizes(shrinker).join(" · "),
-        plan.replay_command(&run.dir, &shrinker.options.store),
+        plan.replay_command(run.dir.path(), &shrinker.options.store),
     );
 
     let so_far =
@@ -88,14 +89,18 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
 fn other_sizes(shrinker: &Shrinker) -> Vec<String> {
     let Reproduction { plan, run, tries, times } = shrinker.smallest();
     let original = &shrinker.original;
-    let mut sizes = vec![if shrinker.is_deterministic() {
-        format!("{} of {}", plan.concurrency, counted(original.concurrency as u64, "client"))
+    let mut sizes = vec![if original.time.is_virtual() {
+        format!(
+            "{} of {}",
+            plan.load.concurrency,
+            counted(original.load.concurrency as u64, "client")
+        )
     } else {
         format!("shows in {times} of {}", counted((*tries).into(), "try"))
     }];
     // The time limit of a storm does not count its waits.
-    if !original.has_storm() {
-        let [now, before] = [plan, original].map(|plan| plan.time_limit().as_secs_f64());
+    if !original.faults.has_storm() {
+        let [now, before] = [plan, original].map(|plan| plan.load.time_limit().as_secs_f64());
         sizes.push(format!("time limit {now:.1} of {before:.1} s"));
     }
     sizes.push(counted(run.results.totals.invoked, "operation"));

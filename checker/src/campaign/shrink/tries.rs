@@ -8,10 +8,6 @@ use crate::error::Error;
 use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
 
-/// In real time, chance decides which of these violations a missed write causes first. So they are one cause.
-const SIGNS_OF_MISSED_WRITE: [&str; 5] =
-    [" lost-data", " stale-read", " went-back", " double-cas", " interleaved"];
-
 /// A smaller plan has this much load after the time of the failure.
 const LATER_FAILURE_NS_MAX: u64 = smaller::MARGIN_MS * 1_000_000;
 
@@ -49,7 +45,7 @@ impl Shrinker {
         let size = text::of_plan(self, &plan);
         // The first replay may stay the smallest run.
         let captures = plan.original.repeats.is_some();
-        let is_quiet = self.smallest.is_some() && self.is_deterministic();
+        let is_quiet = self.smallest.is_some() && self.method.has_quiet_tries;
         let mut run = execute(plan, &RunOptions { captures, is_quiet, ..self.options.clone() })?;
         run.frozen = None;
         if self.prints_runs {
@@ -65,13 +61,12 @@ impl Shrinker {
     }
 
     pub(super) fn has_cause(&self, run: &FinishedRun) -> bool {
-        let is_of_missed_write = |cause: &Option<String>| {
-            cause
-                .as_ref()
-                .is_some_and(|cause| SIGNS_OF_MISSED_WRITE.iter().any(|sign| cause.ends_with(sign)))
+        let is_listed = |cause: &Option<String>| {
+            cause.as_ref().is_some_and(|cause| {
+                self.method.alike_causes.iter().any(|sign| cause.ends_with(sign))
+            })
         };
-        let is_alike = !self.is_deterministic()
-            && [&self.cause, &run.cause].into_iter().all(is_of_missed_write);
+        let is_alike = [&self.cause, &run.cause].into_iter().all(is_listed);
         let rule = run.results.findings.first().map(|finding| &finding.rule);
         run.results.verdict == self.verdict
             && (self.rule.is_none() || self.rule.as_ref() == rule)

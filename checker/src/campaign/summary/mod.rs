@@ -307,8 +307,9 @@ impl Run {
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // The few runs that a search keeps would only repeat its causes.
-        let is_of_search =
-            |run: &&Run| run.test.search.is_some() && self.campaigns.roles.contains_key(&run.dir);
+        let is_of_search = |run: &&Run| {
+            run.test.faults.search().is_some() && self.campaigns.roles.contains_key(&run.dir)
+        };
         let listed = Vec::from_iter(self.runs.iter().filter(|run| !is_of_search(run)));
         let table = (!listed.is_empty()).then(|| Table(&listed).to_string());
         let tests = self.campaigns.tests.iter().map(|test| test.describe(self.must_be_complete));

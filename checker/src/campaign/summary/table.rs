@@ -52,9 +52,9 @@ impl Table<'_> {
 impl Run {
     /// The kinds of faults, after the name of the system unless that is Quorate.
     fn nemesis(&self) -> String {
-        let names: Vec<String> = self.test.nemesis.iter().map(ToString::to_string).collect();
+        let names: Vec<String> = self.test.faults.kinds.iter().map(ToString::to_string).collect();
         let names = if names.is_empty() { String::from("none") } else { names.join(",") };
-        let system = self.test.system.as_ref().map(|_| format!("{}: ", self.label.system));
+        let system = self.test.target.description().map(|_| format!("{}: ", self.label.system));
         system.unwrap_or_default() + &names
     }
 }
@@ -65,18 +65,18 @@ impl Table<'_> {
         const HEAD: &str = "verdict    nodes       seed operations effective  ";
         writeln!(f, "{HEAD}test")?;
         for run @ Run { test, label, results, .. } in self.0 {
-            let mut names = Vec::from_iter(test.system.as_ref().map(|_| label.system.clone()));
+            let mut names = Vec::from_iter(test.target.description().map(|_| label.system.clone()));
             match &test.schedule_name {
                 Some(name) => names.push(crate::terminal::typed(name)),
-                None if test.is_all => names.push(String::from("all faults")),
-                None if test.nemesis.is_empty() => names.push(String::from("no faults")),
-                None => names.push(Kind::join(&test.nemesis, ", ")),
+                None if test.faults.is_all() => names.push(String::from("all faults")),
+                None if test.faults.kinds.is_empty() => names.push(String::from("no faults")),
+                None => names.push(Kind::join(&test.faults.kinds, ", ")),
             }
             if label.workload != <&Workload>::default().name {
                 names.push(label.workload.clone());
             }
-            if test.partitions > 1 {
-                names.push(format!("{} groups", test.partitions));
+            if test.target.partitions > 1 {
+                names.push(format!("{} groups", test.target.partitions));
             }
             names.extend(label.settings.iter().cloned());
 
@@ -86,7 +86,7 @@ impl Table<'_> {
             let row = format!(
                 "{:<10} {:>5} {:>10} {:>20}  {}",
                 run.word(),
-                test.nodes,
+                test.target.nodes,
                 test.seed,
                 counts.unwrap_or_default(),
                 names.join(" · ")
@@ -119,8 +119,8 @@ impl Table<'_> {
             let settings = Vec::from_iter(label.settings.iter().cloned().chain(schedule)).join(" ");
             let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
             let names = names.trim_end();
-            let nodes = test.nodes;
-            let partitions = test.partitions;
+            let nodes = test.target.nodes;
+            let partitions = test.target.partitions;
             let seed = test.seed;
             let Some(results) = results else {
                 writeln!(

@@ -49,7 +49,7 @@ impl Contents {
         let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
             included.into_iter().map(PathBuf::as_path).partition(is_of_run);
         let stored = RunDir::at(dir).description();
-        let system = plan.system.as_ref().map(|system| {
+        let system = plan.target.description().map(|system| {
             if system.missing_directory().is_some() && stored.is_dir() {
                 system.with_files_from(&stored)
             } else {
@@ -97,7 +97,7 @@ impl Contents {
 
     /// The system of `plan`, with the files of the bundle inside it.
     pub fn system(&self, plan: &Plan) -> Option<Source> {
-        plan.system.as_ref().map(|system| system.portable(&self.description))
+        plan.target.description().map(|system| system.portable(&self.description))
     }
 
     /// Takes the files of another run of the same test, in `dir`.
@@ -114,7 +114,10 @@ impl Contents {
         // These have the files of the description, perhaps with all of an earlier bundle.
         let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED), self.run.description()];
         unwanted.extend(
-            plan.ids().into_iter().map(|id| quorate_harness::internal::nodes::data(&nodes, id)),
+            plan.target
+                .ids()
+                .into_iter()
+                .map(|id| quorate_harness::internal::nodes::data(&nodes, id)),
         );
         // The calls of a replay show the data of all files that it has read or written.
         if !included.contains(&&*Path::new(RUN).join(TRACE)) {
@@ -194,8 +197,7 @@ impl Contents {
         if !self.description.files.is_empty() {
             text += "\nrun/test.json has a second copy of the description and its files.\n";
         }
-        if let Some(values) = plan.deterministic.as_ref().and_then(|mode| mode.environment.as_ref())
-        {
+        if let Some(values) = plan.time.determinism().and_then(|mode| mode.environment.as_ref()) {
             let names = Vec::from_iter(values.keys().map(String::as_str)).join(", ");
             text += &format!(
                 "\nrun/test.json has the values of these variables: {}.\n",

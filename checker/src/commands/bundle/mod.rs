@@ -39,11 +39,16 @@ pub fn write(
         Plan::read(dir).map_err(Error::Bundle)?,
         Results::read(dir).map_err(Error::Bundle)?.verdict,
     );
-    if first.running.is_some() {
+    if first.target.is_running() {
         let why = "it is of a running cluster, which a bundle cannot start; send its report.html and history.jsonl";
         return Err(refused(dir, why.to_string()));
     }
-    first.system.iter().try_for_each(|system| system.check()).map_err(|why| refused(dir, why))?;
+    first
+        .target
+        .description()
+        .into_iter()
+        .try_for_each(|system| system.check())
+        .map_err(|why| refused(dir, why))?;
     if !matches!(verdict, Verdict::Invalid | Verdict::Crashed) {
         return Err(refused(
             dir,
@@ -54,7 +59,7 @@ pub fn write(
     // A wrong path must not show only after the run was shrunk.
     Contents::select(dir, &first, included).map_err(Error::Bundle)?;
 
-    let name = first.system.as_ref().map_or("quorate", |system| system.short_name());
+    let name = first.target.description().map_or("quorate", |system| system.short_name());
     let to = to.unwrap_or_else(|| format!("{name}-{}", first.seed).into());
     fs::create_dir(&to)
         .map_err(|error| refused(&to, format!("{error}; name a new directory with --to")))?;
@@ -78,7 +83,7 @@ pub fn write(
     let mut contents = Contents::select(&run, &plan, included).map_err(Error::Bundle)?;
     let mut exactness = None;
     let scratch = Scratch::create("checker-bundle-").map_err(Error::io("a temporary directory"))?;
-    if plan.deterministic.is_some() {
+    if plan.time.is_virtual() {
         let system = contents.system(&plan);
         let mut repeated =
             Err(String::from("--include names files of the original run, which is therefore kept"));
@@ -139,10 +144,10 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
     } else {
         "a node ends, or does not recover"
     };
-    let kinds = if plan.nemesis.is_empty() {
+    let kinds = if plan.faults.kinds.is_empty() {
         String::from("without faults")
     } else {
-        format!("after {}", quorate_harness::internal::faults::Kind::join(&plan.nemesis, ", "))
+        format!("after {}", quorate_harness::internal::faults::Kind::join(&plan.faults.kinds, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let mut faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));

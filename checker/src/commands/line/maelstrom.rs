@@ -11,7 +11,8 @@ use quorate_terminal::duration::seconds;
 use quorate_terminal::{quoted, stdio};
 
 use super::campaign::CampaignOptions;
-use super::test_options::{Concurrency, TestOptions, concurrency};
+use super::load::{Concurrency, LoadLine, concurrency};
+use super::test_options::TestOptions;
 use super::{Given, Stop, manual, typed, unusable};
 use crate::campaign::{OutputOptions, Request};
 use crate::commands::serve;
@@ -244,12 +245,15 @@ impl TestLine {
         Ok(TestOptions {
             system: Some(String::from("maelstrom")),
             set: self.settings_of_description(first_id)?,
-            workload: Some(self.workload.clone()),
             nodes: Some(count as u16),
-            time_limit: Some(self.time_limit),
-            rate: Some(self.rate.ceil().max(1.0) as u32),
-            keys: Some(keys),
-            concurrency: Some(self.concurrency),
+            load: LoadLine {
+                workload: Some(self.workload.clone()),
+                time_limit: Some(self.time_limit),
+                rate: Some(self.rate.ceil().max(1.0) as u32),
+                keys: Some(keys),
+                concurrency: Some(self.concurrency),
+                ..LoadLine::default()
+            },
             nemesis: vec![nemesis],
             // The checker's interval is from start to start.
             nemesis_interval: Some(self.nemesis_interval * 3 / 2),
@@ -365,7 +369,7 @@ mod tests {
                     let is_refused = level.is_weak() && workload == "txn-list-append";
                     assert_eq!(campaign.is_none(), is_refused, "{line}");
                     let Some(campaign) = campaign else { continue };
-                    let promises = campaign.test.system.profile().promises;
+                    let promises = campaign.test.target.profile().promises;
                     assert_eq!(
                         promises.get(workload),
                         workload.starts_with("txn-").then_some(&model),

@@ -9,6 +9,7 @@ use super::stop::unusable;
 use super::test_options::TestOptions;
 use super::typed;
 use crate::plan::{self, Mode, Plan, SeedCommand, Test};
+use crate::storage;
 use crate::storage::passwords::PLACEHOLDER;
 
 /// The options that need a system beside `--replay`, and those that need a replay without one.
@@ -22,19 +23,20 @@ pub(super) fn test(
     mut options: TestOptions,
     command: SeedCommand,
 ) -> Result<Test, clap::Error> {
-    let finding = plan::read_finding(dir).map_err(|error| unusable(format!("--replay {error}")))?;
+    let finding =
+        storage::read_finding(dir).map_err(|error| unusable(format!("--replay {error}")))?;
     let refuse =
         |why: String| unusable(format!("--replay {}: {why}", typed(&dir.to_string_lossy())));
-    if finding.running.is_some() {
+    if finding.target.is_running() {
         return Err(refuse(String::from("it is of a running cluster; leave the system out")));
     }
 
     options.set.extend(inherited_settings(&finding, &options.set).map_err(refuse)?);
-    options.nodes = Some(finding.nodes);
-    options.partitions = (finding.partitions > 1).then_some(finding.partitions);
-    options.workload = Some(finding.workload.name.to_string());
+    options.nodes = Some(finding.target.nodes);
+    options.partitions = (finding.target.partitions > 1).then_some(finding.target.partitions);
+    options.load.workload = Some(finding.load.workload.name.to_string());
     options.nemesis = vec![String::from("none")];
-    if let Some(mode) = &finding.deterministic {
+    if let Some(mode) = finding.time.determinism() {
         options.clean_env = mode.environment.is_some();
         options.deterministic = Some(mode.clone());
     }
@@ -56,7 +58,7 @@ pub(super) fn test(
 
 /// The settings of the finding that the user has not `given`. The bug may need them.
 fn inherited_settings(finding: &Plan, given: &[String]) -> Result<Vec<String>, String> {
-    let Some(system) = &finding.system else { return Ok(Vec::new()) };
+    let Some(system) = finding.target.description() else { return Ok(Vec::new()) };
     let mut settings = Vec::new();
     for (name, value) in &system.set {
         if given.iter().any(|pair| pair.split('=').next() == Some(name)) {
@@ -74,16 +76,16 @@ fn inherited_settings(finding: &Plan, given: &[String]) -> Result<Vec<String>, S
 }
 
 fn check(plan: &Plan) -> Result<(), String> {
-    plan::check_stored(plan)?;
-    for kind in &plan.nemesis {
-        if let Some(why) = plan.subject().refusal(*kind, plan.workload, plan.nodes) {
+    plan::check_bounds(plan)?;
+    for kind in &plan.faults.kinds {
+        if let Some(why) = plan.subject().refusal(*kind, plan.load.workload, plan.target.nodes) {
             return Err(format!("{kind} faults: {why}"));
         }
     }
 
-    let ids = plan.ids();
-    let finds_leader = plan.profile().finds_leader;
-    for step in plan.schedule.faults() {
+    let ids = plan.target.ids();
+    let finds_leader = plan.target.profile().finds_leader;
+    for step in plan.faults.schedule.faults() {
         let request = FaultRequest { kind: step.fault.kind(), aim: step.fault.aim() };
         if request.names_leader() {
             check_aim(request, &ids, finds_leader)?;

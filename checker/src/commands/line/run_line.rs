@@ -1,6 +1,5 @@
 //! The command line of `checker run`.
 
-use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -12,11 +11,10 @@ use quorate_terminal::duration::seconds;
 
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
+use super::load::{LOAD, LoadLine};
 use super::running_cluster::RunningClusterLine;
 use super::schedule::ScheduleFile;
-use super::test_options::{
-    Concurrency, NEMESIS, NEMESIS_EMBEDDED, TestOptions, concurrency, workloads,
-};
+use super::test_options::{NEMESIS, NEMESIS_EMBEDDED, TestOptions};
 use super::{Given, load, manual, regression, schedule, unusable};
 use crate::campaign::{ReplayRequest, Request};
 use crate::plan::{BudgetOption, Mode, Replay, SeedCommand};
@@ -49,38 +47,8 @@ pub struct RunLine {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=32))]
     nodes: Option<u16>,
 
-    /// Duration of the load, in seconds or as in 5m; the run lasts longer if a requested fault is missing [default: 30, or more
-    /// if the system is slow to replace a leader; a violation ends the load]
-    #[arg(long, value_name = "TIME", value_parser = |text: &str| seconds(text, 1.0..=86_400.0))]
-    time_limit: Option<Duration>,
-
-    /// Number of concurrent clients, or clients per node, as in 2n. Every other client only reads,
-    /// and only from one node [default: 2n, and at least 6, or as in the description]
-    #[arg(long, value_name = "C", value_parser = concurrency)]
-    #[arg(help_heading = LOAD)]
-    concurrency: Option<Concurrency>,
-
-    /// Operations per second over all clients; 0 means no limit [default: 200; without --keys, it
-    /// varies in phases]
-    #[arg(long, value_name = "R")]
-    #[arg(help_heading = LOAD)]
-    rate: Option<u32>,
-
-    /// The operations of the clients. Quorate has only register and counter [default: register, or
-    /// the first in the description]
-    #[arg(long, value_name = "WORKLOAD", value_parser = workloads())]
-    workload: Option<String>,
-
-    /// Number of keys in use at a time [default: 10; without --rate, it varies in phases]
-    #[arg(long, value_name = "K", value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    #[arg(help_heading = LOAD)]
-    keys: Option<u64>,
-
-    /// Pad every value to this many bytes, as in 64k, or to sizes as in 100..1m; 0 means no large values
-    /// [default: without --rate and --keys, one more client writes values up to the limit of the system]
-    #[arg(long, value_name = "SIZE", value_parser = load::value_size)]
-    #[arg(help_heading = LOAD)]
-    value_size: Option<RangeInclusive<usize>>,
+    #[command(flatten)]
+    load: LoadLine,
 
     /// Simulate the disks, whatever the faults, with these rules for a power loss: strict, or the milder
     /// ext4 [default: strict, if a fault needs disks]
@@ -125,7 +93,7 @@ pub struct RunLine {
     ///
     /// With a SYSTEM, it is a regression test: the load and the faults are those of DIR, and the system is the
     /// one in this checkout. --seeds and --for then try them again and again.
-    #[arg(long, value_name = "DIR", conflicts_with_all = TO_BE_REPEATED)]
+    #[arg(long, value_name = "DIR", conflicts_with_all = to_be_repeated())]
     #[arg(help_heading = FINDINGS)]
     replay: Option<PathBuf>,
 
@@ -177,7 +145,7 @@ pub struct RunLine {
 }
 
 /// Headings of `--help`. The common options have none, and so come first.
-const LOAD: &str = "Load and faults";
+
 const OF_QUORATE: &str = "Nodes of Quorate";
 const FINDINGS: &str = "Findings";
 
@@ -207,20 +175,14 @@ fn short_help(option: clap::Arg) -> clap::Arg {
 }
 
 /// Options that `--replay` takes from the earlier run.
-const TO_BE_REPEATED: [&str; 12] = [
-    "schedule",
-    "value_size",
-    "disk",
-    "nodes",
-    "time_limit",
-    "concurrency",
-    "rate",
-    "keys",
-    "workload",
-    "nemesis",
-    "nemesis_interval",
-    "partitions",
-];
+fn to_be_repeated() -> Vec<clap::Id> {
+    let load = LoadLine::augment_args(clap::Command::new(""));
+    let others = ["schedule", "disk", "nodes", "nemesis", "nemesis_interval", "partitions"];
+    load.get_arguments()
+        .map(|option| option.get_id().clone())
+        .chain(others.map(clap::Id::from))
+        .collect()
+}
 
 impl RunLine {
     /// Returns the runs to perform.
@@ -292,12 +254,7 @@ impl RunLine {
             nodes: self.nodes,
             partitions: self.partitions,
             disk: self.disk,
-            workload: self.workload,
-            time_limit: self.time_limit,
-            concurrency: self.concurrency,
-            rate: self.rate,
-            keys: self.keys,
-            value_size: self.value_size,
+            load: self.load,
             nemesis: self.nemesis,
             nemesis_interval: self.nemesis_interval,
             budgets: self.budgets,
@@ -347,7 +304,7 @@ mod tests {
         assert_eq!(plan(all).command, all);
         let drawn = plan("checker run");
         assert_eq!(plan(&drawn.command).seed, drawn.seed);
-        assert_eq!(drawn.concurrency, 6);
+        assert_eq!(drawn.load.concurrency, 6);
     }
 
     #[test]
@@ -378,7 +335,7 @@ mod tests {
     #[test]
     fn default_faults_are_those_that_the_nodes_can_have() {
         for (nodes, kinds) in [(1, "kill,pause"), (2, "kill,pause,partition")] {
-            assert_eq!(Kind::join(&plan_of(&format!("--nodes {nodes}")).nemesis, ","), kinds);
+            assert_eq!(Kind::join(&plan_of(&format!("--nodes {nodes}")).faults.kinds, ","), kinds);
         }
     }
 
@@ -410,7 +367,7 @@ mod tests {
                 plan.command,
                 format!("checker run quorate --seed {seed} --schedule {path}")
             );
-            assert_eq!((plan.nodes, plan.schedule_name.as_deref()), (nodes, Some(name)));
+            assert_eq!((plan.target.nodes, plan.schedule_name.as_deref()), (nodes, Some(name)));
         }
 
         std::fs::write(&paths[2], "kill n5").expect("ours");
@@ -425,7 +382,7 @@ mod tests {
 
     #[test]
     fn repeated_fault_counts_once() {
-        assert_eq!(plan("checker run --nemesis kill,loss,kill").nemesis.len(), 2);
+        assert_eq!(plan("checker run --nemesis kill,loss,kill").faults.kinds.len(), 2);
     }
 
     #[test]

@@ -15,7 +15,7 @@ use quorate_terminal::{counted, stdio};
 
 use super::faults::{check_aim, check_aim_of_own_kind};
 use super::typed;
-use crate::plan::{SeedCommand, System};
+use crate::plan::{self, Deployment, SeedCommand};
 
 const SIZE_BYTES_MAX: u64 = 1 << 20;
 
@@ -102,11 +102,15 @@ fn pipeline(path: &Path, text: &str) -> Option<String> {
     Some(format!(r"printf '%s\n' {} |", lines.join(" ")))
 }
 
-pub(super) fn parse(text: &str, system: &System, clock: Clock) -> Result<WrittenSchedule, String> {
-    let words = match &system.running {
+pub(super) fn parse(
+    text: &str,
+    system: &plan::Target,
+    clock: Clock,
+) -> Result<WrittenSchedule, String> {
+    let words = match system.running() {
         Some(cluster) => cluster.faults.words(),
         None => {
-            let own = system.description.as_ref().map(|source| source.own_kinds());
+            let own = system.description().map(|source| source.own_kinds());
             let kinds = kinds::with_own(&own.unwrap_or_default());
             BTreeMap::from_iter(kinds.into_iter().map(|kind| (kind.name.to_string(), kind)))
         }
@@ -115,7 +119,7 @@ pub(super) fn parse(text: &str, system: &System, clock: Clock) -> Result<Written
         return Err(format!("--schedule: {}", FaultFile::NO_BUILT_IN_FAULTS));
     }
 
-    if system.running.is_some()
+    if system.is_running()
         && let Ok(Some(count)) = written::stated_nodes(text)
         && count != system.nodes
     {
@@ -134,12 +138,12 @@ pub(super) fn parse(text: &str, system: &System, clock: Clock) -> Result<Written
 }
 
 /// The plan checks the rest: whether the system and the machine have each kind.
-fn check(schedule: &WrittenSchedule, system: &System) -> Result<(), LineError> {
+fn check(schedule: &WrittenSchedule, system: &plan::Target) -> Result<(), LineError> {
     let ids = system.ids();
     let finds_leader = system.profile().finds_leader;
     let mut own = Vec::new();
     let mut exclusive: Vec<Kind> = Vec::new();
-    if let (Some(source), None) = (&system.description, &system.running) {
+    if let Deployment::Described { source, .. } = &system.deployment {
         own = source.own_kinds();
         exclusive.extend(own.iter().filter(|kind| source.fault_restarts(**kind)));
     }

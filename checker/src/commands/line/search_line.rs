@@ -10,7 +10,8 @@ use quorate_systems::described::Source;
 use quorate_terminal::duration::seconds;
 
 use super::campaign::{CampaignLine, CampaignOptions, JOBS_MAX};
-use super::test_options::{Concurrency, TestOptions, concurrency, workloads};
+use super::load::{Concurrency, LoadLine, concurrency, workloads};
+use super::test_options::TestOptions;
 use super::{Given, determinism, load, manual, typed};
 use crate::campaign::{OutputOptions, Request, Shard};
 use crate::plan::{BudgetOption, Determinism, Fixed, Mode, SearchOptions, SeedCommand, Technique};
@@ -148,6 +149,17 @@ impl SearchLine {
             value_size: self.value_size.is_some(),
             time_limit: self.time_limit.is_some(),
         };
+        let SearchLine { workload, time_limit, concurrency, rate, keys, value_size, .. } = self;
+        #[allow(clippy::needless_update, reason = "a search need not have each option of a run")]
+        let load = LoadLine {
+            workload,
+            time_limit,
+            concurrency,
+            rate,
+            keys,
+            value_size,
+            ..LoadLine::default()
+        };
         let options = TestOptions {
             system: self.system,
             set: self.set,
@@ -155,12 +167,7 @@ impl SearchLine {
             nodes: self.nodes,
             partitions: self.partitions,
             disk: self.disk,
-            workload: self.workload,
-            time_limit: self.time_limit,
-            concurrency: self.concurrency,
-            rate: self.rate,
-            keys: self.keys,
-            value_size: self.value_size,
+            load,
             budgets: self.budgets,
             stop_at_first: self.stop_at_first,
             nemesis: if self.nemesis.is_empty() { vec![String::from("all")] } else { self.nemesis },

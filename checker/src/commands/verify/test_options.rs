@@ -68,7 +68,7 @@ fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
 
 fn lagging_model(dir: &Path) -> Option<Model> {
     let plan = Plan::read(dir).ok()?;
-    plan.system.as_ref()?.check().ok()?;
+    plan.target.description()?.check().ok()?;
     if plan.has_eventual_registers() {
         return Some(Model::EventualRegister);
     }
@@ -77,5 +77,5 @@ fn lagging_model(dir: &Path) -> Option<Model> {
 
 fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {
     let test = Plan::read(dir).ok()?;
-    Some((test.workload.name.to_string(), test.consistency))
+    Some((test.load.workload.name.to_string(), test.load.consistency))
 }

@@ -4,11 +4,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::CrashPoints;
+use quorate_harness::internal::nodes::{CrashHit, CrashPoints};
 use quorate_systems::described::Source;
+use quorate_systems::running::Risk;
 
-use super::{FinalCrash, OriginalRun, Plan, Purpose, Replay, Test};
+use super::{
+    BudgetOption, Deployment, Determinism, FaultSource, FinalCrash, OriginalRun, Plan, Purpose,
+    Selection, Test, Time,
+};
 
+pub(super) mod bounds;
 pub(crate) mod smaller;
 pub(super) mod survey;
 
@@ -43,6 +48,25 @@ pub(crate) enum Derived<'a> {
     },
 }
 
+/// A stored run, with the options that `--replay` allows.
+#[derive(Clone, Debug, Default)]
+pub struct Replay {
+    pub dir: PathBuf,
+    pub command: String,
+    pub stop_at_first: bool,
+    pub node_bin: Option<PathBuf>,
+    /// Present to repeat a run from real time in virtual time.
+    pub deterministic: Option<Determinism>,
+    pub budgets: Vec<BudgetOption>,
+    pub accepted_risks: Vec<Risk>,
+}
+
+impl Replay {
+    pub fn of(dir: &Path) -> Replay {
+        Replay { dir: dir.to_path_buf(), ..Replay::default() }
+    }
+}
+
 impl Plan {
     pub(crate) fn derive(&self, run: Derived<'_>) -> Plan {
         let mut plan = self.clone();
@@ -58,28 +82,28 @@ impl Plan {
             Derived::Try { order } => {
                 plan.purpose = Purpose::Try;
                 // In real time, frozen nodes end a run at once.
-                plan.stop_at_first = plan.deterministic.is_none();
+                plan.stop_at_first = !plan.time.is_virtual();
                 plan.original.namesake = None;
                 plan.reorder(order);
             }
             Derived::OtherCalls(earlier) => {
                 plan.purpose = Purpose::Regression;
                 plan.original.repeats = None;
-                plan.final_crash = None;
+                plan.faults.set_final_crash(None);
                 if let Some(earlier) = earlier {
-                    plan.crash_selection.repeated = None;
-                    plan.crash_selection.earlier.clone_from(earlier);
+                    plan.faults.crash_selection.repeated = None;
+                    plan.faults.crash_selection.earlier.clone_from(earlier);
                 }
             }
             Derived::Confirmation(crash) => {
-                plan.final_crash = Some(crash);
-                plan.set_schedule(self.schedule.clone());
+                plan.faults.set_final_crash(Some(crash));
+                plan.faults.set_schedule(self.faults.schedule.clone());
             }
             Derived::Survey => plan = Plan { purpose: Purpose::Survey, ..survey::reduced(plan) },
             Derived::Portable { system, variables } => {
-                plan.system = system;
+                plan.target.set_description(system);
                 plan.original.description = None;
-                if let Some(mode) = &mut plan.deterministic {
+                if let Time::Virtual(mode) = &mut plan.time {
                     mode.environment.get_or_insert(variables);
                 }
             }
@@ -89,30 +113,30 @@ impl Plan {
 
     fn take_options(&mut self, replay: &Replay) {
         self.campaign = None;
-        self.node_bin = replay.node_bin.clone().or(self.node_bin.take());
-        if let Some(cluster) = &mut self.running {
-            cluster.accepted_risks.extend(&replay.accepted_risks);
-            if !self.has_probes {
-                cluster.faults.restore_aliases();
-            }
+        if replay.node_bin.is_some() {
+            self.target.set_node_bin(replay.node_bin.clone());
         }
+        if let Deployment::Running { cluster, .. } = &mut self.target.deployment {
+            cluster.accepted_risks.extend(&replay.accepted_risks);
+        }
+        self.add_unstored();
 
-        if self.deterministic.is_some() {
+        if self.time.is_virtual() {
             self.original.repeats = Some(replay.dir.clone());
             self.stop_at_first |= replay.stop_at_first;
         } else {
             self.purpose = Purpose::Replay;
             self.command.clone_from(&replay.command);
             self.stop_at_first = replay.stop_at_first;
-            self.deterministic.clone_from(&replay.deterministic);
+            self.time = replay.deterministic.clone().into();
         }
     }
 
     fn take_system(&mut self, test: &Test) {
-        self.system.clone_from(&test.system.description);
-        self.node_bin.clone_from(&test.system.node_bin);
+        self.target.set_description(test.target.description().cloned());
+        self.target.set_node_bin(test.target.node_bin().map(PathBuf::from));
         // These settings have the variables of this machine.
-        self.deterministic.clone_from(&test.deterministic);
+        self.time = test.time.clone();
         self.stop_at_first = test.stop_at_first;
         self.system_version = None;
         self.campaign = None;
@@ -121,12 +145,12 @@ impl Plan {
     }
 
     fn reorder(&mut self, order: u64) {
-        if let Some(mode) = &mut self.deterministic {
+        if let Time::Virtual(mode) = &mut self.time {
             mode.order = mode.order.wrapping_add(order);
             self.original.repeats = None;
         }
         // Another order may have fewer calls of that class.
-        if let Some(crash) = &mut self.final_crash
+        if let Some(crash) = self.faults.search_mut().and_then(|search| search.final_crash.as_mut())
             && !order.is_multiple_of(2)
         {
             crash.call.number = 1;
@@ -144,14 +168,16 @@ impl Plan {
     /// Lets a new run prefer the crash points that the earlier seeds of its campaign have hit least.
     pub(crate) fn after_seeds(mut self, crash_points: &CrashPoints) -> Plan {
         if self.is_new() {
-            self.crash_selection.earlier.clone_from(crash_points);
+            self.faults.crash_selection.earlier.clone_from(crash_points);
         }
         self
     }
 
-    /// Lets the faults of a seed wait for rare calls, because no copies test these.
+    /// Lets the faults of a new seed wait for rare calls, because no copies test these.
     pub(crate) fn without_copies(mut self) -> Plan {
-        if let Some(search) = &mut self.search {
+        if self.is_new()
+            && let Some(search) = self.faults.search_mut()
+        {
             search.copied_crashes.clear();
         }
         self
@@ -159,7 +185,7 @@ impl Plan {
 
     /// Gives a run on a running cluster keys of its own.
     pub(crate) fn with_new_prefix(mut self) -> Plan {
-        if let Some(cluster) = &mut self.running {
+        if let Deployment::Running { cluster, .. } = &mut self.target.deployment {
             cluster.draw_prefix();
         }
         self
@@ -170,26 +196,41 @@ impl Plan {
     }
 
     /// `system`: its own in another form, such as with the files inside.
-    pub(crate) fn with_system(self, system: Option<Source>) -> Plan {
-        Plan { system, ..self }
+    pub(crate) fn with_system(mut self, system: Option<Source>) -> Plan {
+        self.target.set_description(system);
+        self
+    }
+
+    /// Adds what a replay has read of its original run.
+    pub(crate) fn with_original(self, original: OriginalRun) -> Plan {
+        Plan { original, ..self }
+    }
+
+    /// Lets each fault hit the same crash point as in an earlier run, whichever other faults are left.
+    pub(crate) fn with_crash_points(mut self, hits: Option<Vec<CrashHit>>) -> Plan {
+        self.faults.crash_selection.repeated = hits;
+        self
     }
 
     /// Adds what a user's program passes beside the stored test.
-    pub(crate) fn with_options(
-        self,
-        is_all: bool,
-        node_bin: Option<PathBuf>,
-        original: OriginalRun,
-    ) -> Plan {
-        Plan { is_all, node_bin, original, ..self }
+    pub(crate) fn with_options(mut self, is_all: bool, node_bin: Option<PathBuf>) -> Plan {
+        if let FaultSource::Drawn(drawn) = &mut self.faults.source
+            && is_all
+        {
+            drawn.selection = Selection::All;
+        }
+        self.target.set_node_bin(node_bin);
+        self
     }
 
     /// Completes the plan of a user's program, which gets only random faults.
     pub(crate) fn with_drawn_faults(mut self, ids: &[NodeId]) -> Plan {
         if self.is_new() {
-            self.schedule = quorate_harness::internal::faults::draw(self.seed, &self.options(ids));
+            self.faults.schedule =
+                quorate_harness::internal::faults::draw(self.seed, &self.options(ids));
         }
-        Plan { consistency: self.promised_level(), ..self }
+        self.load.consistency = self.target.promised_level(self.load.workload);
+        self
     }
 
     /// The same plan with other values of some stored fields.
@@ -197,7 +238,7 @@ impl Plan {
     pub(crate) fn with(&self, mut fields: serde_json::Value) -> Plan {
         let mut stored = self.json();
         stored.as_object_mut().expect("a map").append(fields.as_object_mut().expect("a map"));
-        serde_json::from_value(stored).expect("a plan")
+        Plan::from_json(stored).expect("a plan")
     }
 
     /// Without the fields in which an exact replay may differ, because the guest's reads are compared.
@@ -213,9 +254,6 @@ impl Plan {
 
     /// `stored`: this plan as JSON, in which passwords were masked or restored.
     pub(crate) fn with_texts_of(self, stored: serde_json::Value) -> Plan {
-        Plan {
-            original: self.original,
-            ..Plan::from_json(stored).expect("only texts have changed")
-        }
+        Plan::from_json(stored).expect("only texts have changed").with_original(self.original)
     }
 }

@@ -1,9 +1,10 @@
 //! The plan of the short run that shows which programs a campaign uses.
 
 use quorate_harness::internal::faults::{FaultRequest, Needs, Schedule};
-use quorate_harness::internal::workloads::Phases;
 
-use crate::plan::{Derived, Determinism, Machine, Plan, Test};
+use crate::plan::{
+    Deployment, Derived, Determinism, Drawn, Endings, FaultSource, Machine, Plan, Test, Time,
+};
 
 /// The duration of the load after its faults. Test commands need longer, until each was drawn.
 const LOAD_MS: u64 = 1_000;
@@ -18,27 +19,31 @@ pub(crate) fn survey(test: &Test, outline: &Plan, machine: &Machine) -> Plan {
 
 /// It is the same for all seeds. Of the faults, it has the final restart, and those with commands of their own.
 pub(super) fn reduced(outline: Plan) -> Plan {
-    let mut plan = Plan {
-        seed: 0,
-        deterministic: outline.deterministic.clone().or(Some(Determinism::usual())),
-        rate: RATE,
-        keys: 1,
-        concurrency: outline.concurrency.min(CLIENTS_MAX),
-        phases: Phases::default(),
-        background_bytes_max: None,
-        has_one_ending: false,
-        has_written_schedule: false,
-        directives: Vec::new(),
-        stop_at_first: false,
-        ends_at_violation: false,
-        search: None,
-        final_crash: None,
-        ..outline
-    };
-    let own = plan.nemesis.iter().copied().filter(|kind| kind.needs == Needs::Commands);
-    plan.schedule =
+    let mut plan = Plan { seed: 0, stop_at_first: false, ..outline };
+    if !plan.time.is_virtual() && !plan.target.is_running() {
+        plan.time = Time::Virtual(Determinism::usual());
+    }
+
+    let load = &mut plan.load;
+    load.make_steady();
+    load.rate = RATE;
+    load.keys = 1;
+    load.concurrency = load.concurrency.min(CLIENTS_MAX);
+    load.endings = Endings::All;
+    load.ends_at_violation = false;
+
+    if !matches!(plan.faults.source, FaultSource::Drawn(_)) {
+        let awaits_writers = plan.load.has_probes;
+        plan.faults.source = FaultSource::Drawn(Drawn { awaits_writers, ..Drawn::default() });
+    }
+    if let Deployment::Quorate { limits, .. } = &mut plan.target.deployment {
+        limits.clear();
+    }
+
+    let own = plan.faults.kinds.iter().copied().filter(|kind| kind.needs == Needs::Commands);
+    plan.faults.schedule =
         plan.script().missing(&Schedule::default(), &Vec::from_iter(own.map(FaultRequest::from)));
     let load_ms = if plan.command_lanes() > 0 { LOAD_WITH_COMMANDS_MS } else { LOAD_MS };
-    plan.time_limit_ms = plan.schedule.end_ms() + load_ms;
+    plan.load.time_limit_ms = plan.faults.schedule.end_ms() + load_ms;
     plan
 }

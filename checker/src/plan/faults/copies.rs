@@ -40,22 +40,17 @@ impl FinalCrash {
 impl Plan {
     /// Whether the system must keep its data when all nodes end at once.
     pub(crate) fn survives_restart_all(&self) -> bool {
-        self.subject().refusal(RESTART_ALL, self.workload, self.nodes).is_none()
-    }
-
-    /// The crashes for which the run copies its disks.
-    pub(crate) fn copied_crashes(&self) -> &[Crash] {
-        self.search.as_ref().map_or(&[], |search| &search.copied_crashes)
+        self.subject().refusal(RESTART_ALL, self.load.workload, self.target.nodes).is_none()
     }
 
     /// Of the outline of a search: why its seeds test no copies, although it has faults that crash nodes.
     pub(crate) fn obstacle_to_copies(&self) -> Option<&'static str> {
-        let has_crashes = [KILL, POWER_LOSS].iter().any(|kind| self.nemesis.contains(kind));
-        if !has_crashes || self.workload.is_of_maelstrom() {
+        let has_crashes = [KILL, POWER_LOSS].iter().any(|kind| self.faults.kinds.contains(kind));
+        if !has_crashes || self.load.workload.is_of_maelstrom() {
             None
-        } else if self.allowed_crashes(&self.ids()).is_empty() {
+        } else if self.allowed_crashes(&self.target.ids()).is_empty() {
             Some("crashes are aimed only at a leader or a follower")
-        } else if self.deterministic.is_none() {
+        } else if !self.time.is_virtual() {
             Some("only a deterministic run can confirm them")
         } else if !self.has_disks() {
             Some("the disks are not simulated; add --disk strict, if `checker doctor` allows it")
@@ -72,15 +67,16 @@ impl Plan {
     pub(crate) fn allowed_crashes(&self, ids: &[NodeId]) -> Vec<Crash> {
         let mut crashes = Vec::new();
         for kind in [KILL, POWER_LOSS] {
-            if !self.nemesis.contains(&kind) || self.workload.is_of_maelstrom() {
+            if !self.faults.kinds.contains(&kind) || self.load.workload.is_of_maelstrom() {
                 continue;
             }
             for &id in ids {
-                let is_allowed = self.requests_of(kind).iter().any(|request| match request.aim {
-                    Some(Aim::Named(named)) => named.all().contains(&NodeName::Id(id)),
-                    // A copy does not know who has led at its moment.
-                    _ => ids.len() == 1 || !request.names_leader(),
-                });
+                let is_allowed =
+                    self.faults.requests_of(kind).iter().any(|request| match request.aim {
+                        Some(Aim::Named(named)) => named.all().contains(&NodeName::Id(id)),
+                        // A copy does not know who has led at its moment.
+                        _ => ids.len() == 1 || !request.names_leader(),
+                    });
                 if is_allowed {
                     crashes.push(Crash { node: id.0, kind });
                 }

@@ -1,13 +1,16 @@
 //! The schedule of a run, which has a fault for every request.
 
+use std::ops::Range;
+
 use quorate_harness::internal::faults;
 use quorate_harness::internal::faults::kinds::partition::PARTITION;
 use quorate_harness::internal::faults::written::LineError;
 use quorate_harness::internal::faults::{
-    Aim, Condition, Directive, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, aim,
+    Aim, Condition, Directive, FaultRequest, GAP_MS, Schedule, Script, Shape, aim,
 };
 use quorate_harness::internal::service::Function;
 
+use super::{Drawn, FaultSource};
 use crate::error::Error;
 use crate::exit_code::BAD_ARGUMENTS;
 use crate::plan::Plan;
@@ -19,25 +22,33 @@ const SWEEP_ALONE: usize = 24;
 /// Draws the random faults of a new run, and adds targeted ones: an opening before them, or else the missing
 /// faults after them. Raises the time limit if they need more time.
 pub(crate) fn draw(plan: &mut Plan) {
-    let requests: Vec<FaultRequest> = plan.requests().collect();
+    let FaultSource::Drawn(drawn) = plan.faults.source.clone() else { return };
+    let targeted_ms = draw_schedule(plan, drawn.has_opening);
+    plan.faults.source = FaultSource::Drawn(Drawn { targeted_ms, ..drawn });
+}
+
+/// Returns the part of the schedule with the targeted faults.
+fn draw_schedule(plan: &mut Plan, wants_opening: bool) -> Range<u64> {
+    let requests: Vec<FaultRequest> = plan.faults.requests().collect();
     let mut script = plan.script();
     // The commands of a user may not expect each other, so these faults never overlap.
-    if plan.running.is_some() {
-        plan.schedule = script.rounds(&requests);
-        plan.targeted_ms = 0..plan.schedule.end_ms();
+    if plan.target.is_running() {
+        plan.faults.schedule = script.rounds(&requests);
+
         if !requests.is_empty() {
-            plan.time_limit_ms = plan.time_limit_ms.max(plan.schedule.end_ms() + GAP_MS);
+            plan.load.time_limit_ms =
+                plan.load.time_limit_ms.max(plan.faults.schedule.end_ms() + GAP_MS);
         }
-        return;
+        return 0..plan.faults.schedule.end_ms();
     }
 
     // An opening can fill a whole run, and then a campaign would try the same faults with every seed.
-    let has_opening = plan.has_opening && (plan.deterministic.is_none() || plan.seed % 2 == 1);
+    let has_opening = wants_opening && (!plan.time.is_virtual() || plan.seed % 2 == 1);
     let mut targeted = Schedule::default();
     let mut random = faults::draw(plan.seed, &script.options);
     if has_opening {
         targeted = script.opening(&requests);
-        script.options.time_limit_ms = plan.time_limit_ms.saturating_sub(targeted.end_ms());
+        script.options.time_limit_ms = plan.load.time_limit_ms.saturating_sub(targeted.end_ms());
         random = faults::draw(plan.seed, &script.options);
         for step in &mut random.steps {
             step.at_ms += targeted.end_ms();
@@ -45,7 +56,7 @@ pub(crate) fn draw(plan: &mut Plan) {
         }
     }
 
-    if plan.as_maelstrom.is_some() {
+    if plan.load.is_maelstrom_test() {
         aim(&mut random, &partitions_for_maelstrom(plan));
         aim(&mut random, &requests);
         let mut unmet = requests.clone();
@@ -58,22 +69,25 @@ pub(crate) fn draw(plan: &mut Plan) {
         }
     }
 
+    let mut targeted_ms = 0..0;
     if let Some(first) = targeted.steps.first() {
-        plan.targeted_ms = first.at_ms..targeted.end_ms();
-        plan.time_limit_ms = plan.time_limit_ms.max(targeted.end_ms() + GAP_MS);
+        targeted_ms = first.at_ms..targeted.end_ms();
+        plan.load.time_limit_ms = plan.load.time_limit_ms.max(targeted.end_ms() + GAP_MS);
     }
-    plan.schedule = random;
-    plan.schedule.steps.extend(targeted.steps);
-    plan.schedule.steps.sort_by_key(|step| step.at_ms);
+    plan.faults.schedule = random;
+    plan.faults.schedule.steps.extend(targeted.steps);
+    plan.faults.schedule.steps.sort_by_key(|step| step.at_ms);
 
-    prepend_outages(plan);
-    if plan.has_opening && plan.has_disks() {
+    let delay_ms = prepend_outages(plan);
+    if wants_opening && plan.has_disks() {
         add_sweep(plan, &script, &requests);
     }
+    targeted_ms.start + delay_ms..targeted_ms.end + delay_ms
 }
 
-/// Starts the schedule with an outage of each role, in each way that ends its nodes.
-fn prepend_outages(plan: &mut Plan) {
+/// Starts the schedule with an outage of each role, in each way that ends its nodes. Returns the delay of the
+/// other faults.
+fn prepend_outages(plan: &mut Plan) -> u64 {
     let mut schedule = Schedule::default();
     for (position, kind) in plan.outage_kinds().into_iter().enumerate() {
         if position == 0 || kind.restart.is_some() {
@@ -83,64 +97,43 @@ fn prepend_outages(plan: &mut Plan) {
         }
     }
     let delay_ms = schedule.end_ms();
-    schedule.append(std::mem::take(&mut plan.schedule), delay_ms);
-    plan.schedule = schedule;
-    plan.targeted_ms = plan.targeted_ms.start + delay_ms..plan.targeted_ms.end + delay_ms;
-    plan.time_limit_ms += delay_ms;
+    schedule.append(std::mem::take(&mut plan.faults.schedule), delay_ms);
+    plan.faults.schedule = schedule;
+    plan.load.time_limit_ms += delay_ms;
+    delay_ms
 }
 
 /// Appends short faults that hit single calls to a disk.
 fn add_sweep(plan: &mut Plan, script: &Script, requests: &[FaultRequest]) {
-    let count = if plan.nodes == 1 { SWEEP_ALONE } else { SWEEP };
-    let sweep = script.sweep(requests, count, plan.time_limit_ms);
+    let count = if plan.target.nodes == 1 { SWEEP_ALONE } else { SWEEP };
+    let sweep = script.sweep(requests, count, plan.load.time_limit_ms);
     if let Some(first) = sweep.steps.first() {
-        plan.sweep_from_ms = Some(first.at_ms);
-        plan.time_limit_ms = sweep.end_ms() + GAP_MS;
+        plan.faults.sweep_from_ms = Some(first.at_ms);
+        plan.load.time_limit_ms = sweep.end_ms() + GAP_MS;
     }
-    plan.schedule.steps.extend(sweep.steps);
+    plan.faults.schedule.steps.extend(sweep.steps);
 }
 
 /// A partition that separates nodes completely, and one of any shape. A short run has only one
 /// partition, and many shapes leave a path around each cut.
 fn partitions_for_maelstrom(plan: &Plan) -> [FaultRequest; 2] {
-    let shape = if plan.nodes > 3 && plan.seed % 2 == 1 { Shape::Halves } else { Shape::One };
+    let shape =
+        if plan.target.nodes > 3 && plan.seed % 2 == 1 { Shape::Halves } else { Shape::One };
     [FaultRequest { kind: PARTITION, aim: Some(Aim::Links(shape)) }, PARTITION.into()]
 }
 
 impl Plan {
-    /// Whether the faults are those of a [`Storm`](faults::Storm).
-    pub(crate) fn has_storm(&self) -> bool {
-        self.schedule.steps.iter().any(|step| step.trigger.is_some())
-    }
-
     /// The source of the targeted faults of this run.
     pub(crate) fn script(&self) -> Script {
-        let failover_ms = self.profile().failover.as_millis() as u64;
+        let failover_ms = self.target.profile().failover.as_millis() as u64;
         let durations_ms =
-            self.running.as_ref().map(|cluster| cluster.faults.durations_ms()).unwrap_or_default();
-        Script { options: self.options(&self.ids()), seed: self.seed, failover_ms, durations_ms }
-    }
-
-    /// The harshest of the run's faults that restart nodes.
-    pub(crate) fn harshest_restart(&self) -> Option<Kind> {
-        let restarts = self.nemesis.iter().copied().filter(|kind| kind.restart.is_some());
-        restarts.max_by_key(|kind| kind.restart)
-    }
-
-    /// The kinds that the user has named, unlike those that `all` stands for.
-    pub(crate) fn named_kinds(&self) -> Vec<Kind> {
-        self.requests.iter().map(|request| request.kind).collect()
-    }
-
-    /// The requests of one kind; never empty.
-    pub(crate) fn requests_of(&self, kind: Kind) -> Vec<FaultRequest> {
-        let mut requests = self.requests.clone();
-        requests.retain(|request| request.kind == kind);
-        if requests.is_empty() { vec![kind.into()] } else { requests }
-    }
-
-    pub(crate) fn requests(&self) -> impl Iterator<Item = FaultRequest> {
-        self.nemesis.iter().flat_map(|kind| self.requests_of(*kind))
+            self.target.running().map(|cluster| cluster.faults.durations_ms()).unwrap_or_default();
+        Script {
+            options: self.options(&self.target.ids()),
+            seed: self.seed,
+            failover_ms,
+            durations_ms,
+        }
     }
 }
 
@@ -149,11 +142,11 @@ pub(crate) fn check_expectations(plan: &Plan) -> Result<(), Error> {
     let is_of_reads = |directive: &&Directive| {
         directive.condition().and_then(Condition::function) == Some(Function::Reads)
     };
-    match plan.directives.iter().find(is_of_reads) {
+    match plan.faults.directives().iter().find(is_of_reads) {
         Some(directive) if !plan.has_plain_read() => {
             let message = format!(
                 "the workload {} has no plain read here; expect writes, or use another --workload",
-                plan.workload.name
+                plan.load.workload.name
             );
             Err(Error::WithCode(
                 BAD_ARGUMENTS,
@@ -180,22 +173,27 @@ mod tests {
         (faults::draw(requested.seed, &requested.script().options), plan_of(options))
     }
 
+    fn targeted_ms(plan: &Plan) -> Range<u64> {
+        let FaultSource::Drawn(drawn) = &plan.faults.source else { panic!("{plan:?}") };
+        drawn.targeted_ms.clone()
+    }
+
     fn faults(plan: &Plan) -> Vec<String> {
-        plan.schedule.steps.iter().map(|step| step.fault.to_string()).collect()
+        plan.faults.schedule.steps.iter().map(|step| step.fault.to_string()).collect()
     }
 
     #[test]
     fn short_run_keeps_its_drawn_faults_and_gets_the_missing_ones() {
         let (random, plan) = planned("etcd --time-limit 12 --seed 1");
-        assert_eq!(plan.schedule.steps[..1], random.steps);
+        assert_eq!(plan.faults.schedule.steps[..1], random.steps);
         assert_eq!(random.steps[0].fault.kind(), PAUSE);
         assert_eq!(faults(&plan)[1..], ["kill leader", "partition leader"]);
-        assert!(plan.time_limit_ms > plan.schedule.end_ms());
+        assert!(plan.load.time_limit_ms > plan.faults.schedule.end_ms());
         assert_eq!(crate::plan::Policy::of(&plan).load.requests.len(), 3);
 
         let (random, plan) = planned("--time-limit 60 --seed 1");
-        assert_eq!((&plan.schedule, plan.time_limit_ms), (&random, 60_000));
-        assert!(plan.targeted_ms.is_empty());
+        assert_eq!((&plan.faults.schedule, plan.load.time_limit_ms), (&random, 60_000));
+        assert!(targeted_ms(&plan).is_empty());
     }
 
     #[test]
@@ -203,10 +201,10 @@ mod tests {
         for seed in 0..20 {
             let (_, plan) = planned(&format!("etcd --nemesis power-loss --seed {seed}"));
             assert_eq!(faults(&plan)[0], "power-loss all");
-            let is_targeted = |step: &&Step| plan.targeted_ms.contains(&step.at_ms);
-            let steps = &plan.schedule.steps;
+            let is_targeted = |step: &&Step| targeted_ms(&plan).contains(&step.at_ms);
+            let steps = &plan.faults.schedule.steps;
             assert_eq!(steps.iter().take_while(is_targeted).count(), 3);
-            assert!(steps.len() > 3 && plan.schedule.end_ms() < plan.time_limit_ms);
+            assert!(steps.len() > 3 && plan.faults.schedule.end_ms() < plan.load.time_limit_ms);
         }
     }
 
@@ -252,7 +250,7 @@ mod tests {
             let (_, plan) = planned(options);
             assert_eq!(faults(&plan).iter().any(|fault| fault.starts_with("corrupt")), corrupts);
             assert_eq!(plan.unfairness().is_some(), warns, "{options}");
-            assert!(!plan.nemesis.contains(&CLOCK));
+            assert!(!plan.faults.kinds.contains(&CLOCK));
         }
     }
 }

@@ -3,9 +3,9 @@
 use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use quorate_harness::internal::faults::kinds::partition::PARTITION;
 use quorate_harness::internal::faults::kinds::pause::PAUSE;
-use quorate_harness::internal::faults::{FaultRequest, Kind, Roles, Step};
+use quorate_harness::internal::faults::{FaultRequest, Kind, Step};
 
-use crate::plan::Plan;
+use crate::plan::{Deployment, Plan, Selection};
 
 /// The least duration of an outage. Client libraries often hide ten seconds behind their retries.
 const OUTAGE_MS_MIN: u64 = 12_000;
@@ -14,22 +14,15 @@ const OUTAGE_MS_MIN: u64 = 12_000;
 pub(crate) const NODES_MAX: u16 = 32;
 
 impl Plan {
-    pub(crate) fn roles(&self) -> Roles {
-        match &self.system {
-            Some(source) if self.has_roles => source.roles(self.nodes),
-            _ => Roles::default(),
-        }
-    }
-
     /// The kinds with which the test may take roles down, the most revealing first. The user has aimed none of them.
     pub(crate) fn outage_kinds(&self) -> Vec<Kind> {
-        let stop = self.nemesis.iter().copied().find(|kind| kind.is_orderly_stop());
+        let stop = self.faults.kinds.iter().copied().find(|kind| kind.is_orderly_stop());
         let mut kinds =
             Vec::from_iter([KILL, POWER_LOSS].into_iter().chain(stop).chain([PARTITION, PAUSE]));
         kinds.retain(|kind| {
-            self.has_roles
-                && self.nemesis.contains(kind)
-                && self.requests_of(*kind).contains(&(*kind).into())
+            self.target.has_roles()
+                && self.faults.kinds.contains(kind)
+                && self.faults.requests_of(*kind).contains(&(*kind).into())
         });
         kinds
     }
@@ -47,11 +40,12 @@ impl Plan {
     /// `starts_run`, its role gets a second one.
     pub(crate) fn outages(&self, kind: Kind, starts_run: bool) -> Vec<Step> {
         // A named `kill` takes only a minority, and a role without disks needs one node that remembers.
-        let may_end_all =
-            (self.has_default_faults || self.nemesis.contains(&RESTART_ALL) || kind == POWER_LOSS)
-                && self.survives_restart_all();
-        let client_nodes = self.profile().client_nodes.unwrap_or_default();
-        let mut roles = self.roles().all().to_vec();
+        let may_end_all = (self.faults.selection() == Selection::Default
+            || self.faults.kinds.contains(&RESTART_ALL)
+            || kind == POWER_LOSS)
+            && self.survives_restart_all();
+        let client_nodes = self.target.profile().client_nodes.unwrap_or_default();
+        let mut roles = self.target.roles().all().to_vec();
         roles.sort_by_key(|role| (role.count_among(&client_nodes) > 0, role.spare_count > 0));
 
         if starts_run && let Some(first) = roles.first() {
@@ -72,16 +66,17 @@ impl Plan {
     /// A line for each role that the user cannot name as an aim.
     pub(crate) fn remarks_on_roles(&self) -> Vec<String> {
         let mut remarks = Vec::new();
-        for role in self.roles().all().iter().filter(|role| role.is_shadowed()) {
+        for role in self.target.roles().all().iter().filter(|role| role.is_shadowed()) {
             remarks.push(format!(
                 "the role {0} has the name of a node or an aim, so {0} keeps that meaning in faults; rename the role, or aim at {1}",
                 role.name, role.node_names()));
         }
-        if let Some(source) = &self.system
-            && self.running.is_none()
-        {
-            for role in
-                source.roles(NODES_MAX).all().iter().filter(|role| role.nodes[0].0 > self.nodes)
+        if let Deployment::Described { source, .. } = &self.target.deployment {
+            for role in source
+                .roles(NODES_MAX)
+                .all()
+                .iter()
+                .filter(|role| role.nodes[0].0 > self.target.nodes)
             {
                 remarks.push(format!(
                     "no node has the role {}; set `nodes` to at least {}",
@@ -107,8 +102,8 @@ mod tests {
 
     fn outages(plan: &Plan) -> Vec<String> {
         let stored = Plan::from_json(plan.json()).unwrap();
-        assert_eq!(stored.schedule, plan.schedule);
-        let steps = stored.schedule.steps.iter().take_while(|step| step.fault.names_role());
+        assert_eq!(stored.faults.schedule, plan.faults.schedule);
+        let steps = stored.faults.schedule.steps.iter().take_while(|step| step.fault.names_role());
         steps.map(|step| step.fault.to_string()).collect()
     }
 
@@ -140,7 +135,7 @@ mod tests {
             campaign_of("run", "tests/plans/roles.toml --nemesis kill:web").err(),
             Some(254)
         );
-        let error = FaultRequest::parse("kill:web", &plan.roles(), str::parse).unwrap_err();
+        let error = FaultRequest::parse("kill:web", &plan.target.roles(), str::parse).unwrap_err();
         assert!(error.contains("the roles are leader (n1), main-db (n2), app (n3 n4)"), "{error}");
     }
 
@@ -159,7 +154,7 @@ mod tests {
 
     #[test]
     fn only_a_role_with_several_nodes_must_fail_over() {
-        let roles = planned("run", "", 1).plan.roles();
+        let roles = planned("run", "", 1).plan.target.roles();
         assert!(roles.can_spare(&[3]) && !roles.can_spare(&[2]) && !roles.can_spare(&[3, 4]));
     }
 }

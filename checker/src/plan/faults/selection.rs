@@ -28,12 +28,16 @@ pub(crate) fn omit_impossible_faults(
     machine: &Machine,
 ) -> Result<Vec<(Kind, String)>, Error> {
     let mut omitted = Vec::new();
-    for kind in plan.nemesis.clone() {
+    for kind in plan.faults.kinds.clone() {
         let refusal = refusal(plan, kind, machine);
-        if let Some(line) =
-            plan.schedule.faults().find(|step| step.fault.kind() == kind).and_then(|step| step.line)
+        if let Some(line) = plan
+            .faults
+            .schedule
+            .faults()
+            .find(|step| step.fault.kind() == kind)
+            .and_then(|step| step.line)
         {
-            let lacks_disks = kind.needs == Needs::Disks && plan.deterministic.is_none();
+            let lacks_disks = kind.needs == Needs::Disks && !plan.time.is_virtual();
             let Some(why) =
                 refusal.or(if lacks_disks { machine.obstacle_to_disks.clone() } else { None })
             else {
@@ -45,7 +49,7 @@ pub(crate) fn omit_impossible_faults(
             return Err(Error::WithCode(BAD_ARGUMENTS, error));
         }
         // If disks were requested by name, the attempt to mount them reports what is missing.
-        if !plan.is_all || !plan.is_new() || plan.named_kinds().contains(&kind) {
+        if !plan.faults.is_all() || !plan.is_new() || plan.faults.named_kinds().contains(&kind) {
             match refusal {
                 Some(why) => return Err(Error::Impossible(kind, why)),
                 None => continue,
@@ -58,7 +62,7 @@ pub(crate) fn omit_impossible_faults(
         }
         if let Some(why) = why {
             omitted.push((kind, why));
-            plan.nemesis.retain(|other| *other != kind);
+            plan.faults.kinds.retain(|other| *other != kind);
         }
     }
     Ok(omitted)
@@ -89,7 +93,7 @@ pub(crate) fn describe(omitted: Vec<(Kind, String)>, mode: &Mode) -> Vec<String>
 
 /// Returns the reason why `all` does not include a kind that is possible.
 fn why_not_in_all(plan: &Plan, kind: Kind, mode: &Mode) -> Option<String> {
-    let profile = plan.profile();
+    let profile = plan.target.profile();
     let is_unclaimed = kind.is_opt_in && !profile.claimed.contains(&kind);
     if kind.needs == Needs::Checksums && !profile.checks_packets {
         Some(UNFAIR.to_string())
@@ -104,11 +108,11 @@ fn why_not_in_all(plan: &Plan, kind: Kind, mode: &Mode) -> Option<String> {
 
 /// Returns the reason why faults of this kind are impossible; `None` if they are possible.
 fn refusal(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
-    if plan.nodes < kind.nodes_min {
+    if plan.target.nodes < kind.nodes_min {
         let least = if kind.nodes_min == 2 { "two" } else { "three" };
         return Some(format!("needs at least {least} nodes"));
     }
-    if kind.needs == Needs::Clocks && plan.deterministic.is_none() {
+    if kind.needs == Needs::Clocks && !plan.time.is_virtual() {
         if plan.sets_rates() && machine.lacks_clock_library {
             let why = "possible only after you install the package faketime, which sets clocks";
             return Some(why.to_string());
@@ -119,52 +123,54 @@ fn refusal(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
             return Some(why.to_string());
         }
     }
-    let of_system = plan.subject().refusal(kind, plan.workload, plan.nodes);
+    let of_system = plan.subject().refusal(kind, plan.load.workload, plan.target.nodes);
     of_system.or_else(|| machine.obstacles_to_faults.get(&kind).cloned())
 }
 
 impl Plan {
     /// Returns a warning if the faults may break a sound system.
     pub(crate) fn unfairness(&self) -> Option<&'static str> {
-        let corrupts = self.nemesis.iter().any(|kind| kind.needs == Needs::Checksums);
-        (corrupts && !self.profile().checks_packets).then_some(UNFAIR_WARNING)
+        let corrupts = self.faults.kinds.iter().any(|kind| kind.needs == Needs::Checksums);
+        (corrupts && !self.target.profile().checks_packets).then_some(UNFAIR_WARNING)
     }
 
     /// The constraints of the faults. `ids`: all nodes.
     pub(crate) fn options(&self, ids: &[NodeId]) -> Options {
         Options {
-            kinds: self.nemesis.clone(),
-            interval_ms: self.nemesis_interval_ms,
-            time_limit_ms: self.time_limit_ms,
+            kinds: self.faults.kinds.clone(),
+            interval_ms: self.faults.interval_ms,
+            time_limit_ms: self.load.time_limit_ms,
             nodes: ids.to_vec(),
-            sees_votes: self.profile().shows_votes && !self.spares_voters(),
-            finds_leader: self.profile().finds_leader,
+            sees_votes: self.target.profile().shows_votes && !self.spares_voters(),
+            finds_leader: self.target.profile().finds_leader,
             clock: self.clock(),
         }
     }
 
     /// Returns a sentence for each way in which the faults are weaker than their kinds suggest.
     pub(crate) fn caveats(&self) -> Vec<&'static str> {
-        let profile = self.profile();
+        let profile = self.target.profile();
         let mut caveats = Vec::new();
 
-        let is_embedded = self.system.as_ref().is_some_and(|system| system.is_embedded());
-        let has_small_values = self.background_bytes_max.is_none() && self.value_bytes.is_none();
+        let is_embedded = self.target.description().is_some_and(|system| system.is_embedded());
+        let has_small_values =
+            self.load.background_bytes_max.is_none() && self.load.value_bytes.is_none();
         if is_embedded && profile.value_bytes_max > 0 && has_small_values {
             caveats.push(
                 "no large value is written: beside --rate, --keys or --schedule, that needs --value-size",
             );
         }
 
-        let limits_rate = self.nemesis.iter().any(|kind| kind.limits_rate);
-        let allows_padding = self.workload.values != Values::Fixed;
-        if limits_rate && allows_padding && has_small_values && self.search.is_none() {
+        let limits_rate = self.faults.kinds.iter().any(|kind| kind.limits_rate);
+        let allows_padding = self.load.workload.values != Values::Fixed;
+        if limits_rate && allows_padding && has_small_values && self.faults.search().is_none() {
             caveats.push("no large value meets the limited links; give --value-size 1..64k");
         }
 
-        let could_aim = self.nodes > 1 && !self.has_written_schedule && !self.nemesis.is_empty();
-        if could_aim && !profile.finds_leader && !self.workload.is_of_maelstrom() {
-            caveats.push(if self.running.is_some() {
+        let could_aim =
+            self.target.nodes > 1 && !self.faults.is_written() && !self.faults.kinds.is_empty();
+        if could_aim && !profile.finds_leader && !self.load.workload.is_of_maelstrom() {
+            caveats.push(if self.target.is_running() {
                 "no fault is aimed at the leader: the file of --faults has no field `leader`"
             } else {
                 "no fault is aimed at the leader: the description has no field `leader`"
@@ -176,10 +182,9 @@ impl Plan {
         }
 
         let could_kill_voters = profile.shows_votes
-            && self.nemesis.contains(&KILL)
-            && self.nemesis.contains(&PARTITION);
-        if could_kill_voters && self.spares_voters() && self.is_new() && !self.has_written_schedule
-        {
+            && self.faults.kinds.contains(&KILL)
+            && self.faults.kinds.contains(&PARTITION);
+        if could_kill_voters && self.spares_voters() && self.is_new() && !self.faults.is_written() {
             caveats.push(
                 "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
             );
@@ -196,36 +201,37 @@ impl Plan {
     /// Whether the kill of voters must not be drawn. A seed gives a list of kinds the same schedule
     /// in every release, and lists with disk faults do not contain this fault.
     fn spares_voters(&self) -> bool {
-        self.nemesis.iter().any(|kind| kind.needs == Needs::Disks) && !self.is_all
+        self.faults.kinds.iter().any(|kind| kind.needs == Needs::Disks) && !self.faults.is_all()
     }
 
     /// The clock that faults change: that of a stored schedule, or else that of the system.
     pub(crate) fn clock(&self) -> Clock {
-        let stored = self.schedule.steps.iter().find_map(|step| step.fault.clock());
+        let stored = self.faults.schedule.steps.iter().find_map(|step| step.fault.clock());
         if !self.is_new()
             && let Some(clock) = stored
         {
             clock
-        } else if self.deterministic.as_ref().is_some_and(|mode| mode.sets_monotonic_clock) {
+        } else if self.time.determinism().is_some_and(|mode| mode.sets_monotonic_clock) {
             Clock::Monotonic
         } else {
-            self.profile().clock
+            self.target.profile().clock
         }
     }
 
     /// Whether a fault may need libfaketime, to set the rate of a monotonic clock.
     pub(crate) fn sets_rates(&self) -> bool {
-        if self.deterministic.is_some() {
+        if self.time.is_virtual() {
             return false;
         }
         if !self.is_new() {
             return self
+                .faults
                 .schedule
                 .steps
                 .iter()
                 .any(|step| step.fault.clock() == Some(Clock::Monotonic));
         }
-        self.nemesis.iter().any(|kind| kind.needs == Needs::Clocks)
+        self.faults.kinds.iter().any(|kind| kind.needs == Needs::Clocks)
             && self.clock() == Clock::Monotonic
     }
 }
@@ -237,14 +243,19 @@ mod tests {
         ALL, bandwidth, clock, disk, kill, links, member, own,
     };
     use quorate_systems::described::Source;
+    use serde_json::json;
 
     use super::*;
 
     const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
     fn of(kinds: &[Kind], is_all: bool) -> Plan {
-        let (nemesis, nemesis_interval_ms, time_limit_ms) = (kinds.to_vec(), 1_000, 300_000);
-        Plan { nodes: 3, nemesis, nemesis_interval_ms, time_limit_ms, is_all, ..Plan::default() }
+        let stored = json!({
+            "nodes": 3, "nemesis_interval_ms": 1_000, "time_limit_ms": 300_000, "is_all": is_all,
+        });
+        let mut plan = Plan::default().with(stored);
+        plan.faults.kinds = kinds.to_vec();
+        plan
     }
 
     fn draws(plan: &Plan, text: &str) -> bool {
@@ -262,16 +273,16 @@ mod tests {
             (3, links::RESET, false),
         ] {
             let nemesis = vec![KILL, kind];
-            let mut plan = Plan { nodes, ..of(&nemesis, false) };
+            let mut plan = of(&nemesis, false).with(json!({ "nodes": nodes }));
             assert_eq!(
                 omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default()).is_ok(),
                 is_possible,
                 "{nodes} {kind}"
             );
-            plan.is_all = true;
+            plan = plan.with(json!({ "is_all": true }));
             omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default())
                 .expect("other faults are left out");
-            assert_eq!(plan.nemesis == nemesis, is_possible, "{nodes} {kind}");
+            assert_eq!(plan.faults.kinds == nemesis, is_possible, "{nodes} {kind}");
         }
     }
 
@@ -281,7 +292,10 @@ mod tests {
             let mut all = of(ALL, true);
             let machine = Machine { obstacle_to_disks: disks.err(), ..Machine::default() };
             omit_impossible_faults(&mut all, &Mode::Run, &machine).expect("it is lenient");
-            assert_eq!(all.nemesis.iter().filter(|kind| kind.needs == Needs::Disks).count(), count);
+            assert_eq!(
+                all.faults.kinds.iter().filter(|kind| kind.needs == Needs::Disks).count(),
+                count
+            );
             assert!(draws(&all, "voters"));
         }
     }
@@ -297,7 +311,7 @@ mod tests {
     fn limited_links_without_large_values_are_mentioned() {
         let mut plan = of(&[bandwidth::BANDWIDTH], false);
         assert!(plan.caveats()[0].starts_with("no large value meets"));
-        plan.value_bytes = Some(1..=64_000);
+        plan.load.value_bytes = Some(1..=64_000);
         assert!(plan.caveats().is_empty());
     }
 
@@ -305,10 +319,14 @@ mod tests {
     fn stored_fault_of_a_description_stays_one_although_a_kind_has_its_name() {
         let own = own::kind("bandwidth").expect("release 0.4 allows it");
         for kind in [own, bandwidth::BANDWIDTH] {
-            let mut plan = Plan { requests: vec![kind.into()], ..of(&[kind], false) };
-            plan.schedule = draw(1, &plan.options(&IDS));
+            let mut plan = of(&[kind], false);
+            plan.faults.requests = vec![kind.into()];
+            plan.faults.schedule = draw(1, &plan.options(&IDS));
             let read = Plan::from_json(plan.json()).expect("it was just written");
-            assert_eq!([read.nemesis[0].needs, read.requests[0].kind.needs], [kind.needs; 2]);
+            assert_eq!(
+                [read.faults.kinds[0].needs, read.faults.requests[0].kind.needs],
+                [kind.needs; 2]
+            );
         }
     }
 
@@ -319,8 +337,8 @@ mod tests {
         std::fs::write(&file, "run = \"true\"\nclient = [\"true\"]").expect("ours");
         let system = Source::read(&file.to_string_lossy(), &[]).expect("a description");
         for (nodes, kinds, count) in [(3, &[KILL][..], 1), (1, &[KILL], 0), (3, &[], 0)] {
-            let mut plan = of(kinds, false);
-            (plan.system, plan.nodes) = (Some(system.clone()), nodes);
+            let mut plan = of(kinds, false).with_system(Some(system.clone()));
+            plan.target.nodes = nodes;
             assert_eq!(plan.caveats().len(), count, "{nodes} {kinds:?}");
         }
     }
@@ -330,17 +348,18 @@ mod tests {
         let mut plan = of(&[clock::CLOCK, disk::SLOW], false);
         assert!(draws(&plan, " %"));
         assert!(!draws(&plan, "time of day"));
-        plan.system = Some(Source::read("etcd", &[]).expect("it is built in"));
+        plan = plan.with_system(Some(Source::read("etcd", &[]).expect("it is built in")));
         assert!(draws(&plan, "time of day"));
         assert!(!draws(&plan, " %"));
 
         let stored = draw(0, &plan.options(&IDS));
-        (plan.system, plan.purpose, plan.schedule) =
-            (None, crate::plan::Purpose::Replay, stored.clone());
+        plan = plan.with_system(None);
+        plan.purpose = crate::plan::Purpose::Replay;
+        plan.faults.schedule = stored.clone();
         let machine = Machine { lacks_clock_library: true, ..Machine::default() };
         omit_impossible_faults(&mut plan, &Mode::Run, &machine).expect("it needs no library");
         let plan = crate::plan::complete(plan, &[], &machine);
-        assert_eq!(plan.schedule, stored);
+        assert_eq!(plan.faults.schedule, stored);
         assert!(plan.caveats()[0].contains("time of day"));
     }
 }

@@ -4,22 +4,28 @@ use std::collections::BTreeSet;
 
 use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::load::FaultRecord;
-use quorate_systems::described::Documented;
+use quorate_systems::described::{Documented, Source};
 
 use crate::plan::Plan;
 
-impl Plan {
+/// The field `documented` of a description, as it applies to one run.
+pub(crate) struct KnownCauses<'a> {
+    description: Option<&'a Source>,
+    workload: &'static str,
+    nodes: u16,
+}
+
+impl KnownCauses<'_> {
     /// The entries of `documented` that apply with these kinds of faults.
-    pub(crate) fn documented(&self, faults: &[Kind]) -> Vec<Documented> {
-        let system = self.system.as_ref();
-        system
-            .map(|system| system.documented(self.workload.name, faults, self.nodes))
+    pub fn documented(&self, faults: &[Kind]) -> Vec<Documented> {
+        self.description
+            .map(|source| source.documented(self.workload, faults, self.nodes))
             .unwrap_or_default()
     }
 
     /// The entry that covers a cause; one that accepts it, if there is a choice. `earlier`: the faults that
     /// have started before it showed. A later one cannot explain it.
-    pub(crate) fn entry_for<'a>(
+    pub fn entry_for<'a>(
         &self,
         cause: &str,
         earlier: impl Iterator<Item = &'a FaultRecord>,
@@ -30,13 +36,23 @@ impl Plan {
             .filter(|entry| entry.covers(cause))
             .min_by_key(|entry| !entry.accept)
     }
+}
+
+impl Plan {
+    pub(crate) fn known_causes(&self) -> KnownCauses<'_> {
+        KnownCauses {
+            description: self.target.description(),
+            workload: self.load.workload.name,
+            nodes: self.target.nodes,
+        }
+    }
 
     /// The user's own entries with causes, in words. One that matches nothing may be misspelt, or outdated.
     pub(crate) fn expected_entries(&self) -> Vec<String> {
-        if self.system.as_ref().is_none_or(|system| system.own_directory().is_none()) {
+        if self.target.description().is_none_or(|system| system.own_directory().is_none()) {
             return Vec::new();
         }
-        let entries = self.documented(&self.nemesis).into_iter();
+        let entries = self.known_causes().documented(&self.faults.kinds).into_iter();
         entries.filter(|entry| !entry.causes.is_empty()).map(|entry| entry.to_string()).collect()
     }
 }

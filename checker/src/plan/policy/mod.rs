@@ -14,11 +14,14 @@ use quorate_harness::internal::workloads::register::REGISTER;
 use quorate_systems::described::Source;
 use serde::Serialize;
 
-use crate::plan::{Claim, Plan};
-use crate::verdict::rules::VIOLATION;
+use crate::plan::{Claim, FaultSource, Plan, Selection};
 
-mod known;
+pub(super) mod known;
 mod pace;
+pub(super) mod parts;
+
+/// The name of the rule for wrong histories, with which the causes of that rule start.
+pub(crate) const VIOLATION_RULE: &str = "violation";
 
 /// All that a run and its verdict need to know about the test.
 #[derive(Clone, Debug, Serialize)]
@@ -45,7 +48,7 @@ pub(crate) struct Policy {
     pub probed_functions: Vec<Function>,
     #[serde(skip)]
     pub proof: Proof,
-    /// See [`Plan::written_latency`].
+    /// See [`Faults::written_latency`](crate::plan::Faults::written_latency).
     #[serde(skip)]
     pub written_latency: Duration,
     /// If writes may show late: how long they may take while no fault is active.
@@ -155,65 +158,66 @@ pub(crate) struct LoadRequirements {
 impl Policy {
     /// The policy of a run whose schedule is complete.
     pub fn of(plan: &Plan) -> Policy {
-        let profile = plan.profile();
-        let workload = plan.workload;
+        let profile = plan.target.profile();
+        let workload = plan.load.workload;
         let has_maelstrom_nodes = workload.is_of_maelstrom();
-        let is_maelstrom_test = plan.as_maelstrom.is_some();
+        let is_maelstrom_test = plan.load.is_maelstrom_test();
 
-        let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
-        let accepted = plan.system.as_ref().map(Source::accepted_causes).unwrap_or_default();
-        let accepts_violations = accepted.iter().any(|cause| cause.starts_with(VIOLATION.name));
+        let serving = if plan.target.nodes == 1 { Serving::EveryNode } else { profile.serving };
+        let accepted = plan.target.description().map(Source::accepted_causes).unwrap_or_default();
+        let accepts_violations = accepted.iter().any(|cause| cause.starts_with(VIOLATION_RULE));
         let recovery_timeout = profile.recovery_timeout();
         let probes = Probes::of(plan);
         Policy {
-            client_nodes: plan.client_nodes(),
+            client_nodes: plan.target.client_nodes(),
             serving,
-            roles: plan.roles(),
-            has_outside_faults: plan.running.is_some(),
+            roles: plan.target.roles(),
+            has_outside_faults: plan.target.is_running(),
             failover: profile.failover,
             recovery_timeout,
-            states_failover: plan.system.as_ref().is_some_and(Source::states_failover),
+            states_failover: plan.target.description().is_some_and(Source::states_failover),
             probes,
             probed_places: if probes != Probes::None && workload.has_probed_keys() {
-                plan.keys
+                plan.load.keys
             } else {
                 0
             },
             probed_functions: plan.probed_functions(),
             proof: Proof {
                 has_reserved_clients: probes == Probes::Reserved,
-                tries: plan.nodes.clamp(3, 5).into(),
+                tries: plan.target.nodes.clamp(3, 5).into(),
             },
-            written_latency: plan.written_latency(),
+            written_latency: plan.faults.written_latency(),
             // A system may first have to recover, then to wait for the lease of a job, and then to notice its end.
             lag_max: plan
                 .promised_model()
                 .is_some_and(Weak::allows_lag)
                 .then_some(3 * recovery_timeout),
-            availability_min: plan.maelstrom().and_then(|options| options.availability),
+            availability_min: plan.target.maelstrom().and_then(|options| options.availability),
             has_fixed_length: is_maelstrom_test,
-            is_search_seed: plan.search.is_some(),
+            is_search_seed: plan.faults.search().is_some(),
             awaits_first_write: plan.awaits_first_write(),
             awaits_writers: plan.awaits_writers(),
             pins_all_clients: has_maelstrom_nodes,
-            reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
+            reaches_any_leader: !has_maelstrom_nodes
+                || plan.load.concurrency >= plan.target.nodes.into(),
             accepts_causes: !accepted.is_empty(),
             accepts_violations,
             awaits_convergence: *workload == REGISTER
-                && (plan.consistency.is_some()
+                && (plan.load.consistency.is_some()
                     || plan.has_eventual_registers()
                     || accepts_violations),
             observes_leaders: !has_maelstrom_nodes,
             restarts_exited_nodes: !has_maelstrom_nodes,
             must_start: is_maelstrom_test,
             has_client: workload.has_clients(),
-            has_foreign_client: plan.system.is_some(),
+            has_foreign_client: plan.target.description().is_some(),
             final_operations: FinalOperations::of(plan),
             compares_replicas: profile.reports_digests,
             has_digest_field: !profile.reports_digests
-                && plan.nodes > 1
-                && plan.running.is_none()
-                && plan.system.as_ref().is_some_and(Source::has_digest),
+                && plan.target.nodes > 1
+                && !plan.target.is_running()
+                && plan.target.description().is_some_and(Source::has_digest),
             load: LoadRequirements::of(plan, &profile),
             pace: Pace::of(plan),
         }
@@ -253,37 +257,32 @@ impl Policy {
 }
 
 impl Plan {
-    pub(super) fn client_nodes(&self) -> Vec<u16> {
-        let listed = self.profile().client_nodes;
-        let nodes = self.ids().into_iter().map(|id| id.0);
-        nodes.filter(|node| listed.as_ref().is_none_or(|listed| listed.contains(node))).collect()
-    }
-
     pub(super) fn awaits_first_write(&self) -> bool {
-        let has_writes = self.workload.final_read.is_some() || !self.workload.is_of_maelstrom();
-        self.as_maelstrom.is_none() && self.workload.has_clients() && has_writes
+        let has_writes =
+            self.load.workload.final_read.is_some() || !self.load.workload.is_of_maelstrom();
+        !self.load.is_maelstrom_test() && self.load.workload.has_clients() && has_writes
     }
 
-    pub(super) fn may_have_several_writers(&self) -> bool {
-        self.nodes > 1 && self.profile().serving != Serving::OnlyLeader
-    }
-
-    /// The wait delays the faults, so written schedules skip it, as do plain runs from before 0.8, which lack probes.
     fn awaits_writers(&self) -> bool {
-        if let Some(search) = &self.search {
-            return search.awaits_writers;
+        match &self.faults.source {
+            FaultSource::Drawn(drawn) => {
+                drawn.awaits_writers
+                    && !self.faults.kinds.is_empty()
+                    && self.target.may_have_several_writers()
+            }
+            // The wait would delay the faults.
+            FaultSource::Written(_) => false,
+            FaultSource::Search(search) => search.awaits_writers,
         }
-        let has_random_faults = !self.nemesis.is_empty() && !self.has_written_schedule;
-        self.has_probes && has_random_faults && self.may_have_several_writers()
     }
 }
 
 impl Probes {
     fn of(plan: &Plan) -> Probes {
-        let has_faults = !plan.nemesis.is_empty() || !plan.directives.is_empty();
-        if !plan.has_probes || !has_faults || !plan.workload.has_writes() {
+        let has_faults = !plan.faults.kinds.is_empty() || !plan.faults.directives().is_empty();
+        if !plan.load.has_probes || !has_faults || !plan.load.workload.has_writes() {
             Probes::None
-        } else if plan.concurrency == 1 {
+        } else if plan.load.concurrency == 1 {
             Probes::ThroughOnlyClient
         } else {
             Probes::Reserved
@@ -301,13 +300,13 @@ impl FinalOperations {
     }
 
     fn of(plan: &Plan) -> FinalOperations {
-        let workload = plan.workload;
+        let workload = plan.load.workload;
         if workload.hooks.settling.is_some() {
-            let wait = plan.maelstrom().map(|options| options.final_wait);
+            let wait = plan.target.maelstrom().map(|options| options.final_wait);
             return FinalOperations::ReadsAfter(wait.unwrap_or_default());
         }
         // Maelstrom has none in its other workloads. After a restart, they show what was lost.
-        if plan.as_maelstrom.is_some() && plan.harshest_restart().is_none() {
+        if plan.load.is_maelstrom_test() && plan.faults.harshest_restart().is_none() {
             return FinalOperations::None;
         }
         match workload.final_read {
@@ -321,16 +320,16 @@ impl FinalOperations {
 impl LoadRequirements {
     /// A replay is responsible only for the faults in its schedule.
     fn of(plan: &Plan, profile: &Profile) -> LoadRequirements {
-        let workload = plan.workload;
+        let workload = plan.load.workload;
         let script = plan.script();
-        let has_spare_node = plan.has_spare_node();
+        let has_spare_node = plan.target.has_spare_node();
         let allows_operations = |request| script.allows_operations(request, has_spare_node);
 
-        let steps = &plan.schedule.steps;
-        let kinds = plan.schedule.kinds();
+        let steps = &plan.faults.schedule.steps;
+        let kinds = plan.faults.schedule.kinds();
         let requests = kinds
             .iter()
-            .flat_map(|kind| plan.requests_of(*kind))
+            .flat_map(|kind| plan.faults.requests_of(*kind))
             .filter(|request| steps.iter().any(|step| request.is_met_by(&step.fault)))
             .map(|request| (request, allows_operations(request)));
 
@@ -346,6 +345,7 @@ impl LoadRequirements {
         }
         let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
         let named = plan
+            .faults
             .requests
             .iter()
             .copied()
@@ -355,10 +355,11 @@ impl LoadRequirements {
         let mut claims = plan.claims();
         claims.retain(|claim| kinds.contains(&claim.request.kind));
 
-        let mut unnamed = plan.nemesis.clone();
-        if !plan.has_default_faults {
-            let named = plan.named_kinds();
-            unnamed.retain(|kind| plan.is_all && !named.contains(kind));
+        let mut unnamed = plan.faults.kinds.clone();
+        match plan.faults.selection() {
+            Selection::Default => {}
+            Selection::All => unnamed.retain(|kind| !plan.faults.named_kinds().contains(kind)),
+            Selection::Named => unnamed.clear(),
         }
 
         let mut conditional_functions = plan.functions();
@@ -371,25 +372,26 @@ impl LoadRequirements {
             requests,
             survivable: plan.survivable(aimed.chain(named).collect()),
             claims,
-            written_lines: plan.has_written_schedule.then(|| lines.collect()),
+            written_lines: plan.faults.is_written().then(|| lines.collect()),
             observed_lines: plan
-                .directives
+                .faults
+                .directives()
                 .iter()
                 .filter_map(|directive| directive.condition().and(Some(directive.line)))
                 .collect(),
-            wants_faults: !plan.nemesis.is_empty(),
+            wants_faults: !plan.faults.kinds.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),
-            may_lose_nothing: plan.has_roles
+            may_lose_nothing: plan.target.has_roles()
                 || !workload.has_clients()
-                    && plan.system.as_ref().is_some_and(Source::delays_faults),
+                    && plan.target.description().is_some_and(Source::delays_faults),
             finds_leader: profile.finds_leader,
             // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
-            needs_overlap: plan.concurrency > 1
+            needs_overlap: plan.load.concurrency > 1
                 && workload.has_clients()
-                && (plan.as_maelstrom.is_none() || workload.final_read.is_some()),
+                && (!plan.load.is_maelstrom_test() || workload.final_read.is_some()),
             needs_all_keys: !workload.is_of_maelstrom() && workload.has_clients(),
-            awaits_all_keys: !plan.phases.is_empty(),
+            awaits_all_keys: !plan.load.phases().is_empty(),
         }
     }
 }

@@ -39,7 +39,7 @@ pub(crate) struct Pace {
     pub coverage_timeout: Duration,
     /// Whether a slow run may leave out the rest of its sweep.
     pub may_shorten_sweep: bool,
-    /// See [`Plan::ends_at_violation`].
+    /// See [`Load::ends_at_violation`](crate::plan::Load::ends_at_violation).
     pub ends_at_violation: bool,
     /// Whether a user waits for the load in real time.
     pub prints_progress: bool,
@@ -50,41 +50,42 @@ pub(crate) struct Pace {
 impl Pace {
     pub(crate) fn of(plan: &Plan) -> Pace {
         // Copies test the rare calls without a wait.
-        let call_timeout = if plan.has_written_schedule || !plan.copied_crashes().is_empty() {
+        let call_timeout = if plan.faults.is_written() || !plan.faults.copied_crashes().is_empty() {
             Duration::ZERO
-        } else if plan.nodes == 1 && plan.search.is_some() {
+        } else if plan.target.nodes == 1 && plan.faults.search().is_some() {
             CALL_TIMEOUT_ALONE_IN_SEARCH
-        } else if plan.nodes == 1 && plan.ends_at_violation {
+        } else if plan.target.nodes == 1 && plan.load.ends_at_violation {
             CALL_TIMEOUT_ALONE
         } else {
-            Duration::from_millis(plan.nemesis_interval_ms).min(CALL_TIMEOUT_MAX)
+            Duration::from_millis(plan.faults.interval_ms).min(CALL_TIMEOUT_MAX)
         };
-        let status_interval = if plan.search.is_some() {
+        let status_interval = if plan.faults.search().is_some() {
             STATUS_INTERVAL_IN_SEARCH
-        } else if plan.deterministic.is_some() && !plan.has_written_schedule {
+        } else if plan.time.is_virtual() && !plan.faults.is_written() {
             STATUS_INTERVAL_SCHEDULED
         } else {
             STATUS_INTERVAL
         };
-        let time_for_operations =
-            Duration::from_secs(OPERATIONS_FOR_COVERAGE).checked_div(plan.rate).unwrap_or_default();
+        let time_for_operations = Duration::from_secs(OPERATIONS_FOR_COVERAGE)
+            .checked_div(plan.load.rate)
+            .unwrap_or_default();
         Pace {
             call_timeout,
             status_interval,
-            monitor_interval: if plan.has_storm() {
+            monitor_interval: if plan.faults.has_storm() {
                 MONITOR_INTERVAL_IN_STORM
             } else {
                 MONITOR_INTERVAL
             },
-            may_extend: plan.as_maelstrom.is_none()
-                && (plan.search.is_none()
-                    || plan.schedule.steps.iter().any(|step| step.awaits_progress))
+            may_extend: !plan.load.is_maelstrom_test()
+                && (plan.faults.search().is_none()
+                    || plan.faults.schedule.steps.iter().any(|step| step.awaits_progress))
                 && !plan.purpose.is_auxiliary(),
-            coverage_timeout: time_for_operations.max(plan.profile().recovery_timeout()),
+            coverage_timeout: time_for_operations.max(plan.target.profile().recovery_timeout()),
             may_shorten_sweep: plan.is_new(),
-            ends_at_violation: plan.ends_at_violation || plan.purpose == Purpose::Try,
-            prints_progress: plan.deterministic.is_none(),
-            prints_idle_kinds: plan.search.is_none(),
+            ends_at_violation: plan.load.ends_at_violation || plan.purpose == Purpose::Try,
+            prints_progress: !plan.time.is_virtual(),
+            prints_idle_kinds: plan.faults.search().is_none(),
         }
     }
 }

@@ -49,7 +49,7 @@ impl SearchPlanner<'_> {
             Style::FiveNodes(Pace::Events) if self.wants_five_nodes() => true,
             Style::Storm(pace) | Style::FiveNodes(pace) => {
                 let options = self.options(&self.base, self.storm_kinds());
-                let has_failover = self.base.profile().survives_minority;
+                let has_failover = self.base.target.profile().survives_minority;
                 Storm { has_failover, ..self.storm(&options, pace) }.is_possible()
             }
             Style::Workload(_) | Style::Outages(_) => true,
@@ -61,9 +61,9 @@ impl SearchPlanner<'_> {
             Style::FailingDisks => self.sequence_kinds().contains(&ERROR),
             Style::Contention => self.has_contention(),
             Style::CrashPoints => !self.crash_kinds().is_empty(),
-            Style::LargeData => self.base.workload.has_clients(),
-            Style::LongFaults => !self.base.nemesis.is_empty() && !self.fixed.time_limit,
-            Style::NarrowLinks => self.base.nemesis.iter().any(|kind| kind.limits_rate),
+            Style::LargeData => self.base.load.workload.has_clients(),
+            Style::LongFaults => !self.base.faults.kinds.is_empty() && !self.fixed.time_limit,
+            Style::NarrowLinks => self.base.faults.kinds.iter().any(|kind| kind.limits_rate),
         }
     }
 
@@ -75,17 +75,18 @@ impl SearchPlanner<'_> {
             Style::Storm(pace) | Style::FiveNodes(pace) if has_storms => {
                 self.draw_storms(plan, pace, random)
             }
-            Style::Workload(_) if has_storms && (plan.nodes > 1 || !has_spaced) => {
+            Style::Workload(_) if has_storms && (plan.target.nodes > 1 || !has_spaced) => {
                 self.draw_short_storm(plan, random)
             }
             Style::Workload(_) => self.draw_spaced(plan, SHORT_FAULTS as u64, &[], &[], random),
             Style::Storm(_) | Style::FiveNodes(_) | Style::Spaced => {
                 // No storm has the faults of the description, so chance must not leave them out here.
-                let mut own = self.allowed(plan, &self.base.nemesis);
+                let mut own = self.allowed(plan, &self.base.faults.kinds);
                 // A cluster has only one such seed in a rotation, so it also gets half of the other kinds that storms lack.
                 own.retain(|kind| {
-                    let is_rare =
-                        plan.nodes > 1 && !Storm::allows(*kind) && self.suits_any_style(*kind);
+                    let is_rare = plan.target.nodes > 1
+                        && !Storm::allows(*kind)
+                        && self.suits_any_style(*kind);
                     kind.needs == Needs::Commands || (is_rare && random.bool())
                 });
                 self.draw_spaced(plan, SPACED_FAULTS + own.len() as u64, &own, &[], random)
@@ -101,7 +102,7 @@ impl SearchPlanner<'_> {
                 self.draw_spaced(plan, SPACED_FAULTS, &[], &DISK_FAILURES, random)
             }
             Style::Outages(kind) => {
-                let mut outages = if self.base.nemesis.contains(&kind) {
+                let mut outages = if self.base.faults.kinds.contains(&kind) {
                     self.base.outages(kind, true)
                 } else {
                     Vec::new()
@@ -131,7 +132,7 @@ impl SearchPlanner<'_> {
     }
 
     pub(super) fn storm_kinds(&self) -> Vec<Kind> {
-        let mut kinds = self.base.nemesis.clone();
+        let mut kinds = self.base.faults.kinds.clone();
         kinds.retain(|kind| Storm::allows(*kind) && self.suits_any_style(*kind));
         if !self.survives_quick_kills() {
             kinds.retain(|kind| kind.restart.is_none());
@@ -143,7 +144,7 @@ impl SearchPlanner<'_> {
         let failover = self.machine.failover.as_ref();
         Storm {
             options,
-            requests: &self.base.requests,
+            requests: &self.base.faults.requests,
             pace,
             events: failover.map_or(&[], |failover| &failover.events),
             has_failover: failover.is_some(),
@@ -154,15 +155,21 @@ impl SearchPlanner<'_> {
 
     /// The constraints of the faults of a run, with the failover time as their interval.
     pub(super) fn options(&self, plan: &Plan, kinds: Vec<Kind>) -> Options {
-        let sees_votes = plan.profile().shows_votes;
-        Options { kinds, interval_ms: failover_of(plan), sees_votes, ..plan.options(&plan.ids()) }
+        let sees_votes = plan.target.profile().shows_votes;
+        Options {
+            kinds,
+            interval_ms: failover_of(plan),
+            sees_votes,
+            ..plan.options(&plan.target.ids())
+        }
     }
 
     /// The kinds for sequences, which choose their own nodes and times, and need a failover.
     fn sequence_kinds(&self) -> Vec<Kind> {
         let base = &self.base;
-        let has_failover =
-            base.nodes > 2 && base.profile().survives_minority && base.workload.has_clients();
+        let has_failover = base.target.nodes > 2
+            && base.target.profile().survives_minority
+            && base.load.workload.has_clients();
         if !has_failover || self.fixed.time_limit || !self.uses(Technique::Triggers) {
             return Vec::new();
         }
@@ -170,7 +177,9 @@ impl SearchPlanner<'_> {
         if self.survives_quick_kills() {
             kinds.extend(self.allowed(base, &[ERROR]));
         }
-        kinds.retain(|kind| base.requests_of(*kind).iter().any(|request| request.aim.is_none()));
+        kinds.retain(|kind| {
+            base.faults.requests_of(*kind).iter().any(|request| request.aim.is_none())
+        });
         kinds
     }
 
@@ -199,14 +208,15 @@ impl SearchPlanner<'_> {
         let weight = |kind: Kind| {
             kind.spaced_weight.unwrap_or(if storm_kinds.contains(&kind) { 0.0 } else { 1.0 })
         };
-        let weighted = self.base.nemesis.iter().map(|kind| (*kind, weight(*kind)));
+        let weighted = self.base.faults.kinds.iter().map(|kind| (*kind, weight(*kind)));
         weighted.filter(|(kind, weight)| *weight > 0.0 && self.suits_any_style(*kind)).collect()
     }
 
     /// Limited links need large values, so they stay in their own style, unless the user has named them. Orderly stops
     /// are [variants](super::variants).
     fn suits_any_style(&self, kind: Kind) -> bool {
-        !(kind.limits_rate || kind.is_orderly_stop()) || self.base.named_kinds().contains(&kind)
+        !(kind.limits_rate || kind.is_orderly_stop())
+            || self.base.faults.named_kinds().contains(&kind)
     }
 
     /// Kills hit crash points only on simulated disks.
@@ -214,15 +224,15 @@ impl SearchPlanner<'_> {
         if !self.base.has_disks() || !self.survives_quick_kills() || self.fixed.time_limit {
             return Vec::new();
         }
-        CRASHES.into_iter().filter(|(kind, _)| self.base.nemesis.contains(kind)).collect()
+        CRASHES.into_iter().filter(|(kind, _)| self.base.faults.kinds.contains(kind)).collect()
     }
 
     /// Those of `kinds` that the test has. A description may allow its faults only in some workloads.
     pub(super) fn allowed(&self, plan: &Plan, kinds: &[Kind]) -> Vec<Kind> {
         let subject = plan.subject();
         let is_allowed = |kind: &Kind| {
-            self.base.nemesis.contains(kind)
-                && subject.refusal(*kind, plan.workload, plan.nodes).is_none()
+            self.base.faults.kinds.contains(kind)
+                && subject.refusal(*kind, plan.load.workload, plan.target.nodes).is_none()
         };
         kinds.iter().copied().filter(is_allowed).collect()
     }
@@ -260,13 +270,13 @@ impl SearchPlanner<'_> {
 
         let kinds = &mut options.kinds;
         random.shuffle(kinds);
-        if plan.workload == self.base.workload {
-            kinds.sort_by_key(|kind| !kind.is_essential(plan.nodes));
+        if plan.load.workload == self.base.load.workload {
+            kinds.sort_by_key(|kind| !kind.is_essential(plan.target.nodes));
         } else {
             kinds.sort_by_key(|kind| kind.restart.is_some());
         }
         kinds.truncate(SHORT_FAULTS);
-        let claims = self.claims_of(Style::Workload(plan.workload));
+        let claims = self.claims_of(Style::Workload(plan.load.workload));
         if search_of(plan).continued_by.is_none() {
             // The tests of these claims follow. Their kills must not meet a node that lacks its data after a storm.
             let has_kill = claims.iter().any(|claim| claim.request.kind.restart.is_some());
@@ -276,7 +286,7 @@ impl SearchPlanner<'_> {
             });
         }
         let schedule = self.storm(&options, Pace::Clock).draw_each(random);
-        if plan.workload == self.base.workload {
+        if plan.load.workload == self.base.load.workload {
             super::await_each_recovery(plan, &schedule);
         }
         schedule
@@ -297,22 +307,22 @@ impl SearchPlanner<'_> {
             return Schedule::default();
         }
         let mut kinds = Vec::from_iter((0..2).map(|_| draw_weighted(random, &weights)));
-        kinds.extend(self.allowed(plan, &self.base.named_kinds()));
+        kinds.extend(self.allowed(plan, &self.base.faults.named_kinds()));
         let missing = Vec::from_iter(all_of.iter().filter(|kind| !kinds.contains(kind)));
         kinds.extend(missing);
         kinds.extend(random.choice(self.allowed(plan, one_of)));
-        if self.base.nemesis.contains(&PARTITION) && random.u8(..3) == 0 {
+        if self.base.faults.kinds.contains(&PARTITION) && random.u8(..3) == 0 {
             kinds.push(PARTITION);
         }
         self.prepare_crash_points(plan);
 
         let mut options = self.options(plan, kinds);
-        options.interval_ms = plan.nemesis_interval_ms;
+        options.interval_ms = plan.faults.interval_ms;
         if !self.fixed.time_limit {
             options.time_limit_ms = count * options.interval_ms;
         }
         let mut schedule = faults::draw(random.u64(..), &options);
-        faults::aim(&mut schedule, &self.base.requests);
+        faults::aim(&mut schedule, &self.base.faults.requests);
         schedule
     }
 
@@ -320,20 +330,23 @@ impl SearchPlanner<'_> {
     fn draw_crash_rounds(&self, plan: &mut Plan, failures: &[Kind], random: &mut Rng) -> Schedule {
         self.prepare_crash_points(plan);
         let weights = self.crash_kinds();
-        let count = if plan.nodes == 1 { CRASH_ROUNDS_ALONE } else { CRASH_ROUNDS };
+        let count = if plan.target.nodes == 1 { CRASH_ROUNDS_ALONE } else { CRASH_ROUNDS };
         let mut strikes = Vec::from_iter((0..count).map(|_| draw_weighted(random, &weights)));
         // A node may refuse to start after these, which would leave out all later rounds.
         for kind in self.allowed(plan, failures) {
             strikes[random.usize(count / 2..count)] = kind;
         }
 
-        let options = self.options(plan, self.base.nemesis.clone());
-        let rounds =
-            CrashRounds { options: &options, strikes: &strikes, requests: &self.base.requests };
+        let options = self.options(plan, self.base.faults.kinds.clone());
+        let rounds = CrashRounds {
+            options: &options,
+            strikes: &strikes,
+            requests: &self.base.faults.requests,
+        };
         // A rare call is hit only while a fault waits for it.
         let mut pause_ms =
-            if plan.nodes == 1 { options.interval_ms / 5 } else { options.interval_ms };
-        if plan.background_bytes_max.is_some() {
+            if plan.target.nodes == 1 { options.interval_ms / 5 } else { options.interval_ms };
+        if plan.load.background_bytes_max.is_some() {
             pause_ms = pause_ms.max(LARGE_DATA_MS / count as u64);
         }
         join(plan, rounds.draw(random), pause_ms)
@@ -341,19 +354,19 @@ impl SearchPlanner<'_> {
 
     fn prepare_crash_points(&self, plan: &mut Plan) {
         if self.base.has_disks() {
-            plan.disk = plan.disk.or(Some(Default::default()));
+            plan.target.keep_disks();
         }
         if self.survives_quick_kills() {
-            plan.nemesis_interval_ms = (3 * failover_of(plan)).max(800);
+            plan.faults.interval_ms = (3 * failover_of(plan)).max(800);
         }
     }
 
     /// Half of the faults are of the kinds that every system meets.
     fn draw_long_faults(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
-        let mut kinds = self.allowed(plan, &self.base.nemesis);
+        let mut kinds = self.allowed(plan, &self.base.faults.kinds);
         kinds.retain(|kind| self.suits_any_style(*kind));
         let mut essential = kinds.clone();
-        essential.retain(|kind| kind.is_essential(plan.nodes));
+        essential.retain(|kind| kind.is_essential(plan.target.nodes));
 
         let script = plan.script();
         let mut faults = Vec::new();
@@ -361,33 +374,33 @@ impl SearchPlanner<'_> {
             let choices =
                 if number % 2 == 0 && !essential.is_empty() { &essential } else { &kinds };
             let Some(kind) = random.choice(choices) else { break };
-            let requests = plan.requests_of(*kind);
+            let requests = plan.faults.requests_of(*kind);
             let request = requests[random.usize(..requests.len())];
             let mut step = script.step(request, random.usize(..3), 1);
             step.awaits_progress = step.fault.is_mild();
             faults.push(Schedule { steps: vec![step] });
         }
         // A node without a disk needs time to get its data from the others again.
-        let pause_ms = if self.survives_quick_kills() { GAP_MS } else { plan.nemesis_interval_ms };
+        let pause_ms = if self.survives_quick_kills() { GAP_MS } else { plan.faults.interval_ms };
         join(plan, faults, pause_ms)
     }
 
     /// Two faults that limit links. During the second one, a node falls behind, and catches up over these links.
     fn draw_narrow_links(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
         let script = plan.script();
-        let requests = plan.requests_of(BANDWIDTH);
+        let requests = plan.faults.requests_of(BANDWIDTH);
         let mut limit = |turn| script.step(requests[random.usize(..requests.len())], turn, 1);
         let mut first = limit(0);
         if self.fixed.time_limit {
-            first.heal_ms = self.base.time_limit_ms.max(first.at_ms + 1);
+            first.heal_ms = self.base.load.time_limit_ms.max(first.at_ms + 1);
             return Schedule { steps: vec![first] };
         }
 
         let mut second = vec![limit(2)];
-        let has_spare_node = plan.nodes > 2 && plan.profile().survives_minority;
+        let has_spare_node = plan.target.nodes > 2 && plan.target.profile().survives_minority;
         if has_spare_node && let Some(kind) = random.choice(self.allowed(plan, &[KILL, PARTITION]))
         {
-            let request = plan.requests_of(kind)[0];
+            let request = plan.faults.requests_of(kind)[0];
             let aim = request.aim.or(FaultRequest::of_one_node(kind, false).aim);
             let mut absence = script.step(FaultRequest { kind, aim }, 0, GAP_MS / 3);
             absence.heal_ms = absence.at_ms + 2 * GAP_MS;

@@ -3,6 +3,7 @@
 //! Operations take most of the processor time. So their number follows the faults, and not the time that
 //! these take: the rate of a cluster is drawn in operations per failover.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
@@ -12,7 +13,7 @@ use quorate_harness::internal::workloads::{Values, Workload};
 use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Style, Technique, failover_of, position, search_of};
-use crate::plan::Plan;
+use crate::plan::{Deployment, Plan};
 
 /// The step by which the positions of consecutive seeds advance, in 2^-64: the root of 2. So even a few seeds
 /// have each workload in about its share.
@@ -42,11 +43,11 @@ const PADDED_SHARE: f64 = 0.12;
 impl SearchPlanner<'_> {
     pub(super) fn draw_load(&self, plan: &mut Plan, style: Style, seed: u64) {
         let random = &mut Rng::with_seed(!seed);
-        let nodes = if matches!(style, Style::FiveNodes(_)) { 5 } else { self.base.nodes };
+        let nodes = if matches!(style, Style::FiveNodes(_)) { 5 } else { self.base.target.nodes };
         let follows_events = style.pace().is_some_and(|pace| pace != Pace::Clock);
         // Most clients wait for a leader most of the time, so only many of them fill a log. But each client
         // program takes long to start.
-        let has_programs = self.base.system.as_ref().is_some_and(Source::has_client_program);
+        let has_programs = self.base.target.description().is_some_and(Source::has_client_program);
         let clients_per_node = match nodes {
             ..=3 if has_programs => draw_weighted(random, &[(2, 3.0), (4, 1.0)]),
             ..=3 => draw_weighted(random, &[(2, 1.0), (4, 2.0), (8, 2.0)]),
@@ -54,12 +55,12 @@ impl SearchPlanner<'_> {
         };
         self.set_nodes(plan, nodes, clients_per_node);
 
-        plan.workload = self.choose_workload(style, follows_events, seed);
+        plan.load.workload = self.choose_workload(style, follows_events, seed);
         if !self.fixed.keys {
-            plan.keys = draw_logarithmic(random, 1.5..=7.0) as usize;
+            plan.load.keys = draw_logarithmic(random, 1.5..=7.0) as usize;
         }
         if !self.fixed.rate {
-            plan.rate = draw_rate(plan, style, clients_per_node, random);
+            plan.load.rate = draw_rate(plan, style, clients_per_node, random);
             if random.f64() < if follows_events { 0.85 } else { 0.5 } {
                 let rate = (u64::from(nodes) * 600 / failover_of(plan)).max(1) as u32;
                 search_of(plan).reader_rate = Some(rate);
@@ -74,12 +75,12 @@ impl SearchPlanner<'_> {
                 _ => 0,
             };
             draw_values(plan, large_bytes_max, random);
-            if style == Style::NarrowLinks && plan.background_bytes_max.is_none() {
-                plan.value_bytes = padded_bytes_max(plan).map(|most_bytes| 1..=most_bytes);
+            if style == Style::NarrowLinks && plan.load.background_bytes_max.is_none() {
+                plan.load.value_bytes = padded_bytes_max(plan).map(|most_bytes| 1..=most_bytes);
             }
         }
-        if plan.system.is_none() {
-            draw_limits_of_quorate(plan, style, random);
+        if let Deployment::Quorate { limits, .. } = &mut plan.target.deployment {
+            *limits = draw_limits_of_quorate(style, random);
         }
         self.fit_load_to_style(plan, style);
     }
@@ -87,7 +88,7 @@ impl SearchPlanner<'_> {
     /// Whether the test allows a seed with [`Style::Contention`].
     pub(super) fn has_contention(&self) -> bool {
         let has_cas = self.workloads().contains(&&REGISTER)
-            && self.base.profile().operations.contains(&"cas");
+            && self.base.target.profile().operations.contains(&"cas");
         has_cas
             && !self.fixed.keys
             && !self.fixed.rate
@@ -105,46 +106,47 @@ impl SearchPlanner<'_> {
             Style::SlowLeader => (per_second(5), per_second(20)),
             Style::Contention => (CONTENTION_RATE, 1),
             // These faults are long, and a few writes show their outcome.
-            _ if plan.nodes > 1 && !self.claims_of(style).is_empty() => {
+            _ if plan.target.nodes > 1 && !self.claims_of(style).is_empty() => {
                 (per_second(6).max(10), per_second(2))
             }
             _ => return,
         };
         if !self.fixed.rate {
-            plan.rate = rate;
+            plan.load.rate = rate;
             search_of(plan).reader_rate = Some(reader_rate);
         }
         if !self.fixed.keys && matches!(style, Style::SlowLeader | Style::Contention) {
-            plan.keys = 1;
+            plan.load.keys = 1;
         }
         if matches!(style, Style::FailingDisks | Style::Contention) {
-            self.set_nodes(plan, plan.nodes, 4);
+            self.set_nodes(plan, plan.target.nodes, 4);
         }
         if style == Style::Contention {
             // A stale read that the system documents must not hide a race of writes.
-            plan.ends_at_violation = false;
+            plan.load.ends_at_violation = false;
         }
     }
 
     /// Sets what depends on the duration of a seed.
     pub(super) fn fit_load_to_faults(&self, plan: &mut Plan, style: Style) {
         if style == Style::Contention {
-            plan.time_limit_ms = CONTENTION_MS;
+            plan.load.time_limit_ms = CONTENTION_MS;
             return;
         }
-        let waits = plan.schedule.steps.iter().filter(|step| step.trigger.is_some()).count() as u64;
+        let waits =
+            plan.faults.schedule.steps.iter().filter(|step| step.trigger.is_some()).count() as u64;
         let waits_ms =
             if style.pace() == Some(Pace::Clock) { 0 } else { waits * failover_of(plan) };
-        let duration_ms = plan.time_limit_ms + waits_ms;
+        let duration_ms = plan.load.time_limit_ms + waits_ms;
 
         let needs_many = style == Style::LongFaults
-            || (style == Style::LargeData && plan.background_bytes_max.is_none());
+            || (style == Style::LargeData && plan.load.background_bytes_max.is_none());
         if needs_many && !self.fixed.rate {
-            plan.rate = (1000 * MANY_OPERATIONS / duration_ms).clamp(1, RATE_MAX) as u32;
+            plan.load.rate = (1000 * MANY_OPERATIONS / duration_ms).clamp(1, RATE_MAX) as u32;
         }
-        if *plan.workload == REGISTER && !self.fixed.keys && style != Style::SlowLeader {
+        if *plan.load.workload == REGISTER && !self.fixed.keys && style != Style::SlowLeader {
             // About a third of the operations are plain writes. Every second one must stay for the readers.
-            let writes = u64::from(plan.rate) * duration_ms / 3_000;
+            let writes = u64::from(plan.load.rate) * duration_ms / 3_000;
             let interval = writes.div_ceil(WRITE_ONCE_KEYS).max(2) as usize;
             search_of(plan).write_once_interval = Some(interval);
         }
@@ -155,7 +157,7 @@ impl SearchPlanner<'_> {
         match style {
             Style::Workload(workload) => return workload,
             Style::Outages(_) | Style::CatchUp | Style::SlowLeader | Style::FailingDisks => {
-                return self.base.workload;
+                return self.base.load.workload;
             }
             Style::Contention if workloads.contains(&&REGISTER) => return &REGISTER,
             // Only there can large values replace each other.
@@ -167,7 +169,7 @@ impl SearchPlanner<'_> {
         let weight = |workload: &Workload| match workload.hooks.search_weights {
             Some(weights) if follows_events => weights.after_events,
             Some(weights) => weights.otherwise,
-            None if workload == self.base.workload => 1.0,
+            None if workload == self.base.load.workload => 1.0,
             None => 0.0,
         };
         let weighted =
@@ -178,7 +180,7 @@ impl SearchPlanner<'_> {
 
 /// Returns operations per second.
 fn draw_rate(plan: &Plan, style: Style, clients_per_node: usize, random: &mut Rng) -> u32 {
-    if plan.nodes == 1 {
+    if plan.target.nodes == 1 {
         return draw_logarithmic(random, 30.0..=70.0) as u32;
     }
     let factor = (clients_per_node as f64).sqrt();
@@ -196,12 +198,12 @@ fn draw_rate(plan: &Plan, style: Style, clients_per_node: usize, random: &mut Rn
 
 /// `large_bytes_max`: the limit for the values of the background client; 0 if the seed has none.
 fn draw_values(plan: &mut Plan, large_bytes_max: usize, random: &mut Rng) {
-    let most_bytes = plan.profile().value_bytes_max.min(large_bytes_max);
-    if most_bytes > 0 && plan.workload.values != Values::Fixed {
-        plan.background_bytes_max = Some(most_bytes);
+    let most_bytes = plan.target.profile().value_bytes_max.min(large_bytes_max);
+    if most_bytes > 0 && plan.load.workload.values != Values::Fixed {
+        plan.load.background_bytes_max = Some(most_bytes);
         search_of(plan).large_values_per_second = Some(random.u32(8..=12));
     } else if random.f64() < PADDED_SHARE {
-        plan.value_bytes = draw_value_sizes(plan, random);
+        plan.load.value_bytes = draw_value_sizes(plan, random);
     }
 }
 
@@ -212,7 +214,7 @@ fn draw_value_sizes(plan: &Plan, random: &mut Rng) -> Option<RangeInclusive<usiz
 
 /// The largest padded value; `None` if the limit of the system is unknown, or the workload allows none.
 fn padded_bytes_max(plan: &Plan) -> Option<usize> {
-    let most_bytes = plan.profile().value_bytes_max.min(match plan.workload.values {
+    let most_bytes = plan.target.profile().value_bytes_max.min(match plan.load.workload.values {
         Values::Fixed => 0,
         // Each read returns all values of its key.
         Values::Collected => 2 << 10,
@@ -223,9 +225,9 @@ fn padded_bytes_max(plan: &Plan) -> Option<usize> {
 
 /// What the field `vary` is to a description. With the smallest limits, a node that misses a few writes needs
 /// a snapshot.
-fn draw_limits_of_quorate(plan: &mut Plan, style: Style, random: &mut Rng) {
+fn draw_limits_of_quorate(style: Style, random: &mut Rng) -> BTreeMap<String, u64> {
     let choices = if style == Style::CatchUp { 2 } else { 4 };
     let (snapshot_every, keep) = [(10, 0), (40, 5), (300, 30), (300, 30)][random.usize(..choices)];
     let limits = [("snapshot_every", snapshot_every), ("keep", keep)];
-    search_of(plan).limits = limits.map(|(name, limit)| (name.to_string(), limit)).into();
+    limits.map(|(name, limit)| (name.to_string(), limit)).into()
 }

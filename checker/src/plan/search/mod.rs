@@ -2,11 +2,10 @@
 
 use fastrand::Rng;
 use quorate_harness::internal::faults::{Needs, Pace, Schedule};
-use quorate_harness::internal::workloads::Phases;
 use quorate_systems::described::Source;
 use serde::Serialize;
 
-use super::{Machine, Test};
+use super::{Deployment, FaultSource, Machine, Test};
 use crate::plan::{Plan, SearchSeed};
 
 mod faults;
@@ -87,7 +86,7 @@ impl<'a> SearchPlanner<'a> {
     ) -> SearchPlanner<'a> {
         let mut fixed = options.fixed;
         // Each test command starts a program, so they cannot keep the pace of clients.
-        if !outline.workload.has_clients() {
+        if !outline.load.workload.has_clients() {
             fixed.rate = true;
             fixed.concurrency = true;
         }
@@ -96,26 +95,29 @@ impl<'a> SearchPlanner<'a> {
 
     /// A short run without faults, by default with the usual number of nodes.
     pub fn trial(&self, nodes: Option<u16>) -> Plan {
-        let mut plan = self.survey_run(nodes.unwrap_or(self.base.nodes), TRIAL_RATE);
+        let mut plan = self.survey_run(nodes.unwrap_or(self.base.target.nodes), TRIAL_RATE);
         self.set_schedule(&mut plan, Schedule::default());
-        plan.time_limit_ms = TRIAL_MS;
+        plan.load.time_limit_ms = TRIAL_MS;
         self.complete(plan)
     }
 
     /// The run that measures the failover; `None` if no run of this test can.
     pub fn failover_survey(&self) -> Option<Plan> {
-        let profile = self.base.profile();
-        if self.base.nodes < 2 || !self.base.workload.has_clients() || !profile.survives_minority {
+        let profile = self.base.target.profile();
+        if self.base.target.nodes < 2
+            || !self.base.load.workload.has_clients()
+            || !profile.survives_minority
+        {
             return None;
         }
         // A role without a spare node has no failover, and that of stateless services says little about the system.
-        if self.base.roles().all().iter().any(|role| role.spare_count == 0) {
+        if self.base.target.roles().all().iter().any(|role| role.spare_count == 0) {
             return None;
         }
-        let mut plan = self.survey_run(self.base.nodes, SURVEY_RATE);
-        plan.system = plan.system.as_ref().map(Source::without_leader_command);
+        let mut plan = self.survey_run(self.base.target.nodes, SURVEY_RATE);
+        plan.target.set_description(plan.target.description().map(Source::without_leader_command));
         // A violation, such as a race that needs no fault, says nothing about the failover.
-        plan.ends_at_violation = false;
+        plan.load.ends_at_violation = false;
 
         let timeout_ms = 2 * profile.failover.as_millis() as u64 + FAILOVER_MARGIN_MS;
         let options = self.options(&plan, self.storm_kinds());
@@ -127,7 +129,7 @@ impl<'a> SearchPlanner<'a> {
         await_each_recovery(&mut plan, &schedule);
         search_of(&mut plan).ends_at_timeout = true;
         self.set_schedule(&mut plan, schedule);
-        plan.time_limit_ms = plan.schedule.end_ms() + USUAL_FAILOVER_MS;
+        plan.load.time_limit_ms = plan.faults.schedule.end_ms() + USUAL_FAILOVER_MS;
         Some(self.complete(plan))
     }
 
@@ -139,7 +141,7 @@ impl<'a> SearchPlanner<'a> {
 
         let mut plan = planner.blank(seed, planner.failover_ms(style));
         search_of(&mut plan).style = Some(style.name().to_string());
-        search_of(&mut plan).awaits_writers = plan.may_have_several_writers();
+        search_of(&mut plan).awaits_writers = plan.target.may_have_several_writers();
         let load_seed = if self.uses(Technique::Variety) { seed } else { SURVEY_SEED };
         planner.draw_load(&mut plan, style, load_seed);
 
@@ -149,9 +151,9 @@ impl<'a> SearchPlanner<'a> {
         planner.add_tests_of_claims(&mut plan, style, &mut schedule);
         planner.add_variants(&mut plan, style, &mut schedule, random);
         planner.set_schedule(&mut plan, schedule);
-        if plan.schedule.steps.is_empty() {
-            plan.time_limit_ms =
-                if self.fixed.time_limit { self.base.time_limit_ms } else { CALM_SEED_MS };
+        if plan.faults.schedule.steps.is_empty() {
+            plan.load.time_limit_ms =
+                if self.fixed.time_limit { self.base.load.time_limit_ms } else { CALM_SEED_MS };
         }
         planner.fit_load_to_faults(&mut plan, style);
         planner.add_copies(&mut plan);
@@ -169,28 +171,26 @@ impl<'a> SearchPlanner<'a> {
             planner.draw_faults(&mut drawn, planner.possible(style), &mut Rng::with_seed(seed));
         // The disks must be as in the parent, or not even the start would repeat.
         later.steps.retain(|step| parent.has_disks() || step.fault.kind().needs != Needs::Disks);
-        let disk = parent.disk.or(parent.has_disks().then(Default::default));
 
-        let mut schedule = parent.schedule.clone();
+        let mut schedule = parent.faults.schedule.clone();
         // After the last fault, the moment to reach may be as late as the end of the load.
-        let start_ms = schedule.steps.get(faults).map_or(parent.time_limit_ms, |step| step.at_ms);
+        let start_ms =
+            schedule.steps.get(faults).map_or(parent.load.time_limit_ms, |step| step.at_ms);
         schedule.steps.truncate(faults);
         schedule.append(later, start_ms);
 
-        let mut search = parent.search.clone().unwrap_or_default();
+        let mut search = parent.faults.search().cloned().unwrap_or_default();
         search.continued_by = Some(seed);
         // A storm must end where it did in the parent, or the time after it would not repeat.
-        search.calms_ms.push(parent.time_limit_ms);
+        search.calms_ms.push(parent.load.time_limit_ms);
         search.calms_ms.retain(|calm_ms| *calm_ms <= start_ms);
-        search.calms_ms.extend(
-            drawn.search.iter().flat_map(|later| &later.calms_ms).map(|calm_ms| start_ms + calm_ms),
-        );
-        let mut plan = Plan {
-            search: Some(search),
-            disk,
-            requests: self.base.requests.clone(),
-            ..parent.clone()
-        };
+        search.calms_ms.extend(drawn.faults.calms_ms().iter().map(|calm_ms| start_ms + calm_ms));
+        let mut plan = parent.clone();
+        plan.faults.source = FaultSource::Search(search);
+        plan.faults.requests.clone_from(&self.base.faults.requests);
+        if parent.has_disks() {
+            plan.target.keep_disks();
+        }
         self.set_schedule(&mut plan, schedule);
         self.complete(plan)
     }
@@ -202,7 +202,7 @@ impl<'a> SearchPlanner<'a> {
     /// The planner for the variant of the description that a seed uses.
     fn for_seed(&self, seed: u64, style: Style) -> SearchPlanner<'a> {
         let mut base = self.base.clone();
-        if let Some(system) = &mut base.system {
+        if let Deployment::Described { source: system, .. } = &mut base.target.deployment {
             if self.uses(Technique::Variety) {
                 if style == Style::CatchUp {
                     *system = system.with_smallest_settings();
@@ -210,27 +210,27 @@ impl<'a> SearchPlanner<'a> {
                 *system = system.with_varied_settings(seed);
             }
             if !self.aims_at_leader(style)
-                && !base.requests.iter().any(|request| request.names_leader())
+                && !base.faults.requests.iter().any(|request| request.names_leader())
             {
                 *system = system.without_leader_command();
             }
             // The field `unfair` may depend on a setting.
-            base.nemesis.retain(|kind| !system.is_unfair(*kind));
+            base.faults.kinds.retain(|kind| !system.is_unfair(*kind));
         }
         SearchPlanner { base, ..*self }
     }
 
     fn add_copies(&self, plan: &mut Plan) {
         // Simulated disks slow a storm down, so each style gets them only once in a rotation.
-        if plan.nodes > 1 && !plan.has_disks() && self.repeats_style(plan.seed) {
+        if plan.target.nodes > 1 && !plan.has_disks() && self.repeats_style(plan.seed) {
             return;
         }
-        let crashes = self.base.allowed_crashes(&plan.ids());
+        let crashes = self.base.allowed_crashes(&plan.target.ids());
         if !crashes.is_empty()
             && self.uses(Technique::Copies)
             && self.base.obstacle_to_copies().is_none()
         {
-            plan.disk.get_or_insert_default();
+            plan.target.keep_disks();
             search_of(plan).copied_crashes = crashes;
         }
     }
@@ -247,60 +247,52 @@ impl<'a> SearchPlanner<'a> {
     }
 
     fn assumed_failover_ms(&self) -> u64 {
-        USUAL_FAILOVER_MS.max(self.base.profile().failover.as_millis() as u64 / 2)
+        USUAL_FAILOVER_MS.max(self.base.target.profile().failover.as_millis() as u64 / 2)
     }
 
     fn survey_run(&self, nodes: u16, rate: u32) -> Plan {
         let mut plan = self.blank(SURVEY_SEED, self.assumed_failover_ms());
         self.set_nodes(&mut plan, nodes, 2);
         if !self.fixed.rate {
-            plan.rate = rate;
+            plan.load.rate = rate;
         }
         if !self.fixed.keys {
-            plan.keys = 2;
+            plan.load.keys = 2;
         }
         plan
     }
 
     /// The base with another seed, and with a steady load.
     fn blank(&self, seed: u64, failover_ms: u64) -> Plan {
-        Plan {
-            seed,
-            command: self.test.command.with_seed(seed),
-            search: Some(SearchSeed {
-                failover_ms,
-                renews_audit_clients: self
-                    .base
-                    .system
-                    .as_ref()
-                    .is_some_and(Source::has_client_program),
-                ..SearchSeed::default()
-            }),
-            phases: Phases::default(),
-            background_bytes_max: None,
-            is_all: false,
-            has_opening: false,
-            stop_at_first: false,
-            ends_at_violation: true,
-            ..self.base.clone()
-        }
+        let command = self.test.command.with_seed(seed);
+        let mut plan = Plan { seed, command, stop_at_first: false, ..self.base.clone() };
+        let renews_audit_clients =
+            plan.target.description().is_some_and(Source::has_client_program);
+        plan.faults.source = FaultSource::Search(SearchSeed {
+            failover_ms,
+            renews_audit_clients,
+            ..SearchSeed::default()
+        });
+        plan.load.make_steady();
+        plan.load.ends_at_violation = true;
+        plan
     }
 
     fn set_schedule(&self, plan: &mut Plan, schedule: Schedule) {
         // The calm end: readers see every node before the final restart, which could cure it.
-        plan.time_limit_ms = schedule.end_ms() + 2 * failover_of(plan);
-        plan.set_schedule(schedule);
-        let kinds = plan.nemesis.clone();
-        plan.requests.retain(|request| kinds.contains(&request.kind));
+        plan.load.time_limit_ms = schedule.end_ms() + 2 * failover_of(plan);
+        plan.faults.set_schedule(schedule);
+        let kinds = plan.faults.kinds.clone();
+        plan.faults.requests.retain(|request| kinds.contains(&request.kind));
     }
 
     fn set_nodes(&self, plan: &mut Plan, nodes: u16, clients_per_node: usize) {
-        plan.nodes = nodes;
+        plan.target.nodes = nodes;
         // A description may state a number because its system allows no more clients.
-        let stated = self.base.system.as_ref().and_then(|system| system.concurrency());
+        let stated = self.base.target.description().and_then(|system| system.concurrency());
         if !self.fixed.concurrency {
             let clients = clients_per_node * usize::from(nodes.max(2));
-            plan.concurrency = clients.min(stated.unwrap_or(clients));
+            plan.load.concurrency = clients.min(stated.unwrap_or(clients));
         }
     }
 }
@@ -311,12 +303,12 @@ fn await_each_recovery(plan: &mut Plan, schedule: &Schedule) {
 }
 
 fn search_of(plan: &mut Plan) -> &mut SearchSeed {
-    plan.search.get_or_insert_default()
+    plan.faults.search_mut().expect("the planner has made it")
 }
 
 /// The failover time to which a seed is scaled, in milliseconds.
 fn failover_of(plan: &Plan) -> u64 {
-    plan.search.as_ref().map_or(USUAL_FAILOVER_MS, |search| search.failover_ms)
+    plan.faults.search().map_or(USUAL_FAILOVER_MS, |search| search.failover_ms)
 }
 
 /// A number from 0 to below 1. Those of consecutive seeds are evenly spread.

@@ -9,7 +9,7 @@ use quorate_harness::internal::workloads::transactions::APPEND;
 use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Technique};
-use crate::plan::{Claim, Plan};
+use crate::plan::Claim;
 
 /// What a seed is to test.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -89,7 +89,7 @@ impl SearchPlanner<'_> {
         };
 
         let mut workloads = Vec::from_iter(self.workloads().into_iter().map(Style::Workload));
-        let (before, after): (&[Style], &[Style]) = if self.base.nodes == 1 {
+        let (before, after): (&[Style], &[Style]) = if self.base.target.nodes == 1 {
             (
                 &[Spaced, LargeData, Contention],
                 &[CrashPoints, Storm(Clock), Spaced, LargeData, Storm(Events), Spaced, LongFaults],
@@ -123,7 +123,7 @@ impl SearchPlanner<'_> {
             )
         };
         let outages = Vec::from_iter(self.base.outage_kinds().into_iter().map(Style::Outages));
-        if self.base.nodes > 1 {
+        if self.base.target.nodes > 1 {
             // The relays have drawn from the workloads with weights. The others have had no seed yet.
             let is_drawn = |style: &Style| matches!(style, Style::Workload(workload) if workload.hooks.search_weights.is_some());
             workloads.sort_by_key(is_drawn);
@@ -158,11 +158,11 @@ impl SearchPlanner<'_> {
 
     /// Whether five nodes would test more than the usual three.
     pub fn wants_five_nodes(&self) -> bool {
-        let profile = self.base.profile();
+        let profile = self.base.target.profile();
         let are_alike = profile.client_nodes.is_none()
-            && !self.base.has_roles
-            && !self.base.system.as_ref().is_some_and(Source::has_hostnames);
-        let is_cluster = self.base.nodes == 3 && profile.survives_minority && are_alike;
+            && !self.base.target.has_roles()
+            && !self.base.target.description().is_some_and(Source::has_hostnames);
+        let is_cluster = self.base.target.nodes == 3 && profile.survives_minority && are_alike;
         is_cluster && !self.fixed.nodes && self.uses(Technique::Variety)
     }
 
@@ -188,7 +188,11 @@ impl SearchPlanner<'_> {
 
     /// The first short seed of a rotation tests all claims.
     pub(super) fn claims_of(&self, style: Style) -> Vec<Claim> {
-        if style == Style::Workload(self.base.workload) { self.base.claims() } else { Vec::new() }
+        if style == Style::Workload(self.base.load.workload) {
+            self.base.claims()
+        } else {
+            Vec::new()
+        }
     }
 
     pub(super) fn aims_at_leader(&self, style: Style) -> bool {
@@ -228,14 +232,14 @@ impl SearchPlanner<'_> {
     }
 
     fn supported_workloads(&self) -> Vec<&'static Workload> {
-        let default = self.base.workload;
+        let default = self.base.load.workload;
         let mut workloads = vec![default];
         // Nodes for Maelstrom serve only the workload for which they were written.
         if self.fixed.workload || default.is_of_maelstrom() || !self.uses(Technique::Variety) {
             return workloads;
         }
-        let system = self.base.system.as_ref();
-        workloads.extend(self.base.profile().workloads.into_iter().filter(|workload| {
+        let system = self.base.target.description();
+        workloads.extend(self.base.target.profile().workloads.into_iter().filter(|workload| {
             *workload != default
                 && system.is_none_or(|system| system.check_support(workload).is_ok())
         }));
@@ -244,12 +248,12 @@ impl SearchPlanner<'_> {
 
     /// An anomaly that the system is allowed in a workload, but not in the default one.
     fn anomaly_of(&self, workload: &Workload) -> Option<String> {
-        let system = self.base.system.as_ref()?;
-        if workload == self.base.workload {
+        let system = self.base.target.description()?;
+        if workload == self.base.load.workload {
             return None;
         }
         if *workload == BANK
-            && let Some(level) = (Plan { workload: &APPEND, ..self.base.clone() }).promised_level()
+            && let Some(level) = self.base.target.promised_level(&APPEND)
             && !level.implies(Level::SnapshotIsolation)
         {
             return Some(format!(
@@ -259,9 +263,9 @@ impl SearchPlanner<'_> {
         }
 
         let documented = |workload: &Workload| {
-            system.documented(workload.name, &self.base.nemesis, self.base.nodes)
+            system.documented(workload.name, &self.base.faults.kinds, self.base.target.nodes)
         };
-        let of_default = documented(self.base.workload);
+        let of_default = documented(self.base.load.workload);
         documented(workload)
             .into_iter()
             .find(|entry| !entry.accept && !of_default.contains(entry))

@@ -47,7 +47,7 @@ fn each_first_seed_leads_to_a_seed_that_tests_the_claims() {
     assert_eq!(seed_for_claims("--nemesis none", 2), None);
     for first in [0, 2, 1_000, u64::MAX] {
         let seed = seed_for_claims("--nemesis kill", first).expect("it has claims");
-        let steps = plans("--nemesis kill", None, seed, 1)[0].schedule.steps.clone();
+        let steps = plans("--nemesis kill", None, seed, 1)[0].faults.schedule.steps.clone();
         assert!(steps.iter().any(|step| step.awaits_progress), "{first}");
     }
 }
@@ -64,7 +64,7 @@ fn no_draw_weakens_the_test_of_a_claim() {
                 let is_test =
                     |step: &Step| step.awaits_progress && claim.request.is_met_by(&step.fault);
                 assert!(
-                    plan.schedule.steps.iter().any(is_test),
+                    plan.faults.schedule.steps.iter().any(is_test),
                     "{options} --seed {seed}: {claim}"
                 );
             }
@@ -76,21 +76,30 @@ fn no_draw_weakens_the_test_of_a_claim() {
 #[ignore = "slow"]
 fn seeds_differ_in_all_that_no_option_fixes() {
     let varied = seeds("etcd", 1);
-    assert_eq!(distinct(&varied, |seed| seed.nodes), [3, 5].into());
-    assert!(distinct(&varied, |seed| seed.workload.name).is_superset(&["register", "set"].into()));
-    assert!(!distinct(&varied, |seed| seed.workload.name).contains("lock"));
-    assert!(distinct(&varied, |seed| seed.nemesis.clone()).len() > 20);
-    assert!(distinct(&varied, |seed| (seed.keys, seed.concurrency)).len() > 10);
-    assert!(distinct(&varied, |seed| seed.value_bytes.is_some()).len() > 1);
-    assert!(distinct(&varied, Plan::has_storm).len() > 1);
+    assert_eq!(distinct(&varied, |seed| seed.target.nodes), [3, 5].into());
+    assert!(
+        distinct(&varied, |seed| seed.load.workload.name).is_superset(&["register", "set"].into())
+    );
+    assert!(!distinct(&varied, |seed| seed.load.workload.name).contains("lock"));
+    assert!(distinct(&varied, |seed| seed.faults.kinds.clone()).len() > 20);
+    assert!(distinct(&varied, |seed| (seed.load.keys, seed.load.concurrency)).len() > 10);
+    assert!(distinct(&varied, |seed| seed.load.value_bytes.is_some()).len() > 1);
+    assert!(distinct(&varied, |plan| plan.faults.has_storm()).len() > 1);
 
     let fixed = seeds("etcd --nodes 4 --workload lock --keys 9 --rate 7 --concurrency 3", 1);
-    let all =
-        |seed: &Plan| (seed.nodes, seed.workload.name, seed.keys, seed.rate, seed.concurrency);
+    let all = |seed: &Plan| {
+        (
+            seed.target.nodes,
+            seed.load.workload.name,
+            seed.load.keys,
+            seed.load.rate,
+            seed.load.concurrency,
+        )
+    };
     assert_eq!(distinct(&fixed, all), [(4, "lock", 9, 7, 3)].into());
     let has_further_keys = |seed: &Plan| {
-        seed.background_bytes_max.is_some()
-            || seed.search.as_ref().is_some_and(|it| it.write_once_interval.is_some())
+        seed.load.background_bytes_max.is_some()
+            || seed.faults.search().is_some_and(|it| it.write_once_interval.is_some())
     };
     assert_eq!(distinct(&seeds("etcd --keys 1", 1), has_further_keys), [false].into());
 }
@@ -99,9 +108,9 @@ fn seeds_differ_in_all_that_no_option_fixes() {
 #[ignore = "slow"]
 fn named_kinds_keep_their_aims_and_no_other_kind_occurs() {
     for seed in seeds("etcd --nemesis kill:leader,partition", 1) {
-        assert!(seed.nemesis.iter().all(|kind| [KILL, PARTITION].contains(kind)));
+        assert!(seed.faults.kinds.iter().all(|kind| [KILL, PARTITION].contains(kind)));
         assert!(!seed.json().to_string().contains("\"hold\""), "that is a delay");
-        let mut kills = seed.schedule.steps.iter().filter(|step| step.fault.kind() == KILL);
+        let mut kills = seed.faults.schedule.steps.iter().filter(|step| step.fault.kind() == KILL);
         assert!(kills.all(|step| step.fault.aim() == Some(Aim::Nodes(Target::Leader))));
     }
 }
@@ -109,17 +118,19 @@ fn named_kinds_keep_their_aims_and_no_other_kind_occurs() {
 #[test]
 fn links_are_limited_in_one_style_which_has_large_values_and_a_node_that_catches_up() {
     let mut seeds = rotation("", None);
-    seeds.retain(|seed| seed.nemesis.iter().any(|kind| kind.limits_rate));
+    seeds.retain(|seed| seed.faults.kinds.iter().any(|kind| kind.limits_rate));
     let [seed] = &seeds[..] else { panic!("{} seeds", seeds.len()) };
     assert_eq!(style(seed), "narrow links");
-    assert!(seed.background_bytes_max > Some(32 << 10));
-    let [_, limit, absence] = &seed.schedule.steps[..] else { panic!("{:?}", seed.schedule) };
+    assert!(seed.load.background_bytes_max > Some(32 << 10));
+    let [_, limit, absence] = &seed.faults.schedule.steps[..] else {
+        panic!("{:?}", seed.faults.schedule)
+    };
     assert!(limit.at_ms < absence.at_ms && absence.heal_ms < limit.heal_ms);
 
     let named = rotation("--nemesis bandwidth --rate 15", None);
-    assert!(named.iter().all(|seed| !seed.schedule.steps.is_empty()));
+    assert!(named.iter().all(|seed| !seed.faults.schedule.steps.is_empty()));
     let narrow = named.iter().find(|seed| style(seed) == "narrow links").expect("it has a turn");
-    assert!(narrow.value_bytes.as_ref().is_some_and(|sizes| *sizes.end() > 32 << 10));
+    assert!(narrow.load.value_bytes.as_ref().is_some_and(|sizes| *sizes.end() > 32 << 10));
 
     let without = rotation("--nemesis all,-bandwidth", None);
     assert!(without.iter().all(|seed| style(seed) != "narrow links"));
@@ -133,8 +144,8 @@ fn fault_of_a_description_occurs_only_in_its_workloads() {
                 [faults.compact]\nrun = 'true'\nworkloads = ['register']";
     std::fs::write(&file, text).expect("ours");
     let mut seeds = seeds(&format!("{} --nemesis compact", file.display()), 1);
-    seeds.retain(|seed| !seed.nemesis.is_empty());
-    assert_eq!(distinct(&seeds, |seed| seed.workload.name), ["register"].into());
+    seeds.retain(|seed| !seed.faults.kinds.is_empty());
+    assert_eq!(distinct(&seeds, |seed| seed.load.workload.name), ["register"].into());
 }
 
 #[test]
@@ -147,7 +158,7 @@ fn spaced_seed_has_each_fault_of_a_description_and_a_short_one_does_not() {
         .expect("ours");
 
     for seed in rotation(&file.display().to_string(), None) {
-        let own = seed.nemesis.iter().filter(|kind| kind.needs == Needs::Commands).count();
+        let own = seed.faults.kinds.iter().filter(|kind| kind.needs == Needs::Commands).count();
         match style(&seed).as_str() {
             "spaced faults" => assert_eq!(own, 12, "seed {}", seed.seed),
             "short" => assert!(own <= 2, "seed {}", seed.seed),
@@ -172,12 +183,13 @@ fn every_seed_can_be_replayed_from_its_files() {
         for seed in seeds(options, u64::MAX - 100) {
             let dir = tempfile::tempdir().expect("a directory");
             crate::storage::RunDir::at(dir.path()).write_plan(&seed).expect("ours");
-            let replay = crate::plan::Replay::of(dir.path())
-                .plan(|_| Machine::default())
-                .expect(options)
-                .plan;
-            assert_eq!(replay.schedule, seed.schedule);
-            assert!(seed.schedule.end_ms() < seed.time_limit_ms, "the end is calm");
+            let replay = crate::storage::plan_replay(&crate::plan::Replay::of(dir.path()), |_| {
+                Machine::default()
+            })
+            .expect(options)
+            .plan;
+            assert_eq!(replay.faults.schedule, seed.faults.schedule);
+            assert!(seed.faults.schedule.end_ms() < seed.load.time_limit_ms, "the end is calm");
         }
     }
 }
@@ -189,9 +201,11 @@ fn system_that_need_not_survive_the_loss_of_all_nodes_gets_no_quick_kills() {
     std::fs::write(&file, "run = 'true'\nclient = 'redis'\nunfair = 'restart-all,power-loss'")
         .expect("ours");
     let seeds = seeds(&file.to_string_lossy(), 1);
-    let with_kills = Vec::from_iter(seeds.iter().filter(|seed| seed.nemesis.contains(&KILL)));
+    let with_kills = Vec::from_iter(seeds.iter().filter(|seed| seed.faults.kinds.contains(&KILL)));
     assert!(!with_kills.is_empty());
-    assert!(with_kills.iter().all(|seed| !seed.has_storm() && seed.nemesis_interval_ms >= 5_000));
+    assert!(
+        with_kills.iter().all(|seed| !seed.faults.has_storm() && seed.faults.interval_ms >= 5_000)
+    );
 }
 
 /// The runs of the first 35 seeds, which are a whole rotation of each system.
@@ -204,18 +218,18 @@ fn one_rotation_has_the_rarer_kinds() {
     let seeds = rotation("etcd", Some(failover(300)));
     for name in ["loss", "reorder", "reset", "clock", "cpu", "disk-full"] {
         assert!(
-            seeds.iter().any(|seed| seed.nemesis.iter().any(|kind| kind.name == name)),
+            seeds.iter().any(|seed| seed.faults.kinds.iter().any(|kind| kind.name == name)),
             "{name}"
         );
     }
 }
 
 fn style(seed: &Plan) -> String {
-    seed.search.as_ref().and_then(|search| search.style.clone()).expect("each seed has one")
+    seed.faults.search().and_then(|search| search.style.clone()).expect("each seed has one")
 }
 
 fn triggers(seeds: &[Plan]) -> Vec<Trigger> {
-    let steps = seeds.iter().flat_map(|seed| &seed.schedule.steps);
+    let steps = seeds.iter().flat_map(|seed| &seed.faults.schedule.steps);
     steps.filter_map(|step| step.trigger).collect()
 }
 
@@ -242,30 +256,35 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
     ];
     assert_eq!(Vec::from_iter(distinct(&seeds, style)), styles);
     assert_eq!(
-        Vec::from_iter(distinct(&seeds, |seed| seed.workload.name)),
+        Vec::from_iter(distinct(&seeds, |seed| seed.load.workload.name)),
         ["append", "bank", "counter", "queue", "register", "rw-register", "set", "watch"]
     );
-    let setting = |seed: &Plan| seed.system.as_ref().map(|it| it.set["snapshot_count"].clone());
+    let setting =
+        |seed: &Plan| seed.target.description().map(|it| it.set["snapshot_count"].clone());
     assert_eq!(distinct(&seeds, setting).len(), 3);
 
     for seed in &seeds {
-        let has_large_values = seed.background_bytes_max.is_some();
+        let has_large_values = seed.load.background_bytes_max.is_some();
         let is_large_data = style(seed) == "large data";
         assert_eq!(has_large_values, is_large_data || style(seed) == "narrow links");
-        assert!(!is_large_data || seed.nemesis.contains(&ERROR) || seed.nemesis.contains(&FULL));
+        assert!(
+            !is_large_data
+                || seed.faults.kinds.contains(&ERROR)
+                || seed.faults.kinds.contains(&FULL)
+        );
         let has_write_once_keys =
-            seed.search.as_ref().is_some_and(|it| it.write_once_interval.is_some());
+            seed.faults.search().is_some_and(|it| it.write_once_interval.is_some());
         let needs_one_key = ["contention", "slow leader"].contains(&style(seed).as_str());
-        assert_eq!(has_write_once_keys, seed.workload.name == "register" && !needs_one_key);
-        assert!(!needs_one_key || seed.keys == 1);
+        assert_eq!(has_write_once_keys, seed.load.workload.name == "register" && !needs_one_key);
+        assert!(!needs_one_key || seed.load.keys == 1);
         assert!(style(seed) != "catch-up" || setting(seed).as_deref() == Some("10"));
     }
     let kinds =
-        BTreeSet::from_iter(seeds.iter().flat_map(|seed| &seed.nemesis).map(|kind| kind.name));
+        BTreeSet::from_iter(seeds.iter().flat_map(|seed| &seed.faults.kinds).map(|kind| kind.name));
     assert!(kinds.is_superset(&["compact", "defragment", "rejoin"].into()), "{kinds:?}");
 
     let with_fencing = rotation("etcd --set fencing=on", None);
-    assert!(with_fencing.iter().any(|seed| seed.workload.name == "lock"));
+    assert!(with_fencing.iter().any(|seed| seed.load.workload.name == "lock"));
 }
 
 #[test]
@@ -286,7 +305,7 @@ fn seeds_that_run_during_the_survey_do_not_depend_on_it() {
 fn rate_of_a_storm_falls_as_the_failover_grows() {
     let [fast, slow] = [200, 2_000].map(|time_ms| rotation("", Some(failover(time_ms))));
     for (fast, slow) in fast.iter().zip(&slow).filter(|(seed, _)| style(seed).contains("storms")) {
-        assert_eq!(slow.rate, fast.rate.div_ceil(10));
+        assert_eq!(slow.load.rate, fast.load.rate.div_ceil(10));
     }
 }
 
@@ -312,7 +331,7 @@ fn triggers_wait_only_for_what_the_survey_has_seen() {
 fn suspended_node_of_a_storm_after_events_sleeps_until_the_others_have_written() {
     let mut seeds = rotation("--nemesis pause --nodes 3", Some(failover(300)));
     seeds.retain(|seed| ["relay", "event storms"].contains(&style(seed).as_str()));
-    let steps = seeds.iter().flat_map(|seed| &seed.schedule.steps);
+    let steps = seeds.iter().flat_map(|seed| &seed.faults.schedule.steps);
     let suspensions = Vec::from_iter(steps.filter(|step| step.fault.isolates()));
     assert!(suspensions.len() > 20);
     assert!(
@@ -327,7 +346,7 @@ fn shell_command_for_the_leader_runs_only_where_faults_aim_at_it() {
     std::fs::write(&file, "run = 'true'\nclient = ['true']\nleader = 'true'").expect("ours");
     let asking = |options: &str| {
         let mut seeds = rotation(&format!("{} {options}", file.display()), Some(failover(300)));
-        seeds.retain(|seed| seed.profile().finds_leader);
+        seeds.retain(|seed| seed.target.profile().finds_leader);
         distinct(&seeds, style)
     };
     assert_eq!(asking(""), ["long faults", "short"].map(String::from).into());
@@ -344,7 +363,7 @@ fn bank_is_drawn_only_if_the_system_promises_snapshot_isolation() {
         );
         std::fs::write(&file, text).expect("ours");
         let seeds = rotation(&file.to_string_lossy(), None);
-        assert_eq!(seeds.iter().any(|seed| seed.workload.name == "bank"), has_bank);
+        assert_eq!(seeds.iter().any(|seed| seed.load.workload.name == "bank"), has_bank);
     }
 }
 
@@ -353,7 +372,7 @@ fn first_seeds_have_an_orderly_stop_and_a_stall_unless_nodes_may_forget() {
     let faults = |options: &str| {
         let steps = plans(options, Some(failover(300)), 1, 3)
             .into_iter()
-            .flat_map(|plan| plan.schedule.steps);
+            .flat_map(|plan| plan.faults.schedule.steps);
         String::from_iter(steps.map(|step| step.fault.to_string()))
     };
     let all = faults("");
@@ -368,11 +387,11 @@ fn each_style_tests_copies_for_the_crashes_that_the_test_allows() {
     let mut seeds = rotation("", Some(failover(300)));
     let styles = distinct(&seeds, style);
     seeds.retain(|seed| {
-        seed.has_disks() && seed.copied_crashes().len() == 2 * usize::from(seed.nodes)
+        seed.has_disks() && seed.faults.copied_crashes().len() == 2 * usize::from(seed.target.nodes)
     });
     assert_eq!(distinct(&seeds, style), styles);
 
-    let crashes = |options| plans(options, None, 1, 1)[0].copied_crashes().to_vec();
+    let crashes = |options| plans(options, None, 1, 1)[0].faults.copied_crashes().to_vec();
     assert_eq!(
         crashes("--nemesis kill:n2 --disk strict"),
         [crate::plan::Crash { node: 2, kind: KILL }]
@@ -388,12 +407,14 @@ fn disk_fails_during_slow_syncs_if_the_test_leaves_the_aim_open() {
         seeds.find(|seed| style(seed) == "failing disks")
     };
     let seed = failing("").expect("it has an early turn");
-    let [slow, error, next, ..] = &seed.schedule.steps[..] else { panic!("{:?}", seed.schedule) };
+    let [slow, error, next, ..] = &seed.faults.schedule.steps[..] else {
+        panic!("{:?}", seed.faults.schedule)
+    };
     assert_eq!([slow, error].map(|step| step.fault.kind().name), ["disk-slow", "disk-error"]);
     assert!(slow.at_ms < error.at_ms && error.at_ms < slow.heal_ms);
-    assert!(seed.search.as_ref().unwrap().calms_ms[0] <= next.at_ms, "the node recovers first");
+    assert!(seed.faults.search().unwrap().calms_ms[0] <= next.at_ms, "the node recovers first");
 
-    assert_eq!(failing("--nemesis disk-error").unwrap().nemesis, [ERROR]);
+    assert_eq!(failing("--nemesis disk-error").unwrap().faults.kinds, [ERROR]);
     for options in
         ["--nemesis disk-error:n2", "--nemesis all,-disk-error", "tests/plans/memory.toml"]
     {
@@ -405,7 +426,7 @@ fn disk_fails_during_slow_syncs_if_the_test_leaves_the_aim_open() {
 fn slow_leader_gets_consecutive_faults() {
     let mut seeds = plans("", Some(failover(300)), 1, 6);
     seeds.retain(|seed| style(seed) == "slow leader");
-    let mut pauses = seeds[0].schedule.steps.clone();
+    let mut pauses = seeds[0].faults.schedule.steps.clone();
     pauses.retain(|step| step.fault.kind().name == "pause");
     assert!(!pauses.is_empty());
     assert!(

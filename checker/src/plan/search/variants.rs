@@ -27,8 +27,12 @@ impl SearchPlanner<'_> {
             // A node without a disk needs time to get its data from the others again.
             let needs_time = !self.base.survives_restart_all()
                 && schedule.steps.last().is_some_and(|step| step.fault.kind().restart.is_some());
-            let at_ms = if needs_time { plan.nemesis_interval_ms } else { 0 };
-            let step = Step { at_ms, heal_ms: at_ms + WORKING_MS, ..plan.test_of(claim, 0) };
+            let at_ms = if needs_time { plan.faults.interval_ms } else { 0 };
+            let step = Step {
+                at_ms,
+                heal_ms: at_ms + WORKING_MS,
+                ..claim.test(&plan.script(), &plan.target.roles(), 0)
+            };
             append(plan, schedule, step);
         }
     }
@@ -42,11 +46,11 @@ impl SearchPlanner<'_> {
         schedule: &mut Schedule,
         random: &mut Rng,
     ) {
-        let kinds = self.allowed(plan, &self.base.nemesis);
+        let kinds = self.allowed(plan, &self.base.faults.kinds);
         let may_stop = kinds.iter().any(|kind| kind.is_orderly_stop());
         // The kills of the other styles wait for a crash point or a message.
         let has_plain_kills = matches!(style, Style::Storm(Pace::Clock) | Style::LongFaults);
-        let named = self.base.named_kinds();
+        let named = self.base.faults.named_kinds();
         let replaces_kills =
             may_stop && has_plain_kills && !named.contains(&TERMINATE) && random.bool();
         for step in &mut schedule.steps {
@@ -68,11 +72,11 @@ impl SearchPlanner<'_> {
         random: &mut Rng,
     ) {
         if self.fixed.time_limit
-            || ![Style::Workload(self.base.workload), Style::Spaced].contains(&style)
+            || ![Style::Workload(self.base.load.workload), Style::Spaced].contains(&style)
         {
             return;
         }
-        let kinds = self.allowed(plan, &self.base.nemesis);
+        let kinds = self.allowed(plan, &self.base.faults.kinds);
         if kinds.contains(&SLOW) {
             let mut step =
                 step_at(plan, SLOW, if random.bool() { Target::All } else { Target::One });
@@ -97,7 +101,7 @@ fn stall(plan: &Plan, step: &mut Step, random: &mut Rng) -> u64 {
 
 /// A fault at `target`, unless the user has aimed its kind.
 fn step_at(plan: &Plan, kind: Kind, target: Target) -> Step {
-    let aim = plan.requests_of(kind)[0].aim.or(Some(target.into()));
+    let aim = plan.faults.requests_of(kind)[0].aim.or(Some(target.into()));
     plan.script().step(FaultRequest { kind, aim }, 0, 1)
 }
 

@@ -1,61 +1,49 @@
 //! The identity of a test. It comes from values, so that no spelling and no path changes it.
-//! `campaign/build.rs` compares the programs that ran.
+//! `campaign/journal/build.rs` compares the programs that ran.
 
 use std::collections::BTreeMap;
 
 use quorate_systems::described::Source;
 use serde_json::json;
 
-use crate::plan::{BudgetOption, Plan, System, Test};
+use crate::plan::{BudgetOption, Plan, RequestedFaults, Test};
 
 const DIGITS: usize = 16;
 
 impl Test {
     /// `outline`: what this machine runs of the test. `files`: a hash of the files that it names.
     pub fn id(&self, outline: &Plan, files: &str) -> String {
-        // A new field must be named here.
-        let Test {
-            mode,
-            system,
-            load,
-            faults,
-            budgets,
-            deterministic,
-            variables,
-            stop_at_first: _,
-            command: _,
-            finding,
-        } = self;
-        let System { description, running, nodes, partitions, disk, needs_disk: _, node_bin: _ } =
-            system;
-
-        let mut faults = faults.clone();
-        faults.requests.sort_by_key(|request| request.kind);
-        let budgets = BTreeMap::from_iter(budgets.iter().map(BudgetOption::name_and_value));
-        let mut deterministic = deterministic.clone();
-        // Beside `variables`, it has only the paths of this machine.
-        if let Some(environment) = deterministic.as_mut().and_then(|mode| mode.environment.as_mut())
-        {
-            environment.clear();
+        let mut plan = self.requested(0);
+        plan.faults.requests.sort_by_key(|request| request.kind);
+        // The stored form has every option of a run. These keys only name it, or have paths of this machine.
+        let mut stored = plan.json();
+        for key in ["command", "schedule_name", "stop_at_first", "node_bin", "system", "running"] {
+            stored.as_object_mut().expect("a plan is a map").remove(key);
+        }
+        if let Some(environment) = stored.pointer_mut("/deterministic/environment") {
+            *environment = json!({});
         }
 
+        let written = match &self.faults {
+            RequestedFaults::Written { schedule, .. } => Some(schedule),
+            RequestedFaults::Random { .. } => None,
+        };
         let mut values = json!({
-            "checker": env!("CARGO_PKG_VERSION"),
-            "mode": mode,
-            "description": description.as_ref().map(Source::values),
-            "running": running.as_ref().map(|cluster| cluster.values()),
-            "nodes": [nodes, partitions, disk],
-            "load": load,
-            "faults": faults,
-            "budgets": budgets,
-            "deterministic": deterministic,
-            "variables": variables,
+            "plan": stored,
+            "mode": self.mode,
+            "description": self.target.description().map(Source::values),
+            "running": self.target.running().map(|cluster| cluster.values()),
+            "written": written,
+            "budgets": BTreeMap::from_iter(self.budgets.iter().map(BudgetOption::name_and_value)),
+            "variables": self.variables,
             "files": files,
-            "machine": [outline.nemesis, outline.disk, outline.deterministic.is_some(), outline.without_sandbox],
+            "machine": [
+                outline.faults.kinds,
+                outline.target.hosts().disk,
+                outline.time.is_virtual(),
+                outline.target.is_without_sandbox(),
+            ],
         });
-        if let Some(finding) = finding {
-            values["finding"] = finding.json();
-        }
         values.sort_all_objects();
         blake3::hash(values.to_string().as_bytes()).to_hex()[..DIGITS].to_string()
     }

@@ -1,34 +1,36 @@
-//! A test: what the user has asked for, with all defaults. It has no seed, and never changes.
+//! A test: what the user has asked for, with all defaults. It has no seed, knows no machine, and never changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
-use std::path::PathBuf;
 
-use quorate_client::wire::NodeId;
 use quorate_harness::internal::faults::written::WrittenSchedule;
-use quorate_harness::internal::faults::{FaultRequest, Kind, Roles};
-use quorate_harness::internal::nodes::subject::Profile;
-use quorate_harness::internal::workloads::{Phases, Workload};
-use quorate_lab::internal::disk::Rules;
+use quorate_harness::internal::faults::{FaultRequest, Kind};
+use quorate_harness::internal::workloads::Phases;
 use quorate_systems::described::Source;
-use quorate_systems::running::RunningCluster;
-use serde::Serialize;
 
-use super::properties::subject_of;
-use super::{AsMaelstrom, BudgetOption, Derived, Determinism, Plan, SearchOptions};
+use super::{
+    AsMaelstrom, BudgetOption, ClaimTests, Derived, Drawn, Endings, FaultSource, Faults, Load,
+    LoadKind, Plan, SearchOptions, Selection, Target, Time, Written,
+};
 
 mod identity;
 
-/// Fields without a comment are those of [`Plan`], here and in the parts of a test.
+/// Nothing is drawn for a written schedule, but a stored plan needs an interval.
+const INTERVAL_OF_WRITTEN_MS: u64 = 5_000;
+
 #[derive(Clone, Debug)]
-pub struct Test {
+pub(crate) struct Test {
     pub mode: Mode,
-    pub system: System,
+    pub target: Target,
+    /// Whether the user has asked for simulated disks, so that no machine may go without.
+    pub needs_disk: bool,
+    /// The options of the load. [`Test::requested`] adds what follows from the mode and the seed.
     pub load: Load,
-    pub faults: Faults,
+    /// Whether the rate and the keys vary, in phases that depend on the seed.
+    pub has_phases: bool,
+    pub faults: RequestedFaults,
+    pub time: Time,
     /// The values of `--budget`.
     pub budgets: Vec<BudgetOption>,
-    pub deterministic: Option<Determinism>,
     /// The values of the environment variables that the description names.
     pub variables: BTreeMap<String, String>,
     pub stop_at_first: bool,
@@ -38,57 +40,28 @@ pub struct Test {
     pub finding: Option<Box<Plan>>,
 }
 
+/// Fields without a comment are those of [`Faults`] and [`Drawn`].
+#[derive(Clone, Debug)]
+pub enum RequestedFaults {
+    Random {
+        kinds: Vec<Kind>,
+        requests: Vec<FaultRequest>,
+        /// Named kinds that the system cannot have, each with the reason.
+        omitted: Vec<(Kind, String)>,
+        selection: Selection,
+        interval_ms: u64,
+        has_opening: bool,
+    },
+    /// The value of `--schedule`, and the name of its file.
+    Written { schedule: WrittenSchedule, name: Option<String> },
+}
+
 /// The subcommand whose rules a test follows.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, serde::Serialize)]
 pub enum Mode {
     Run,
     Maelstrom(AsMaelstrom),
     Search(SearchOptions),
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct System {
-    /// `None` for Quorate.
-    pub description: Option<Source>,
-    pub running: Option<RunningCluster>,
-    pub node_bin: Option<PathBuf>,
-    pub nodes: u16,
-    pub partitions: u32,
-    pub disk: Option<Rules>,
-    /// Whether the user has asked for simulated disks, so that no machine may go without.
-    pub needs_disk: bool,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub struct Load {
-    pub workload: &'static Workload,
-    pub time_limit_ms: u64,
-    pub concurrency: usize,
-    pub rate: u32,
-    pub keys: usize,
-    /// Whether the rate and the keys vary, in phases that depend on the seed.
-    pub has_phases: bool,
-    pub value_bytes: Option<RangeInclusive<usize>>,
-    pub background_bytes_max: Option<usize>,
-    pub ends_at_violation: bool,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub struct Faults {
-    pub kinds: Vec<Kind>,
-    pub requests: Vec<FaultRequest>,
-    /// Named kinds that the system cannot have, each with the reason.
-    pub omitted: Vec<(Kind, String)>,
-    pub is_all: bool,
-    /// Whether the user has named none.
-    pub are_default: bool,
-    pub interval_ms: u64,
-    pub has_opening: bool,
-    /// The value of `--schedule`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub written: Option<WrittenSchedule>,
-    #[serde(skip)]
-    pub schedule_name: Option<String>,
 }
 
 /// The command line of one run: the words before and after its `--seed`, quoted for a shell.
@@ -106,94 +79,90 @@ impl Test {
     /// The plan with all that the user has asked for, whatever a machine allows. It has no schedule, unless
     /// that is written.
     pub fn requested(&self, seed: u64) -> Plan {
+        let command = self.command.with_seed(seed);
         if let Some(finding) = &self.finding {
-            let plan =
-                finding.derive(Derived::Regression { test: self, order: seed.wrapping_sub(1) });
-            return Plan { command: self.command.with_seed(seed), ..plan };
+            let order = seed.wrapping_sub(1);
+            return Plan { command, ..finding.derive(Derived::Regression { test: self, order }) };
         }
 
-        let Test { system, load, faults, .. } = self.clone();
         let mut plan = Plan {
-            command: self.command.with_seed(seed),
+            command,
             seed,
-            has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
-            has_dead_peers: system.running.is_none(),
-            has_claims: true,
-            has_probes: !matches!(self.mode, Mode::Maelstrom(_)),
-            has_roles: !system.roles().is_empty(),
-            system: system.description,
-            running: system.running,
-            node_bin: system.node_bin,
-            nodes: system.nodes,
-            partitions: system.partitions,
-            disk: system.disk,
-
-            workload: load.workload,
-            time_limit_ms: load.time_limit_ms,
-            concurrency: load.concurrency,
-            rate: load.rate,
-            keys: load.keys,
-            phases: self.phases(seed),
-            value_bytes: load.value_bytes,
-            background_bytes_max: load.background_bytes_max,
-            ends_at_violation: load.ends_at_violation,
-
-            nemesis: faults.kinds,
-            requests: faults.requests,
-            is_all: faults.is_all,
-            schedule_name: faults.schedule_name,
-            has_default_faults: faults.are_default,
-            nemesis_interval_ms: faults.interval_ms,
-            has_opening: faults.has_opening,
-
-            as_maelstrom: if let Mode::Maelstrom(rules) = self.mode { Some(rules) } else { None },
-            deterministic: self.deterministic.clone(),
+            target: self.target.clone(),
+            load: self.load_of(seed),
+            time: self.time.clone(),
             stop_at_first: self.stop_at_first,
             ..Plan::default()
         };
-        if let Some(written) = &self.faults.written {
-            plan.has_written_schedule = true;
-            (plan.schedule, plan.time_limit_ms) = written.steps(&plan.script());
-            plan.heal_lines = written.heal_lines();
-            plan.directives = written.directives();
+        plan.faults.claim_tests = ClaimTests::All;
+        match self.faults.clone() {
+            RequestedFaults::Random {
+                kinds,
+                requests,
+                selection,
+                interval_ms,
+                has_opening,
+                ..
+            } => {
+                let awaits_writers = !plan.load.is_maelstrom_test();
+                let source = FaultSource::Drawn(Drawn {
+                    selection,
+                    has_opening,
+                    targeted_ms: 0..0,
+                    awaits_writers,
+                });
+                plan.faults = Faults { source, kinds, requests, interval_ms, ..plan.faults };
+            }
+            RequestedFaults::Written { schedule, name } => {
+                add_written(&mut plan, &schedule);
+                plan.schedule_name = name;
+            }
         }
         plan
     }
 
-    fn phases(&self, seed: u64) -> Phases {
-        let Load { workload, rate, keys, has_phases, .. } = self.load;
-        if !has_phases {
-            return Phases::default();
+    fn load_of(&self, seed: u64) -> Load {
+        let mut load = self.load.clone();
+        let description = self.target.description();
+        if description.is_some_and(Source::has_commands) {
+            load.endings = Endings::One;
         }
-        // A single program that takes one request after another has no races to provoke.
-        let is_embedded = self.system.description.as_ref().is_some_and(Source::is_embedded);
-        let peak_rate =
-            if self.system.nodes == 1 && is_embedded { rate } else { workload.peak_rate };
-        Phases::draw(seed, rate, peak_rate, keys)
+        if let Mode::Maelstrom(rules) = self.mode {
+            return Load { kind: LoadKind::Maelstrom(rules), ..load };
+        }
+
+        load.has_probes = true;
+        if self.has_phases {
+            // A single program that takes one request after another has no races to provoke.
+            let is_serial = self.target.nodes == 1 && description.is_some_and(Source::is_embedded);
+            let peak_rate = if is_serial { load.rate } else { load.workload.peak_rate };
+            load.kind = LoadKind::Phased(Phases::draw(seed, load.rate, peak_rate, load.keys));
+        }
+        load
     }
 }
 
-impl Faults {
-    pub fn of_schedule(written: WrittenSchedule, schedule_name: Option<String>) -> Faults {
-        // Nothing is drawn, but a stored plan needs an interval.
-        const INTERVAL_MS: u64 = 5_000;
-
-        let mut requests = Vec::new();
-        for fault in &written.faults {
-            if !requests.contains(&fault.request) {
-                requests.push(fault.request);
-            }
+fn add_written(plan: &mut Plan, written: &WrittenSchedule) {
+    let faults = &mut plan.faults;
+    for fault in &written.faults {
+        if !faults.requests.contains(&fault.request) {
+            faults.requests.push(fault.request);
         }
-        Faults {
-            kinds: Vec::from_iter(BTreeSet::from_iter(requests.iter().map(|request| request.kind))),
-            requests,
-            omitted: Vec::new(),
-            is_all: false,
-            are_default: false,
-            interval_ms: INTERVAL_MS,
-            has_opening: false,
-            written: Some(written),
-            schedule_name,
+    }
+    faults.kinds = Vec::from_iter(BTreeSet::from_iter(faults.named_kinds()));
+    faults.interval_ms = INTERVAL_OF_WRITTEN_MS;
+    faults.source = FaultSource::Written(Written {
+        heal_lines: written.heal_lines(),
+        directives: written.directives(),
+    });
+    (plan.faults.schedule, plan.load.time_limit_ms) = written.steps(&plan.script());
+}
+
+impl RequestedFaults {
+    pub(super) fn omitted(&self) -> &[(Kind, String)] {
+        match self {
+            RequestedFaults::Random { omitted, .. } => omitted,
+            RequestedFaults::Written { .. } => &[],
         }
     }
 }
@@ -203,28 +172,6 @@ pub(crate) fn with_schedule_name(error: String, name: Option<&str>) -> String {
     match (error.strip_prefix("--schedule"), name) {
         (Some(rest), Some(name)) => format!("--schedule {}{rest}", crate::terminal::typed(name)),
         _ => error,
-    }
-}
-
-impl System {
-    /// The ids of all nodes, ascending.
-    pub fn ids(&self) -> Vec<NodeId> {
-        match &self.running {
-            Some(cluster) => cluster.ids(),
-            None => self.profile().ids(self.nodes),
-        }
-    }
-
-    pub fn roles(&self) -> Roles {
-        match &self.description {
-            Some(source) if self.running.is_none() => source.roles(self.nodes),
-            _ => Roles::default(),
-        }
-    }
-
-    pub fn profile(&self) -> Profile {
-        // No profile depends on the workload.
-        subject_of(self.clone(), Default::default()).profile()
     }
 }
 

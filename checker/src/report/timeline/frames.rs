@@ -14,7 +14,7 @@ use crate::report::contents::Contents;
 impl Timeline {
     /// `origin_ns`: the start of the history, since 1970.
     pub(super) fn add_frames(&mut self, capture: Capture, contents: &Contents<'_>, origin_ns: i64) {
-        let nodes = contents.test.ids().into_iter().map(|id| sandbox::address(id.0));
+        let nodes = contents.test.target.ids().into_iter().map(|id| sandbox::address(id.0));
         let columns: BTreeMap<Ipv4Addr, usize> = nodes.zip(CLIENTS + 1..).collect();
         let column = |address: SocketAddrV4| columns.get(address.ip()).copied().or(Some(CLIENTS));
 

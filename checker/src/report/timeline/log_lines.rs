@@ -51,8 +51,9 @@ impl Timeline {
 
         // In a deterministic run, each line starts with the true time.
         let test = &contents.test;
-        let has_true_times = test.deterministic.is_some();
-        if !has_true_times && test.schedule.faults().any(|step| step.fault.clock().is_some()) {
+        let has_true_times = test.time.is_virtual();
+        if !has_true_times && test.faults.schedule.faults().any(|step| step.fault.clock().is_some())
+        {
             let note =
                 "Faults have changed the clocks of nodes, so their log lines may be out of place.";
             self.notes.push(note.to_string());

@@ -126,10 +126,10 @@ impl Timeline {
         };
         let failure_ns = violation_ns.or(contents.results.failure_ns()).unwrap_or(contents.end_ns);
         let first_fault_ns = contents.results.faults.first().map_or(0, |fault| fault.started);
-        let nodes = contents.test.ids().into_iter().map(|id| format!("n{}", id.0));
-        let roles = contents.test.roles();
+        let nodes = contents.test.target.ids().into_iter().map(|id| format!("n{}", id.0));
+        let roles = contents.test.target.roles();
         let mut timeline = Timeline {
-            roles: contents.test.ids().iter().map(|id| roles.suffix(&[id.0])).collect(),
+            roles: contents.test.target.ids().iter().map(|id| roles.suffix(&[id.0])).collect(),
             columns: Columns([String::from("clients")].into_iter().chain(nodes).collect()),
             rows: Vec::new(),
             focus_ns: if is_valid { first_fault_ns as i64 } else { failure_ns as i64 },
@@ -252,10 +252,10 @@ impl Row {
 
 fn how_to_record(contents: &Contents<'_>) -> Option<String> {
     let Contents { test, results, .. } = contents;
-    if test.running.is_some() || test.without_sandbox {
+    if test.target.is_running() || test.target.is_without_sandbox() {
         return None;
     }
-    let option = if test.deterministic.is_some() || test.maelstrom().is_some() {
+    let option = if test.time.is_virtual() || test.target.maelstrom().is_some() {
         ""
     } else {
         " --deterministic"

@@ -22,7 +22,7 @@ impl Timeline {
         self.values =
             of_counterexample(contents).map_err(|error| Error::io(&contents.history, error))?;
         // The messages of Maelstrom are JSON, in which even a short number has its borders.
-        if contents.test.maelstrom().is_none() {
+        if contents.test.target.maelstrom().is_none() {
             self.values.retain(|value| value.len() >= VALUE_BYTES_MIN);
         }
         self.values.truncate(VALUES_MAX);

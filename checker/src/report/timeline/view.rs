@@ -105,7 +105,7 @@ impl Timeline {
                 self.rows.len()
             ));
         }
-        if contents.test.deterministic.is_some() {
+        if contents.test.time.is_virtual() {
             drawing.replay = Some(contents.results.replay.clone());
         }
 

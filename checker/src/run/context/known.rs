@@ -24,7 +24,7 @@ impl RunContext<'_> {
     pub fn accepts(&self, cause: &str) -> bool {
         self.policy.accepts_causes
             && self
-                .plan
+                .known_causes
                 .entry_for(cause, self.recorder.fault_records().iter())
                 .is_some_and(|entry| entry.accept)
     }

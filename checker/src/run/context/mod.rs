@@ -1,4 +1,7 @@
-//! The objects that all phases of a run share.
+//! What all phases of a run share: the nodes, the recorder, the facts so far, and the policy.
+//!
+//! A phase creates its clients and records its failures here. The context has no plan: each phase gets its own part of
+//! that, and so cannot ask which kind of run it is in.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -10,44 +13,40 @@ use std::time::Duration;
 use facts::Facts;
 use known::AcceptedExits;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::assertions::Assertions;
 use quorate_harness::internal::client::{Access, Client};
 use quorate_harness::internal::load::{Padded, Recorder, Sizes};
-use quorate_harness::internal::nodes::subject::Profile;
 use quorate_harness::internal::nodes::{Exit, Nodes};
 use quorate_lab::internal::budget::Meter;
 use quorate_lab::proxy::Proxy;
 
 use super::replicas::digests::Digests;
 use super::test_commands::CommandRunner;
-use super::watch::narrator::Narrator;
-use super::watch::observer::Leaders;
-use crate::plan::{Plan, Policy};
+use crate::plan::{KnownCauses, Load, Policy};
 use crate::verdict::record::Fact;
 
 pub(super) mod facts;
 mod known;
 pub(super) mod overload;
+pub(super) mod seccomp;
 pub(super) mod starvation;
 
 pub(super) struct RunContext<'a> {
-    pub plan: &'a Plan,
-    pub profile: &'a Profile,
+    pub load: &'a Load,
     pub policy: &'a Policy,
+    pub known_causes: KnownCauses<'a>,
     pub nodes: &'a Nodes,
     pub proxy: &'a Proxy,
     pub recorder: &'a Recorder,
     pub facts: &'a Facts,
     pub meter: &'a Meter,
-    pub assertions: &'a Assertions,
+
     pub commands: Option<&'a CommandRunner<'a>>,
     /// Path of the history that `recorder` writes.
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,
     pub digests: &'a Arc<Mutex<Digests>>,
     pub accepted_exits: &'a Mutex<AcceptedExits>,
-    pub narrator: &'a Narrator,
-    pub leaders: &'a Arc<Leaders>,
+
     /// See [`RunContext::add_failure`].
     pub has_failure: &'a AtomicBool,
 }
@@ -60,7 +59,7 @@ impl RunContext<'_> {
         value_bytes: Option<RangeInclusive<usize>>,
     ) -> io::Result<Box<dyn Client>> {
         let client = self.nodes.system().client(access, self.proxy)?;
-        if self.plan.value_bytes.is_none() && self.plan.background_bytes_max.unwrap_or(0) == 0 {
+        if self.load.value_bytes.is_none() && self.load.background_bytes_max.unwrap_or(0) == 0 {
             return Ok(client);
         }
         Ok(Box::new(Padded::new(client, self.sizes.clone(), value_bytes)))
@@ -73,8 +72,12 @@ impl RunContext<'_> {
         is_pinned: bool,
         timeout: Duration,
     ) -> io::Result<Box<dyn Client>> {
-        let client = self.plan.concurrency as u32 + u32::from(self.index_of(node));
+        let client = self.load.concurrency as u32 + u32::from(self.index_of(node));
         self.client(&Access { client, node, is_pinned, timeout }, None)
+    }
+
+    pub fn node_count(&self) -> u16 {
+        self.nodes.ids().len() as u16
     }
 
     /// The position of a node among all nodes.

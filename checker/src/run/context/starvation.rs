@@ -51,9 +51,6 @@ pub(crate) fn record_if_starved(context: &RunContext<'_>, failure: &Fact) {
 
 /// Measures whether other work starves this node, or any node.
 pub(crate) fn find(context: &RunContext<'_>, node: Option<u16>) -> Option<Fact> {
-    if context.plan.deterministic.is_some() {
-        return None;
-    }
     let processors = thread::available_parallelism().map_or(1, usize::from);
     let mut overload = Overload::default();
     overload.sample();

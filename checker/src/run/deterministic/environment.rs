@@ -68,16 +68,15 @@ pub(crate) fn named_values(system: Option<&Source>) -> BTreeMap<String, String> 
 
 /// The variables that the guest of a run gets.
 pub(super) fn of(plan: &Plan) -> Environment {
-    let mode = plan.deterministic.clone().unwrap_or_default();
     let mut variables =
         Environment::from_iter(DEFAULTS.map(|(name, value)| (name.into(), value.into())));
-    let named = named_variables(plan.system.as_ref());
+    let named = named_variables(plan.target.description());
     let of_user = env::vars_os().filter(|(name, _)| {
         let name = name.to_string_lossy();
         !is_of_session(&name) || named.contains(&*name)
     });
 
-    let Some(stored) = mode.environment else {
+    let Some(stored) = plan.time.stored_environment().cloned() else {
         let is_kept = |name: &OsString| {
             plan.original
                 .variables

@@ -145,19 +145,19 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
             options.capture = Some(capture(recorder.clone(), &plan));
         }
         if line.restore_description
-            && let Some(original) = plan.system.as_ref().and_then(Source::own_directory)
+            && let Some(original) = plan.target.description().and_then(Source::own_directory)
         {
             isolation::create_anywhere(original).map_err(located(original))?;
             copy(&RunDir::at(dir).description(), original).map_err(located(original))?;
         }
-        let own = plan.deterministic.clone().unwrap_or_default();
+        let own = plan.time.determinism().cloned().unwrap_or_default();
         options.seed = plan.seed ^ own.order.rotate_right(16);
         options.date_s = own.date_s;
-        options.has_dead_peers = plan.has_dead_peers;
+        options.has_dead_peers = plan.target.hosts().has_dead_peers;
         options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
         budgets::create_limited_dirs(&plan, &RunDir::at(inside))?;
         let request = read_text()?;
-        if !plan.copied_crashes().is_empty() {
+        if !plan.faults.copied_crashes().is_empty() {
             fs::write(inside.join(copies::REQUEST), request)?;
         }
         fs::write(inside.join(TEST), plan.for_guest().json().to_string())?;
@@ -206,7 +206,7 @@ pub(super) fn encode_input(plan: &Plan, options: &RunOptions) -> Vec<u8> {
 }
 
 fn read_plan() -> io::Result<Plan> {
-    Ok(serde_json::from_value(serde_json::from_str(&read_text()?)?)?)
+    Plan::from_json(serde_json::from_str(&read_text()?)?).map_err(io::Error::other)
 }
 
 fn read_text() -> io::Result<String> {

@@ -20,10 +20,11 @@ use super::{FailedRun, PerformedRun, RunOptions};
 use crate::error::Error;
 use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED};
 use crate::plan::Plan;
-use crate::storage::{Calls, Results, RunDir};
+use crate::storage::{Calls, RunDir};
 use crate::terminal::print_once;
 use crate::verdict::record::{Event, Fact, RunRecord};
 
+mod comparison;
 mod environment;
 mod frozen;
 mod inputs;
@@ -31,6 +32,7 @@ mod inside;
 mod machine;
 mod watchdog;
 
+use comparison::{Comparison, Original};
 use environment::Environment;
 pub(crate) use environment::{clean_values, named_values};
 pub(crate) use frozen::Frozen;
@@ -56,16 +58,13 @@ pub(super) fn perform(
     options: &RunOptions,
 ) -> Result<PerformedRun, FailedRun> {
     let interrupts = &options.interrupts;
-    let earlier = plan.original.repeats.as_deref().and_then(Calls::read);
-    if let Some(warning) = earlier.as_ref().and_then(inputs::warning) {
-        print_once(warning);
-    }
+    let original = plan.original.repeats.as_deref().map(Original::read);
     dir.write_plan(plan).map_err(Error::io("the store"))?;
 
     let started = Instant::now();
     let variables = environment::of(plan);
-    let (scheduler, Ended { summary, mut seen, log, .. }) = run(plan, &variables, dir, options)
-        .inspect_err(|failed| {
+    let (scheduler, Ended { summary, mut seen, log, .. }) =
+        run(plan, original.as_ref(), &variables, dir, options).inspect_err(|failed| {
             if failed.record.is_none() {
                 let _ = dir.clone().remove();
             }
@@ -73,24 +72,13 @@ pub(super) fn perform(
     if let Some(remark) = &summary.spin {
         options.spin.get_or_init(|| remark.clone());
     }
-    let mut calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
-    calls.same_history = plan.original.repeats.as_deref().map(|original| {
-        let [then, now] = [&RunDir::at(original), dir].map(|run| inputs::hash(run.history()));
-        now.is_some() && now == then
-    });
+    let mut calls = calls(&summary, &variables, started.elapsed().as_secs_f64());
+    let comparison =
+        original.map(|original| original.compare(plan, dir, &mut calls)).unwrap_or_default();
     if !options.is_quiet {
         log.lines().map(String::from).chain(summary.refusals.iter().cloned()).for_each(print_once);
     }
-    let cause = other_release(plan)
-        .or_else(|| other_node_program(plan))
-        .or_else(|| inputs::likely_cause(earlier.as_ref()?, &calls))
-        .or(calls.caveats.first().cloned());
-    let of_machine =
-        earlier.as_ref().and_then(|earlier| machine::differences(&earlier.machine, &calls.machine));
-    let cause = [cause, of_machine]
-        .into_iter()
-        .flatten()
-        .reduce(|first, second| first + "\n    " + &second);
+
     if let Some(seen) = &mut seen {
         add_limits(seen, &summary);
     }
@@ -103,15 +91,14 @@ pub(super) fn perform(
         && options.stop_at.is_some()
         && let Some(frozen) = frozen.take()
     {
-        if let Some(call) = &calls.difference {
-            print_once(difference(call, cause.as_deref()));
+        if let Some(difference) = comparison.difference {
+            print_once(difference);
         }
         frozen.hold(interrupts).map_err(Error::io("standard error"))?;
         return Err(FailedRun { error: Error::Stopped, record: None });
     }
 
     if options.narrates
-        && plan.has_written_schedule
         && let Some(record) = seen.as_ref().and_then(|seen| seen.record.as_ref())
     {
         record
@@ -130,10 +117,7 @@ pub(super) fn perform(
         dir.make_latest(&options.store).map_err(Error::io("the store"))?;
     }
     let record = record.inspect_err(|_| {
-        if options.is_quiet
-            || options.is_late()
-            || (plan.is_new_search_seed() && interrupts.received())
-        {
+        if options.is_quiet || options.abandons(plan) {
             return;
         }
         for caveat in &calls.caveats {
@@ -144,7 +128,7 @@ pub(super) fn perform(
 
     Ok(PerformedRun {
         record,
-        remarks: lines_of(&calls, cause.as_deref(), plan, options, dir),
+        remarks: lines_of(&calls, comparison, options, dir),
         calls: Some(calls),
         copies,
         cluster: None,
@@ -192,34 +176,17 @@ fn record_of(seen: Option<Seen>, dir: &RunDir) -> Result<RunRecord, FailedRun> {
     }
 }
 
-/// A sentence if another release of the checker has made the run that this one must repeat.
-fn other_release(plan: &Plan) -> Option<String> {
-    let version = Plan::other_version(plan.original.repeats.as_deref()?)?;
-    Some(format!(
-        "checker {} made that run, so only its operations and faults are replayed; to repeat it exactly, use that release",
-        version.escape_debug()
-    ))
-}
-
-/// A sentence if a replay has another `--node-bin` than its run. The path of a program is one of its
-/// inputs.
-fn other_node_program(plan: &Plan) -> Option<String> {
-    let stored = Plan::read(plan.original.repeats.as_deref()?).ok()?;
-    let sentence =
-        "--node-bin differs from that run; to repeat it, put the same build at the same path";
-    (stored.node_bin != plan.node_bin).then(|| sentence.to_string())
-}
-
 /// Runs the scheduler. A failure without a record has left nothing in `dir`.
 fn run(
     plan: &Plan,
+    original: Option<&Original<'_>>,
     variables: &Environment,
     dir: &RunDir,
     options: &RunOptions,
 ) -> Result<(Scheduler, Ended), FailedRun> {
     let before_run = |error| FailedRun { error, record: None };
     let failed = |error| before_run(Error::io("the scheduler")(error));
-    let mut command = command(plan, dir, options).map_err(before_run)?;
+    let mut command = command(plan, original, dir, options).map_err(before_run)?;
     let mut scheduler = Scheduler(command.env_clear().envs(variables).spawn().map_err(failed)?);
     // The stored plan lacks its passwords. After an error, the scheduler has ended, which its output shows.
     let _ = scheduler
@@ -257,16 +224,20 @@ fn run(
 }
 
 /// The command `checker schedule` for a run.
-fn command(plan: &Plan, dir: &RunDir, options: &RunOptions) -> Result<Command, Error> {
+fn command(
+    plan: &Plan,
+    original: Option<&Original<'_>>,
+    dir: &RunDir,
+    options: &RunOptions,
+) -> Result<Command, Error> {
     let mut command = Command::new(std::env::current_exe().map_err(Error::io("the scheduler"))?);
     command.arg(SCHEDULE).arg(format!("--turn={}", options.turn));
     command.args(options.stop_at.map(|time| format!("--stop-at-ns={}", time.as_nanos())));
-    if let Some(earlier) = &plan.original.repeats {
-        command.arg("--repeats").arg(earlier);
+    if let Some(original) = original {
+        command.arg("--repeats").arg(original.dir);
     }
     if options.captures {
-        let earlier = plan.original.repeats.as_deref().and_then(|dir| Results::read(dir).ok());
-        let violation_ns = earlier.and_then(|results| results.failure_ns());
+        let violation_ns = original.and_then(Original::violation_ns);
         command
             .arg("--capture")
             .args(violation_ns.map(|time_ns| format!("--violation-ns={time_ns}")));
@@ -293,20 +264,14 @@ fn trace_file(options: &RunOptions, dir: &RunDir) -> Option<std::path::PathBuf> 
     })
 }
 
-fn calls(
-    summary: &Summary,
-    variables: &Environment,
-    real_s: f64,
-    earlier: Option<&Calls>,
-) -> Calls {
-    let hash = format!("{:016x}", summary.hash);
+fn calls(summary: &Summary, variables: &Environment, real_s: f64) -> Calls {
     Calls {
         calls: summary.calls,
         virtual_s: summary.virtual_ns as f64 / 1e9,
         real_s,
         caveats: summary.caveats.clone(),
-        repeated: earlier.map(|it| (it.calls, &it.hash) == (summary.calls, &hash)),
-        hash,
+        repeated: None,
+        hash: format!("{:016x}", summary.hash),
         difference: summary.difference.clone(),
         same_history: None,
         machine: machine::properties(),
@@ -318,37 +283,12 @@ fn calls(
 }
 
 /// The lines about determinism in the output of a run.
-fn lines_of(
-    calls: &Calls,
-    cause: Option<&str>,
-    plan: &Plan,
-    options: &RunOptions,
-    dir: &RunDir,
-) -> String {
+fn lines_of(calls: &Calls, comparison: Comparison, options: &RunOptions, dir: &RunDir) -> String {
     let Calls { calls: count, hash, virtual_s, real_s, .. } = calls;
     let mut lines = vec![format!(
         "deterministic: {virtual_s:.1} virtual s in {real_s:.1} s · {count} calls · hash {hash}"
     )];
-    if calls.repeated != Some(true) && calls.same_history == Some(true) {
-        lines.push(String::from(
-            "same history, byte for byte; the following is only about the system calls",
-        ));
-    }
-    lines.extend(plan.original.repeats.as_ref().map(|_| {
-        match (calls.repeated, &calls.difference) {
-            (Some(true), _) => String::from("repeated exactly"),
-            (Some(false), Some(call)) => difference(call, cause),
-            (Some(false), None) => {
-                String::from("not repeated: the hash differs from that of the earlier run")
-            }
-            (None, _) => String::from("not compared: the earlier run has no record of its calls"),
-        }
-    }));
-    if let Some(dir) = &plan.original.repeats
-        && calls.repeated == Some(false)
-    {
-        lines.push(format!("the original run: {}", dir.display()));
-    }
+    lines.extend(comparison.lines);
     lines.extend(calls.caveats.iter().map(|caveat| format!("may not repeat: {caveat}")));
     lines.extend(options.stop_at.map(|time| {
         let time = time.as_secs_f64();
@@ -356,10 +296,4 @@ fn lines_of(
     }));
     lines.extend(trace_file(options, dir).map(|file| format!("calls: {}", file.display())));
     lines.iter().map(|line| format!("  {line}\n")).collect()
-}
-
-/// Names the first call that differs, with its likely cause.
-fn difference(call: &str, cause: Option<&str>) -> String {
-    let cause = cause.unwrap_or("a program has read something that differs, such as a file outside its node; --trace-calls shows the calls before this one");
-    format!("not repeated: the first difference is {call}\n    {cause}")
 }

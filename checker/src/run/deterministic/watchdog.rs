@@ -113,7 +113,7 @@ fn save_logs(scheduler: &Child, plan: &Plan, dir: &RunDir) {
     let Some(init) = init_of(scheduler) else { return };
     let inside = RunDir::at(Path::new(&format!("/proc/{}/root{DIR}", init.as_raw_nonzero())));
     let _ = copy_whole_lines(&inside.history(), &dir.path().join(HISTORY));
-    for id in plan.ids() {
+    for id in plan.target.ids() {
         let log = nodes::log(&dir.nodes(), id);
         let _ = fs::create_dir_all(log.parent().expect("a log is in a directory"));
         let _ = copy(&nodes::log(&inside.nodes(), id), &log);

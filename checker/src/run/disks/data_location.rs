@@ -7,13 +7,13 @@ use std::io;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
 use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
 use quorate_harness::internal::workloads::Completion;
 use quorate_scheduler::guest;
 
 use super::final_files::{DiskStates, FinalFiles, restore_disks, save_disks};
 use crate::interrupts::Interrupts;
+use crate::plan::DiskPlan;
 use crate::run::context::RunContext;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;
@@ -24,20 +24,16 @@ const OPERATION_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct FirstFiles(DiskStates);
 
 impl FirstFiles {
-    /// `None` unless the verdict rests on power losses of a user's own system.
-    pub fn save(context: &RunContext<'_>) -> Option<FirstFiles> {
-        let plan = context.plan;
-        let is_needed = plan.schedule.kinds().contains(&POWER_LOSS)
-            && plan.has_disks()
-            && !plan.purpose.is_auxiliary()
-            && plan.system.as_ref().is_some_and(|system| !system.is_built_in());
-        is_needed.then(|| FirstFiles(save_disks(context.nodes)))
+    /// `None` if the run needs no such check.
+    pub fn save(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> Option<FirstFiles> {
+        plan.checks_data_location.then(|| FirstFiles(save_disks(context.nodes)))
     }
 
     /// Call it after the record of the run is complete. It may end all nodes.
     pub fn is_data_elsewhere(
         &self,
         context: &RunContext<'_>,
+        plan: &DiskPlan<'_>,
         dir: &RunDir,
         interrupts: &Interrupts,
     ) -> io::Result<bool> {
@@ -46,7 +42,7 @@ impl FirstFiles {
             && !context.has_failure()
             && !context.has_seen_violation();
         // The user may want to inspect the nodes.
-        if !may_pass || (context.plan.stop_at_first && super::failure_ns(context).is_some()) {
+        if !may_pass || (plan.stop_at_first && super::failure_ns(context, plan).is_some()) {
             return Ok(false);
         }
         guest::end_record();
@@ -60,7 +56,7 @@ impl FirstFiles {
 }
 
 fn shows_final_write(context: &RunContext<'_>) -> bool {
-    let workload = context.plan.workload;
+    let workload = context.load.workload;
     let Some(read) = workload.final_read else { return false };
     context.policy.client_nodes.iter().any(|node| {
         let Ok(mut client) = context.extra_client(NodeId(*node), true, OPERATION_TIMEOUT) else {

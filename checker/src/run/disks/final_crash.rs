@@ -9,12 +9,13 @@ use std::sync::{Arc, OnceLock};
 use quorate_harness::internal::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
 use quorate_lab::internal::disk::Watch;
 
-use crate::plan::{FinalCrash, Purpose};
+use crate::plan::{DiskPlan, FinalCrash};
 use crate::run::context::RunContext;
 use crate::verdict::record::InjectedFault;
 
 pub(crate) struct DiskWatch<'a> {
     context: &'a RunContext<'a>,
+    plan: &'a DiskPlan<'a>,
     /// The call at which the disk has stopped, in words.
     call: Arc<OnceLock<String>>,
     /// The number of the crash in the recorder.
@@ -22,28 +23,27 @@ pub(crate) struct DiskWatch<'a> {
 }
 
 impl<'a> DiskWatch<'a> {
-    pub fn start(context: &'a RunContext<'a>) -> DiskWatch<'a> {
-        let RunContext { plan, nodes, recorder, .. } = context;
+    pub fn start(context: &'a RunContext<'a>, plan: &'a DiskPlan<'a>) -> DiskWatch<'a> {
+        let RunContext { nodes, recorder, .. } = context;
         let call = Arc::new(OnceLock::new());
-        if !plan.copied_crashes().is_empty() {
+        if !plan.copied_crashes.is_empty() {
             let events = recorder.event_count();
-            nodes.watch_disks(|id| match &plan.final_crash {
+            nodes.watch_disks(|id| match plan.final_crash {
                 Some(crash) if crash.node() == id => {
                     Some(Watch::StopAt(crash.call.clone(), call.clone()))
                 }
-                None if plan.is_new() || plan.purpose == Purpose::Regression => {
-                    Some(Watch::Copies(events.clone()))
-                }
+                None if plan.takes_copies => Some(Watch::Copies(events.clone())),
                 _ => None,
             });
         }
-        DiskWatch { context, call, number: OnceLock::new() }
+        DiskWatch { context, plan, call, number: OnceLock::new() }
     }
 
     /// Kills the node if its disk has stopped. Returns whether it has.
     pub fn crash_if_stopped(&self) -> bool {
-        let RunContext { plan, policy, nodes, recorder, .. } = self.context;
-        let Some((last, call)) = plan.final_crash.as_ref().zip(self.call.get()) else {
+        let plan = self.plan;
+        let RunContext { policy, nodes, recorder, .. } = self.context;
+        let Some((last, call)) = plan.final_crash.zip(self.call.get()) else {
             return false;
         };
         self.number.get_or_init(|| {
@@ -59,19 +59,20 @@ impl<'a> DiskWatch<'a> {
 
     /// Call it after the load. Returns the crash, if it has happened; the final checks start its node.
     pub fn finish(&self) -> io::Result<Option<InjectedFault>> {
-        let RunContext { plan, nodes, recorder, .. } = self.context;
-        if !plan.copied_crashes().is_empty() {
+        let plan = self.plan;
+        let RunContext { nodes, recorder, .. } = self.context;
+        if !plan.copied_crashes.is_empty() {
             nodes.watch_disks(|_| None);
         }
         self.crash_if_stopped();
-        let Some((last, &number)) = plan.final_crash.as_ref().zip(self.number.get()) else {
+        let Some((last, &number)) = plan.final_crash.zip(self.number.get()) else {
             return Ok(None);
         };
         nodes.finish_crash(last.node())?;
         recorder.fault_healed(number, 1, true);
 
         let request = FaultRequest { kind: last.crash.kind, aim: Some(Target::One.into()) };
-        let fault = plan.script().step(request, 0, 0).fault;
+        let fault = plan.script.step(request, 0, 0).fault;
         let record = recorder.with_fault(number, |record| record.clone());
         let effect = Effect { state: Some(FaultyState::Down), cut: Vec::new() };
         let phases = vec![Phase { from_ns: record.started, nodes: None, effect }];

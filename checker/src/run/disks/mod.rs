@@ -1,5 +1,7 @@
-//! Records the crash points and the power losses of a run, and keeps the files after the power loss
-//! that is the likeliest cause of a failure.
+//! What a run does with its simulated disks, beside the faults: the final crash, the tests of copies, and the record.
+//!
+//! This file records the crash points and the power losses, and keeps the files after the power loss that is the
+//! likeliest cause of a failure. The directory gets a [`DiskPlan`], and knows nothing of the schedule.
 
 use std::cmp::Reverse;
 
@@ -9,6 +11,7 @@ use quorate_terminal::stdio;
 
 use super::context::RunContext;
 use super::watch::early;
+use crate::plan::DiskPlan;
 use crate::storage::RunDir;
 use crate::verdict::disks::{Disks, PowerLoss};
 
@@ -20,8 +23,8 @@ mod final_files;
 /// A reply may arrive this long after the power loss that has interrupted its node.
 const LATE_REPLY_NS: u64 = 50_000_000;
 
-pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
-    let RunContext { plan, nodes, recorder, .. } = context;
+pub(super) fn record(context: &RunContext<'_>, plan: &DiskPlan<'_>, dir: &RunDir) -> Disks {
+    let RunContext { nodes, recorder, .. } = context;
     let (crash_points, hits) = nodes.crash_points();
     let losses = nodes.take_power_losses();
     let describe = |loss: &nodes::PowerLoss| PowerLoss {
@@ -34,11 +37,11 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
     let mut power_losses: Vec<PowerLoss> = losses.iter().map(describe).collect();
 
     if !losses.is_empty()
-        && let Some((failed_ns, seen_ns)) = failure_ns(context)
+        && let Some((failed_ns, seen_ns)) = failure_ns(context, plan)
     {
-        for NodeId(node) in plan.ids() {
+        for NodeId(node) in nodes.ids() {
             // The same run without its final crash has not failed.
-            let cause = match &plan.final_crash {
+            let cause = match plan.final_crash {
                 Some(last) if last.crash.node == node && last.power_loss_seed().is_some() => {
                     power_losses.iter().rposition(|loss| loss.node == node)
                 }
@@ -59,18 +62,17 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
 }
 
 /// See [`LoadRecord::are_disks_unused`](crate::verdict::record::LoadRecord::are_disks_unused).
-pub(super) fn are_unused(context: &RunContext<'_>) -> bool {
-    let RunContext { plan, nodes, .. } = context;
-    if !plan.has_disks() {
-        return false;
-    }
-    let (crash_points, _) = nodes.crash_points();
-    crash_points.0.values().all(|point| point.seen.running == 0) && plan.survives_restart_all()
+pub(super) fn are_unused(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> bool {
+    plan.expects_data
+        && context.nodes.crash_points().0.0.values().all(|point| point.seen.running == 0)
 }
 
 /// When the first failure of the run showed, and when the data that it lacks was last seen.
-pub(super) fn failure_ns(context: &RunContext<'_>) -> Option<(u64, Option<u64>)> {
-    let of_history = early::failure_ns(&context.plan.checking(), context.history);
+pub(super) fn failure_ns(
+    context: &RunContext<'_>,
+    plan: &DiskPlan<'_>,
+) -> Option<(u64, Option<u64>)> {
+    let of_history = early::failure_ns(&plan.checking, context.history);
     of_history.or(context.has_failure().then_some((u64::MAX, None)))
 }
 

@@ -38,9 +38,13 @@ impl<'a> FinalClient<'a> {
         let nodes = Vec::from_iter(policy.client_nodes.iter().copied().map(NodeId));
         // A replica that is ready may still have to catch up.
         let may_lag = self.is_pinned && nodes.len() > 1;
-        let may_fail = policy.has_foreign_client || policy.has_outside_faults;
-        let timeout =
-            if may_lag || policy.has_outside_faults { policy.recovery_timeout } else { TIMEOUT };
+        let plan = self.checks.plan;
+        let may_fail = plan.may_fail;
+        let timeout = if may_lag {
+            policy.recovery_timeout
+        } else {
+            plan.recovery_timeout.unwrap_or(TIMEOUT)
+        };
         Retries { nodes, node: self.node, is_pinned: self.is_pinned, may_fail, timeout }
             .perform(self, request)
     }
@@ -96,7 +100,7 @@ fn new_process<'a>(
     let mut processes = checks.processes.borrow_mut();
     let earlier = processes.entry(node).or_default();
     let number = FINAL_READERS
-        + *earlier * u64::from(context.plan.nodes)
+        + *earlier * u64::from(context.node_count())
         + u64::from(context.index_of(node));
     *earlier += 1;
 

@@ -16,7 +16,7 @@ use super::context::RunContext;
 use super::replicas::{convergence, settling};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::plan::FinalOperations;
+use crate::plan::{FinalOperations, FinalPlan};
 use crate::verdict::record::{CheckerPart, Fact};
 
 mod client;
@@ -40,6 +40,7 @@ const INTERRUPTED_WAIT: Duration = Duration::from_secs(2);
 /// The state that the final checks share.
 struct FinalChecks<'a> {
     context: &'a RunContext<'a>,
+    plan: &'a FinalPlan,
     interrupts: &'a Interrupts,
     /// Whether the interrupt has only ended the load. The next one then ends the program.
     ignores_interrupt: bool,
@@ -52,13 +53,14 @@ struct FinalChecks<'a> {
 }
 
 /// Heals the cluster, checks it, and records the facts. Returns the number of successful final reads.
-pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> u64 {
+pub(super) fn run(context: &RunContext<'_>, plan: &FinalPlan, interrupts: &Interrupts) -> u64 {
     // A user who has interrupted a run does not want to sit through a wait before its final reads.
     let has_wait = matches!(context.policy.final_operations, FinalOperations::ReadsAfter(_))
         || context.policy.lag_max.is_some()
         || context.policy.awaits_convergence;
     let checks = FinalChecks {
         context,
+        plan,
         interrupts,
         ignores_interrupt: interrupts.received() && !has_wait,
         reads: Cell::new(0),
@@ -100,7 +102,7 @@ impl FinalChecks<'_> {
         if self.may_restart()
             && policy.final_operations.has_writes()
             && policy.lag_max.is_none()
-            && self.context.plan.harshest_restart().is_some()
+            && !self.plan.restarts.is_empty()
         {
             operations::write_before_restart(self)?;
         }
@@ -109,7 +111,7 @@ impl FinalChecks<'_> {
         }
 
         // The final reads of a counter must follow all its additions.
-        let writes_first = policy.lag_max.is_some() && *self.context.plan.workload == COUNTER;
+        let writes_first = policy.lag_max.is_some() && *self.context.load.workload == COUNTER;
         if writes_first {
             operations::write(self)?;
         }
@@ -144,7 +146,7 @@ impl FinalChecks<'_> {
 
     /// Waits for supervised nodes, and for writes that may show late. Returns whether the final reads can follow.
     fn settle(&self) -> bool {
-        let RunContext { plan, policy, nodes, .. } = self.context;
+        let RunContext { load, policy, nodes, .. } = self.context;
         let pause = |time| {
             thread::sleep(time);
             nodes.supervise(None).is_ok() && nodes.ended().is_empty() && !self.is_cancelled()
@@ -158,7 +160,7 @@ impl FinalChecks<'_> {
         }
 
         settling::await_late_elements(self.context, &pause);
-        if *plan.workload == COUNTER {
+        if *load.workload == COUNTER {
             // Adds with an unknown outcome leave open when a sum is complete.
             let end = Instant::now() + policy.recovery_timeout;
             while Instant::now() < end && pause(10 * POLL_INTERVAL) {}
@@ -170,7 +172,7 @@ impl FinalChecks<'_> {
     fn may_restart(&self) -> bool {
         !self.context.has_failure()
             && !self.context.has_seen_violation()
-            && self.context.plan.final_crash.is_none()
+            && !self.plan.has_final_crash
             && self.context.nodes.given_up().is_empty()
             && !self.ignores_interrupt
             && !self.context.commands.is_some_and(|commands| commands.forbids_restart())
@@ -276,12 +278,12 @@ impl FinalChecks<'_> {
 
     /// Whether the system must work without the nodes that were given up.
     fn has_enough_nodes(&self) -> bool {
-        let RunContext { profile, policy, nodes, .. } = self.context;
+        let RunContext { policy, nodes, .. } = self.context;
         let given_up = nodes.given_up();
         let has_client_node =
             policy.client_nodes.iter().any(|node| !given_up.contains(&NodeId(*node)));
         given_up.is_empty()
-            || (profile.survives_minority && nodes.has_quorum_left() && has_client_node)
+            || (self.plan.survives_minority && nodes.has_quorum_left() && has_client_node)
     }
 
     fn was_silent(&self, id: NodeId) -> bool {

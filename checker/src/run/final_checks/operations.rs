@@ -17,8 +17,8 @@ const WRITTEN_KEYS_MAX: usize = 32;
 
 /// Reads every key at every node.
 pub(super) fn read(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { plan, policy, nodes, .. } = checks.context;
-    let read = plan.workload.final_read.expect("the policy has reads only for such workloads");
+    let RunContext { load, policy, nodes, .. } = checks.context;
+    let read = load.workload.final_read.expect("the policy has reads only for such workloads");
     for id in policy.client_nodes.iter().copied().map(NodeId) {
         if !nodes.given_up().contains(&id) && !checks.was_silent(id) {
             read_all_keys(checks, id, read)?;
@@ -32,8 +32,8 @@ pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
     read(checks)?;
     write(checks)?;
 
-    let RunContext { plan, policy, .. } = checks.context;
-    let read = plan.workload.final_read.expect("the policy has reads only for such workloads");
+    let RunContext { load, policy, .. } = checks.context;
+    let read = load.workload.final_read.expect("the policy has reads only for such workloads");
     // A queue that may deliver at any time must be empty at the end.
     if read(0).function.origin == Origin::Final
         && checks.context.facts.any(|fact| *fact == Fact::FinalWritesDone)
@@ -50,12 +50,12 @@ pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
 /// Writes to the keys again, because reads do not use the log, and so cannot show that it still works.
 /// Then writes to them at each node that must accept writes.
 pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { plan, policy, nodes, facts, .. } = checks.context;
+    let RunContext { load, policy, nodes, facts, .. } = checks.context;
     let keys_max = if takes_locks(checks) { 0 } else { WRITTEN_KEYS_MAX };
     let mut groups = BTreeSet::new();
-    let mut keys: Vec<usize> = (0..plan.keys).collect();
+    let mut keys: Vec<usize> = (0..load.keys).collect();
     keys.retain(|&key| {
-        let name = (plan.workload.final_write)(key, String::new()).key_name();
+        let name = (load.workload.final_write)(key, String::new()).key_name();
         groups.insert(nodes.system().group_of(&name)) || key < keys_max
     });
 
@@ -77,12 +77,12 @@ pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
 /// Writes to one key at each node that must accept writes, because the restart before the other final
 /// operations could cure it. All these nodes read the key first, so that the writes hide no loss.
 pub(super) fn write_before_restart(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { plan, nodes, .. } = checks.context;
+    let RunContext { load, nodes, .. } = checks.context;
     let mut ids = pinned_writers(checks);
     // Such a node may refuse writes until its restart.
     ids.retain(|id| !nodes.has_met_disk_failure(*id));
 
-    if let Some(read) = plan.workload.final_read {
+    if let Some(read) = load.workload.final_read {
         for &id in &ids {
             if !read_key(checks, &mut FinalClient::new(checks, id, true)?, id, &read(0))? {
                 return Ok(());
@@ -114,7 +114,7 @@ fn pinned_writers(checks: &FinalChecks<'_>) -> Vec<NodeId> {
 
 /// Whether a final write takes a lock. Each may have to wait for a lease, so there are as few as possible.
 fn takes_locks(checks: &FinalChecks<'_>) -> bool {
-    (checks.context.plan.workload.final_write)(0, String::new()).function.may_be_refused
+    (checks.context.load.workload.final_write)(0, String::new()).function.may_be_refused
 }
 
 /// Writes a new value, and returns whether that has succeeded. `node`: the node of a pinned client.
@@ -127,7 +127,7 @@ fn write_key(
     if checks.is_cancelled() {
         return Ok(false);
     }
-    let final_write = checks.context.plan.workload.final_write;
+    let final_write = checks.context.load.workload.final_write;
     let write = || match checks.next_value() {
         0 => final_write(key, format!("{FINAL_VALUE_PREFIX}{key}")),
         number => final_write(key, format!("{FINAL_VALUE_PREFIX}{key}.{number}")),
@@ -149,7 +149,7 @@ fn read_all_keys(
     id: NodeId,
     read: fn(usize) -> Operation,
 ) -> Result<(), Error> {
-    let RunContext { plan, policy, recorder, facts, .. } = checks.context;
+    let RunContext { load, policy, recorder, facts, .. } = checks.context;
     let has_other_nodes = policy.client_nodes.len() > 1;
     let is_pinned = has_other_nodes && policy.must_serve(id.0, &recorder.availability());
     let mut client = FinalClient::new(checks, id, is_pinned)?;
@@ -158,7 +158,7 @@ fn read_all_keys(
     let write_once_keys = recorder.write_once_keys().into_iter().skip(position);
     let own_share = write_once_keys.step_by(policy.client_nodes.len());
 
-    for key in (0..recorder.keys(plan.keys)).chain(recorder.background_keys()).chain(own_share) {
+    for key in (0..recorder.keys(load.keys)).chain(recorder.background_keys()).chain(own_share) {
         // After a failure, the other keys would probably time out, too.
         if !read_key(checks, &mut client, id, &read(key))? {
             return Ok(());

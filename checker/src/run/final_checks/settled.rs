@@ -39,8 +39,8 @@ enum End {
 }
 
 pub(super) fn read(checks: &FinalChecks<'_>, wait: Duration) -> Result<(), Error> {
-    let RunContext { plan, nodes, recorder, facts, .. } = checks.context;
-    let settling = plan.workload.hooks.settling.as_ref().expect("only such workloads have a wait");
+    let RunContext { load, nodes, recorder, facts, .. } = checks.context;
+    let settling = load.workload.hooks.settling.as_ref().expect("only such workloads have a wait");
     let is_over = || checks.is_cancelled() || !nodes.ended().is_empty();
     let end = Instant::now() + wait;
     while Instant::now() < end && !is_over() {
@@ -52,7 +52,7 @@ pub(super) fn read(checks: &FinalChecks<'_>, wait: Duration) -> Result<(), Error
     for id in nodes.ids() {
         let mut client = FinalClient::new(checks, id, true)?;
         let mut lag_max = LAG_MAX;
-        for first in (settling.first)(recorder.keys(plan.keys)) {
+        for first in (settling.first)(recorder.keys(load.keys)) {
             if is_over() {
                 return Ok(());
             }

@@ -23,7 +23,7 @@ const MARGIN_BYTES: u64 = 8 << 20;
 /// Creates the meter of a run, which watches the logs and the real data directories of all nodes.
 pub(crate) fn meter(plan: &Plan, dir: &RunDir) -> Meter {
     let meter = Meter::new(plan.budgets.unwrap_or_default());
-    for id in plan.ids() {
+    for id in plan.target.ids() {
         meter.watch(Watched::Log(id, nodes::log(&dir.nodes(), id)));
         if !plan.has_disks() {
             meter.watch(Watched::Data(id, nodes::data(&dir.nodes(), id)));
@@ -85,7 +85,7 @@ pub(crate) fn create_limited_dirs(plan: &Plan, dir: &RunDir) -> io::Result<()> {
     // A simulated disk is copied here at the end, and so is its state after one power loss.
     let copies = if plan.has_disks() { 2 } else { 1 };
     let node_bytes = budgets.disk_bytes.saturating_mul(copies).saturating_add(budgets.log_bytes);
-    for id in plan.ids() {
+    for id in plan.target.ids() {
         create(&dir.nodes().join(id.0.to_string()), node_bytes)?;
     }
     Ok(())

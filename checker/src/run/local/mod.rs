@@ -1,4 +1,7 @@
 //! Performs a run in this process, from the start of the nodes to its record.
+//!
+//! This is the one place that holds the whole plan while the nodes run. It creates the [`RunContext`], and hands each
+//! phase its part of the plan. In virtual time, the guest of the scheduler calls it.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -22,22 +25,22 @@ use super::context::facts::Facts;
 use super::disks::copies;
 use super::disks::data_location::FirstFiles;
 use super::test_commands::CommandRunner;
-use super::watch::alarms;
-use super::watch::alarms::Alarms;
+use super::watch::Watch;
 use super::watch::narrator::Narrator;
-use super::watch::observer::{Leaders, Observer};
-use super::{CopyReport, FailedRun, RunOptions, disks, final_checks, load};
+use super::watch::observer::Observer;
+use super::{CopyReport, FailedRun, RunOptions, disks, final_checks};
 use crate::error::Error;
 use crate::exit_code::BAD_ARGUMENTS;
 use crate::interrupts::Interrupts;
-use crate::plan::{Plan, Policy};
+use crate::plan::{DiskPlan, Plan, Policy};
 use crate::storage::RunDir;
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};
 
 mod assertions;
 pub(super) mod budgets;
 pub(super) mod hold;
-pub(super) mod seccomp;
+mod load;
+use super::context::seccomp;
 
 /// Running nodes with their network. They end on drop.
 pub(crate) struct Cluster {
@@ -60,7 +63,7 @@ pub(super) fn perform(
     let installed = install(plan, dir, meter, assertions, options);
     let cluster = budgets::check_start(meter, installed)?;
     let nodes = &cluster.nodes;
-    let profile = plan.profile();
+
     let policy = Policy::of(plan);
     let is_cancelled = |_, _: &str| interrupts.received() || meter.exceeded().is_some();
     let start = || {
@@ -78,7 +81,7 @@ pub(super) fn perform(
     }
 
     let single_leader =
-        plan.system.as_ref().map_or(Ok(()), |system| system.check_single_leader(nodes));
+        plan.target.description().map_or(Ok(()), |system| system.check_single_leader(nodes));
 
     let history = dir.history();
     let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
@@ -101,27 +104,18 @@ pub(super) fn perform(
         listener.add_node_event(event, policy.recovery_timeout)
     }));
     let log = dir.nodes().join(COMMANDS_LOG);
-    let commands = CommandRunner::new(plan, nodes, &recorder, &facts, assertions, log);
-    let is_printed = options.narrates && plan.has_written_schedule;
-    let narrator = Arc::new(Narrator::new(
-        is_printed,
-        plan.partitions > 1,
-        policy.serving == Serving::OnlyLeader,
-    ));
-    let narrator_of_leaders = profile.finds_leader.then(|| narrator.clone());
+    let commands =
+        CommandRunner::new(plan.for_commands(), nodes, &recorder, &facts, assertions, log);
     let context = RunContext {
-        narrator: &narrator,
-        leaders: &Arc::new(Leaders::new(recorder.started(), narrator_of_leaders)),
         accepted_exits: &Default::default(),
-        plan,
-        profile: &profile,
+        load: &plan.load,
+        known_causes: plan.known_causes(),
         policy: &policy,
         nodes,
         proxy: &cluster.proxy,
         recorder: &recorder,
         facts: &facts,
         meter,
-        assertions,
         commands: commands.as_ref(),
         history: &history,
         sizes: &Arc::default(),
@@ -129,13 +123,22 @@ pub(super) fn perform(
         has_failure: &AtomicBool::new(false),
     };
 
-    let first_files = FirstFiles::save(&context);
+    let narrator = Narrator::new(
+        options.narrates,
+        plan.target.partitions > 1,
+        policy.serving == Serving::OnlyLeader,
+    );
+    let mut watch = Watch::new(&context, plan.for_watch(), assertions, narrator);
+    let of_disks = &plan.for_disks();
+    let first_files = FirstFiles::save(&context, of_disks);
     let mut record = RunRecord::default();
-    let tested =
-        budgets::enforce(meter, assertions, nodes, || test(&context, dir, interrupts, &mut record));
+    let tested = budgets::enforce(meter, assertions, nodes, || {
+        test(&context, plan, of_disks, &mut watch, dir, interrupts, &mut record)
+    });
     let reported = assertions.finish();
     context.check_aborted();
-    complete_record(&context, &mut record);
+    complete_record(&context, plan, &mut record);
+    record.narration = watch.narrator.lines();
     add_to_record(reported, &mut record);
     if let Err(error) = tested {
         record.add_at_end(Fact::CheckerFailed {
@@ -144,14 +147,14 @@ pub(super) fn perform(
         });
         return Err(FailedRun { error, record: Some(Box::new(record)) });
     }
-    record.disks = disks::record(&context, dir);
+    record.disks = disks::record(&context, of_disks, dir);
 
-    let copies = copies::test(&context, dir, interrupts).unwrap_or_else(|error| {
+    let copies = copies::test(&context, of_disks, dir, interrupts).unwrap_or_else(|error| {
         // The verdict stands without them.
         stdio::print_error(format_args!("checker: a copy of a disk cannot be tested: {error}"));
         None
     });
-    match first_files.map(|files| files.is_data_elsewhere(&context, dir, interrupts)) {
+    match first_files.map(|files| files.is_data_elsewhere(&context, of_disks, dir, interrupts)) {
         Some(Ok(true)) => record.add_at_end(Fact::DataElsewhere),
         Some(Err(error)) => record.add_at_end(Fact::CheckerFailed {
             part: CheckerPart::FinalChecks,
@@ -191,13 +194,13 @@ fn install(
 ) -> Result<Cluster, Error> {
     let site = Site {
         dir: dir.nodes(),
-        nodes: plan.nodes,
+        nodes: plan.target.nodes,
         clients: plan.background_client() + 1,
         has_disks: plan.has_disks(),
         needs_sandbox: plan.needs_sandbox(),
-        without_sandbox: plan.without_sandbox,
+        without_sandbox: plan.target.is_without_sandbox(),
         seed: plan.seed,
-        workload: plan.workload.name.to_string(),
+        workload: plan.load.workload.name.to_string(),
         meter: meter.clone(),
         assertions: assertions.clone(),
     };
@@ -211,18 +214,18 @@ fn install(
     let clocks = if plan.sets_rates() { Library::find() } else { None };
     let mut nodes = <Nodes>::new(system, site.dir, clocks);
     nodes.collect_assertions(site.assertions);
-    if plan.has_silent_hosts() {
+    if plan.target.has_silent_hosts() {
         nodes.set_power_switch(proxy.power_switch());
     }
     let system_version = nodes.system().version().map(String::from);
     dir.write_plan(&plan.with_system_version(system_version)).map_err(Error::io("the store"))?;
 
-    seccomp::prepare(plan, &nodes);
+    seccomp::prepare(&plan.faults, &plan.kinds_that_need_seccomp(), &nodes);
     for disk in nodes.ids().into_iter().filter_map(|id| nodes.disk(id)) {
-        disk.set_rules(plan.disk.unwrap_or_default());
+        disk.set_rules(plan.target.hosts().disk.unwrap_or_default());
     }
     let call_timeout = Policy::of(plan).pace.call_timeout;
-    nodes.select_crash_points(plan.crash_selection.clone(), call_timeout, plan.seed);
+    nodes.select_crash_points(plan.faults.crash_selection.clone(), call_timeout, plan.seed);
     Ok(Cluster { nodes, proxy, copies: None })
 }
 
@@ -230,6 +233,9 @@ fn install(
 /// Other failures of the checker are facts of the run.
 fn test(
     context: &RunContext<'_>,
+    plan: &Plan,
+    disks: &DiskPlan<'_>,
+    watch: &mut Watch<'_>,
     dir: &RunDir,
     interrupts: &Interrupts,
     record: &mut RunRecord,
@@ -237,16 +243,18 @@ fn test(
     let RunContext { policy, nodes, recorder, history, .. } = context;
     let leaders_failed = Error::io("the record of leaders");
     let observer = if policy.observes_leaders {
-        Some(Observer::start(context, &dir.leaders()).map_err(&leaders_failed)?)
+        let observer =
+            Observer::start(context, &watch.leaders, plan.faults.has_audits(), &dir.leaders());
+        Some(observer.map_err(&leaders_failed)?)
     } else {
         None
     };
 
-    let mut alarms = Alarms::new(context);
     let mut run_load_and_final_checks = || {
-        record.load = load::run(context, interrupts, &mut alarms)?;
+        record.load = load::run(context, plan, disks, watch, interrupts)?;
         if !nodes.is_frozen() && !recorder.has_failed() {
-            record.final_reads = final_checks::run(context, interrupts);
+            record.final_reads =
+                final_checks::run(context, &plan.for_final_checks(policy), interrupts);
         }
         Ok(())
     };
@@ -261,8 +269,8 @@ fn test(
         }
     }
     context.check_aborted();
-    alarms.search_to_end(context);
-    record.ignored.extend(alarms::ignored(context));
+    watch.alarms.search_to_end(context);
+    record.ignored.extend(watch.alarms.ignored());
 
     if let Some(Err(error)) = observer.map(Observer::finish) {
         // Only the report needs this record.
@@ -272,9 +280,9 @@ fn test(
 }
 
 /// Adds the facts and the totals at the end of a run.
-fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
+fn complete_record(context: &RunContext<'_>, plan: &Plan, record: &mut RunRecord) {
     let RunContext { nodes, recorder, facts, .. } = context;
-    seccomp::record_inexact_faults(context);
+    seccomp::record_inexact_faults(context, &plan.kinds_that_need_seccomp());
     if recorder.has_earlier_data() {
         facts.add_at(0, Fact::EarlierData);
     }
@@ -293,12 +301,11 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     record.totals = recorder.totals();
     record.ok = recorder.totals().ok;
     record.starts = nodes.start_count();
-    if context.plan.has_silent_hosts() {
+    if plan.target.has_silent_hosts() {
         record.half_open = context.proxy.half_open();
     }
     record.last_error = recorder.last_error();
     record.client_mistakes = nodes.client_mistakes();
     record.lost_by_clients = nodes.operations_lost_by_clients();
     record.messages = nodes.system().features().router.map(|router| router.messages());
-    record.narration = context.narrator.lines();
 }

@@ -14,7 +14,7 @@ use quorate_lab::proxy::Triggered;
 
 use super::cuts;
 use super::damage::Damage;
-use crate::plan::{Plan, Policy, latency_of_operation};
+use crate::plan::{NemesisPlan, Policy, latency_of_operation};
 use crate::run::progress;
 use crate::run::progress::ActiveFaults;
 use crate::run::watch::narrator::Narrator;
@@ -25,14 +25,14 @@ const POWER_LOSS_NS: u64 = 300_000_000;
 
 /// The faults of a run so far.
 pub(super) struct FaultLog<'a> {
-    plan: &'a Plan,
+    plan: &'a NemesisPlan<'a>,
     policy: &'a Policy,
     recorder: &'a Recorder,
     pub narrator: Option<&'a Narrator>,
     ids: Vec<NodeId>,
     /// The members of each replication group.
     groups: Vec<Vec<NodeId>>,
-    survives_minority: bool,
+
     /// By their numbers in the recorder, which counts their operations.
     started: BTreeMap<usize, InjectedFault>,
     /// By their steps in the schedule.
@@ -63,7 +63,7 @@ struct Active {
 
 impl<'a> FaultLog<'a> {
     pub fn new(
-        plan: &'a Plan,
+        plan: &'a NemesisPlan<'a>,
         policy: &'a Policy,
         recorder: &'a Recorder,
         groups: Vec<Vec<NodeId>>,
@@ -73,9 +73,9 @@ impl<'a> FaultLog<'a> {
             policy,
             recorder,
             narrator: None,
-            ids: plan.ids(),
+            ids: plan.script.options.nodes.clone(),
             groups,
-            survives_minority: plan.profile().survives_minority,
+
             started: BTreeMap::new(),
             active: BTreeMap::new(),
             steps: Vec::new(),
@@ -465,7 +465,7 @@ impl<'a> FaultLog<'a> {
     /// `false` only if it is certain that no majority is connected.
     fn has_majority(&self) -> bool {
         // The effect of a command is known only after its line of the narration.
-        if !self.survives_minority
+        if !self.plan.survives_minority
             || !self.policy.roles.is_empty()
             || self.policy.has_outside_faults
         {
@@ -493,7 +493,7 @@ impl<'a> FaultLog<'a> {
     fn quorum_of(&self, members: &[NodeId]) -> usize {
         match members.len() {
             2 if !self.policy.roles.is_empty() => 1,
-            count if self.survives_minority => count / 2 + 1,
+            count if self.plan.survives_minority => count / 2 + 1,
             count => count,
         }
     }
@@ -514,9 +514,12 @@ mod tests {
             let plan = crate::commands::line::tests::plan_of("--nodes 1 --nemesis pause --seed 1");
             let policy = Policy { has_outside_faults, ..Policy::of(&plan) };
             let step = plan.script().step(PAUSE.into(), 0, 0);
-            let mut faults = FaultLog::new(&plan, &policy, &recorder, vec![plan.ids()]);
+            let of_nemesis = plan.for_nemesis(&policy);
+            let mut faults =
+                FaultLog::new(&of_nemesis, &policy, &recorder, vec![plan.target.ids()]);
 
-            let started = EventKind::Started { nodes: plan.ids(), links: Vec::new(), leader: None };
+            let started =
+                EventKind::Started { nodes: plan.target.ids(), links: Vec::new(), leader: None };
             for kind in [started, EventKind::TookEffect] {
                 faults.record(Event { at_ms: 0, step: 0, kind }, &step, Effect::default());
                 let write = register::write(0, String::new());

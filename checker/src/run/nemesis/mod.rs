@@ -1,5 +1,7 @@
-//! Hands the schedule of a run to the executor, and then further faults until the load covers enough. It performs
-//! the waits that the schedule states.
+//! The nemesis: hands the actions of a run to the executor, and then further faults until the load covers enough.
+//!
+//! The executor injects and heals. This directory performs the waits that the actions state, and records each fault with
+//! its effect. It gets a [`NemesisPlan`], and does not know whether the faults were drawn or written.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,14 +18,13 @@ use quorate_harness::internal::faults::{
 };
 use quorate_harness::internal::load::{ProbeControl, Tally};
 use quorate_harness::internal::service::Demand;
-use quorate_harness::internal::workloads::SeenValues;
 use recovery::{POLL_INTERVAL, Recovery};
-use schedule_lines::ScheduleLines;
+pub(super) use schedule_lines::ScheduleLines;
 
 use super::context::{RunContext, starvation};
 use super::progress;
 use super::replicas::audit::Auditor;
-use crate::plan::Claim;
+use crate::plan::{Claim, DiskPlan, NemesisPlan};
 use crate::verdict::coverage::{self, Remedy};
 use crate::verdict::record::{Fact, LoadRecord, Waits};
 
@@ -54,11 +55,13 @@ const DISK_STEP_MS: u64 = 3_000;
 const IDLE_TIME: Duration = Duration::from_millis(1_500);
 
 /// The nemesis of a run.
-pub(super) struct Pacing<'a> {
+pub(super) struct Nemesis<'a> {
     context: &'a RunContext<'a>,
+    plan: &'a NemesisPlan<'a>,
+    disks: &'a DiskPlan<'a>,
     started: Instant,
     recovery: Recovery<'a>,
-    auditor: Auditor<'a>,
+    auditor: Option<Auditor<'a>>,
     /// The steps that the executor has at present.
     steps: Vec<Step>,
     /// The waits of triggers so far, by their event.
@@ -72,22 +75,26 @@ pub(super) struct Pacing<'a> {
     idle_heals: Vec<(u32, u16)>,
 }
 
-impl<'a> Pacing<'a> {
+impl<'a> Nemesis<'a> {
     pub fn new(
         context: &'a RunContext<'a>,
+        plan: &'a NemesisPlan<'a>,
+        disks: &'a DiskPlan<'a>,
+        lines: ScheduleLines<'a>,
         is_over: &'a AtomicBool,
-        seen_values: &'a SeenValues,
         probes: Option<ProbeControl>,
-    ) -> Pacing<'a> {
-        Pacing {
+    ) -> Nemesis<'a> {
+        Nemesis {
             context,
+            plan,
+            disks,
             started: Instant::now(),
-            recovery: Recovery::new(context, is_over),
-            auditor: Auditor::new(context),
+            recovery: Recovery::new(context, plan, lines.narrator, is_over),
+            auditor: plan.audits.map(|audits| Auditor::new(context, audits)),
             steps: Vec::new(),
             waits: BTreeMap::new(),
             has_left_sweep: false,
-            lines: ScheduleLines::new(context, seen_values),
+            lines,
             probes,
             demand: None,
             stopped_nodes: Vec::new(),
@@ -104,9 +111,10 @@ impl<'a> Pacing<'a> {
     }
 
     fn run_faults(&mut self) -> io::Result<()> {
-        let RunContext { plan, policy, recorder, .. } = self.context;
+        let plan = self.plan;
+        let RunContext { load, policy, recorder, .. } = self.context;
         if policy.awaits_first_write {
-            let has_written = || recorder.keys_without_write(plan.keys).len() < plan.keys;
+            let has_written = || recorder.keys_without_write(load.keys).len() < load.keys;
             self.recovery.wait_for(FIRST_WRITE_TIMEOUT, Duration::from_millis(1), has_written);
             if self.never_writes() {
                 self.context.facts.add(Fact::NeverWritten);
@@ -118,17 +126,15 @@ impl<'a> Pacing<'a> {
             self.recovery.read_unused_nodes();
         }
 
-        let is_complete = self.execute(&plan.schedule, &plan.actions())? || self.has_left_sweep;
+        let is_complete =
+            self.execute(&plan.faults.schedule, &plan.actions)? || self.has_left_sweep;
         self.lines.record_if_starved();
         let has_reached_limit =
-            is_complete && self.wait_until(self.now_ms() + self.end_ms() - plan.time_limit_ms);
+            is_complete && self.wait_until(self.now_ms() + self.end_ms() - load.time_limit_ms);
         if has_reached_limit && policy.pace.may_extend {
             self.extend()?;
         }
-        if !policy.has_fixed_length
-            && !policy.has_outside_faults
-            && !self.context.has_seen_violation()
-        {
+        if plan.awaits_last_recovery && !self.context.has_seen_violation() {
             // The restart before the final reads could cure a node that is stuck.
             self.recovery.await_end_of_outages();
             self.audit();
@@ -143,7 +149,7 @@ impl<'a> Pacing<'a> {
 
     /// The record of the load so far.
     pub fn load_record(&self) -> LoadRecord {
-        let RunContext { plan, policy, proxy, recorder, sizes, .. } = self.context;
+        let RunContext { load, policy, proxy, recorder, sizes, .. } = self.context;
         let faults = self.recovery.faults.borrow();
         let availability = recorder.availability();
         let measured = recorder.with_service(|service, now_ns| LoadRecord {
@@ -155,9 +161,9 @@ impl<'a> Pacing<'a> {
         });
         LoadRecord {
             ok: recorder.totals().ok,
-            unwritten_keys: recorder.keys_to_write(plan.keys),
+            unwritten_keys: recorder.keys_to_write(load.keys),
             are_links_unused: proxy.counters().values().all(|counts| counts.received == 0),
-            are_disks_unused: super::disks::are_unused(self.context),
+            are_disks_unused: super::disks::are_unused(self.context, self.disks),
             faults: faults.injected(),
             written_bytes: recorder.written_bytes() + sizes.total_bytes(),
             waits: self.waits.clone(),
@@ -170,23 +176,22 @@ impl<'a> Pacing<'a> {
         }
     }
 
-    /// Waits for the first write until the recovery timeout. A written schedule may expect none.
+    /// Waits for the first write until the recovery timeout.
     fn never_writes(&self) -> bool {
-        let RunContext { plan, policy, recorder, .. } = self.context;
+        let RunContext { policy, recorder, .. } = self.context;
         let has_written = || recorder.written_bytes() > 0;
         let timeout = policy.recovery_timeout.saturating_sub(FIRST_WRITE_TIMEOUT);
         !has_written()
-            && plan.directives.is_empty()
-            && !policy.has_outside_faults
+            && self.plan.needs_first_write
             && !self.recovery.wait_for(timeout, POLL_INTERVAL, has_written)
             && !self.recovery.is_over()
     }
 
     fn audit(&mut self) {
-        if let Some(search) = &self.context.plan.search
+        if let Some(auditor) = &mut self.auditor
             && !self.recovery.is_over()
         {
-            self.auditor.audit(Duration::from_millis(search.failover_ms));
+            auditor.audit();
         }
     }
 
@@ -194,12 +199,13 @@ impl<'a> Pacing<'a> {
     fn end_ms(&self) -> u64 {
         // A kill at the very end would cure a server just as the final restart does.
         const LOAD_AFTER_RESTART_MS: u64 = 5_000;
-        let RunContext { plan, commands, .. } = self.context;
+        let RunContext { load, commands, .. } = self.context;
         if !commands.is_some_and(|commands| commands.forbids_restart()) {
-            return plan.time_limit_ms;
+            return load.time_limit_ms;
         }
-        let restarts = plan.schedule.faults().filter(|step| step.fault.kind().restart.is_some());
-        restarts.map(|step| step.heal_ms + LOAD_AFTER_RESTART_MS).fold(plan.time_limit_ms, u64::max)
+        let restarts =
+            self.plan.faults.schedule.faults().filter(|step| step.fault.kind().restart.is_some());
+        restarts.map(|step| step.heal_ms + LOAD_AFTER_RESTART_MS).fold(load.time_limit_ms, u64::max)
     }
 
     /// Closes one gap of the coverage after another. Gives up at the first one that stays, because
@@ -219,17 +225,22 @@ impl<'a> Pacing<'a> {
             let has_extra_time =
                 earlier.next().is_none_or(|(_, first)| first.elapsed() < EXTRA_TRIES_TIME);
             let Some(step) = self.step_for(&remedy, turn, has_extra_time) else { break };
-            let RunContext { plan, policy, .. } = self.context;
+            let plan = self.plan;
+            let policy = self.context.policy;
             let mut actions =
                 vec![Action::SetClock(0), Action::At(GAP_MS), Action::Await(Wait::Recovery)];
             let has_node = matches!(remedy, Remedy::TestAim(Claim { node: Some(_), .. }));
             let spare = step.order.iter().filter(|node| policy.roles.can_spare(&[node.0]));
-            if !has_node && spare.count() != 1 && plan.spares_leader(&step) {
+            if !has_node
+                && spare.count() != 1
+                && policy.load.finds_leader
+                && plan.faults.spares_leader(&step)
+            {
                 actions.push(Action::SpareLeader);
             }
             actions.push(Action::SetClock(0));
             let schedule = Schedule { steps: vec![step] };
-            actions.extend(plan.round(&schedule, 0..1, &[]));
+            actions.extend(plan.faults.round(plan.pauses_commands, &schedule, 0..1, &[]));
 
             tried.push((remedy, Instant::now()));
             if !self.execute(&schedule, &actions)? {
@@ -250,12 +261,13 @@ impl<'a> Pacing<'a> {
     /// The fault of a remedy, planned for the time 0; `None` if it was tried often enough. `turn`: the
     /// number of earlier tries.
     fn step_for(&self, remedy: &Remedy, turn: usize, has_extra_time: bool) -> Option<Step> {
-        let plan = self.context.plan;
+        let plan = self.plan;
+        let test = |claim: Claim| claim.test(&plan.script, &self.context.policy.roles, turn);
         let has_tries = turn < TRIES;
         match *remedy {
-            Remedy::Inject(request) if has_tries => Some(plan.script().step(request, turn, 0)),
+            Remedy::Inject(request) if has_tries => Some(plan.script.step(request, turn, 0)),
             Remedy::Repeat(ref fault) if has_tries => {
-                let mut step = plan.script().step_of(fault.clone(), turn, 0);
+                let mut step = plan.script.step_of(fault.clone(), turn, 0);
                 // A system may rarely sync or need more space.
                 if matches!(fault.kind().idle, Idle::Unused(_)) {
                     step.heal_ms += DISK_STEP_MS * (turn as u64 + 1);
@@ -265,16 +277,13 @@ impl<'a> Pacing<'a> {
             Remedy::TestAim(claim) => {
                 let has_extra_try =
                     has_extra_time && !plan.acts_as(claim.request.kind).needs_failover;
-                (has_tries || has_extra_try).then(|| plan.test_of(claim, turn))
+                (has_tries || has_extra_try).then(|| test(claim))
             }
             Remedy::InjectLong(mut request) if has_tries || has_extra_time => {
                 // Without an aim, it hits the leader and a follower in turn.
                 let in_turn = FaultRequest::of_one_node(request.kind, turn.is_multiple_of(2));
                 request.aim = request.aim.or(in_turn.aim);
-                Some(Step {
-                    awaits_progress: false,
-                    ..plan.test_of(Claim { request, node: None }, turn)
-                })
+                Some(Step { awaits_progress: false, ..test(Claim { request, node: None }) })
             }
             _ => None,
         }
@@ -314,7 +323,7 @@ impl<'a> Pacing<'a> {
     }
 }
 
-impl RunClock for Pacing<'_> {
+impl RunClock for Nemesis<'_> {
     fn now_ms(&self) -> u64 {
         self.started.elapsed().as_millis() as u64
     }
@@ -324,7 +333,7 @@ impl RunClock for Pacing<'_> {
     }
 }
 
-impl Run for Pacing<'_> {
+impl Run for Nemesis<'_> {
     fn record(&mut self, event: Event, effect: Effect) {
         // Frozen nodes do not recover when the nemesis heals its faults.
         if self.context.nodes.is_frozen() && matches!(event.kind, EventKind::Healed { .. }) {
@@ -358,7 +367,7 @@ impl Run for Pacing<'_> {
 
     fn record_idle_heal(&mut self, line: u32, node: u16) {
         let text = format!("heal n{node}; no fault holds it, so the step has no effect");
-        self.context.narrator.add_step(self.context.recorder.now_ns(), text);
+        self.lines.narrator.add_step(self.context.recorder.now_ns(), text);
         self.idle_heals.push((line, node));
     }
 
@@ -373,54 +382,54 @@ impl Run for Pacing<'_> {
     }
 
     fn leader(&mut self, _: &mut dyn Cluster, step: usize) -> Option<NodeId> {
-        let RunContext { nodes, leaders, .. } = self.context;
-        let found = leaders.find(nodes, (step % nodes.system().groups().len()) as u64);
+        let nodes = self.context.nodes;
+        let found = self.lines.leaders.find(nodes, (step % nodes.system().groups().len()) as u64);
         found.or_else(|| self.lines.hidden_leader(self.recovery.faults.get_mut().active()))
     }
 
     fn wait(&mut self, wait: Wait) -> bool {
-        let RunContext { plan, policy, nodes, proxy, recorder, commands, .. } = self.context;
-        match (wait, commands, &plan.search) {
-            (Wait::Service, ..) => {
+        let RunContext { policy, nodes, proxy, recorder, commands, .. } = self.context;
+        match (wait, commands) {
+            (Wait::Service, _) => {
                 let absent =
                     coverage::absent_function(policy, &Tally::default(), &recorder.totals().ok);
                 return absent.is_none() || self.recovery.await_recovery();
             }
-            (Wait::Recovery, ..) => return self.recovery.await_recovery(),
-            (Wait::Calm, _, Some(search)) => {
+            (Wait::Recovery, _) => return self.recovery.await_recovery(),
+            (Wait::Calm, _) => {
                 if !self.recovery.await_every_node() {
                     return false;
                 }
                 self.audit();
-                if search.ends_at_timeout && self.waits.values().any(|waits| waits.timed_out > 0) {
+                if self.plan.ends_at_timeout && self.waits.values().any(|waits| waits.timed_out > 0)
+                {
                     return false;
                 }
             }
-            (Wait::IdleLoad, ..) => {
+            (Wait::IdleLoad, _) => {
                 recorder.pause_load();
                 self.recovery.sleep_until(Instant::now() + IDLE_TIME);
             }
-            (Wait::CommandsPaused, Some(commands), _) => {
+            (Wait::CommandsPaused, Some(commands)) => {
                 if !policy.has_client {
                     // Nothing uses the disk while the commands pause.
                     nodes.stop_waiting_for_calls();
                 }
                 commands.pause(&|| self.recovery.is_over());
             }
-            (Wait::CommandsResumed, Some(commands), _) => commands.resume(),
-            (Wait::MessagesWatched, _, Some(search)) => {
+            (Wait::CommandsResumed, Some(commands)) => commands.resume(),
+            (Wait::MessagesWatched, _) => {
                 // Longer than the interval of heartbeats, and shorter than the silence that starts an election.
-                proxy.watch_messages(Duration::from_millis(search.failover_ms) * 2 / 5);
+                proxy.watch_messages(self.plan.storm_failover * 2 / 5);
             }
-            (Wait::TimeForSweep, ..) => {
+            (Wait::TimeForSweep, _) => {
                 self.has_left_sweep =
                     policy.pace.may_shorten_sweep && recorder.started().elapsed() > SWEEP_END;
                 return !self.has_left_sweep;
             }
-            (Wait::Progress(step), ..) => self.recovery.await_progress(step),
-            (Wait::WriteThrough(bottleneck), ..) => self.recovery.await_write_through(bottleneck),
-            (Wait::CommandsPaused | Wait::CommandsResumed, None, _)
-            | (Wait::Calm | Wait::MessagesWatched, _, None) => {}
+            (Wait::Progress(step), _) => self.recovery.await_progress(step),
+            (Wait::WriteThrough(bottleneck), _) => self.recovery.await_write_through(bottleneck),
+            (Wait::CommandsPaused | Wait::CommandsResumed, None) => {}
         }
         !self.recovery.is_over()
     }

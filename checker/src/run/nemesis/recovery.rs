@@ -18,10 +18,12 @@ use quorate_lab::internal::Bottleneck;
 
 use super::fault_log::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};
+use crate::plan::NemesisPlan;
 use crate::run::context::RunContext;
 use crate::run::progress;
 use crate::run::progress::{Deadlines, Next};
 use crate::run::replicas::{convergence, settling};
+use crate::run::watch::narrator::Narrator;
 use crate::verdict::coverage::absent_function;
 use crate::verdict::record::Fact;
 
@@ -54,6 +56,7 @@ const LIMIT_NOTE_DELAY: Duration = Duration::from_secs(2);
 
 pub(super) struct Recovery<'a> {
     context: &'a RunContext<'a>,
+    plan: &'a NemesisPlan<'a>,
     is_over: &'a AtomicBool,
     /// False once a node has served although its test of readiness kept failing.
     trusts_readiness: Cell<bool>,
@@ -66,13 +69,19 @@ pub(super) struct Recovery<'a> {
 }
 
 impl<'a> Recovery<'a> {
-    pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Recovery<'a> {
-        let RunContext { plan, policy, nodes, recorder, .. } = context;
+    pub fn new(
+        context: &'a RunContext<'a>,
+        plan: &'a NemesisPlan<'a>,
+        narrator: &'a Narrator,
+        is_over: &'a AtomicBool,
+    ) -> Recovery<'a> {
+        let RunContext { policy, nodes, recorder, .. } = context;
         let mut faults = FaultLog::new(plan, policy, recorder, nodes.system().groups());
-        faults.narrator = Some(context.narrator);
+        faults.narrator = Some(narrator);
         Recovery {
             faults: RefCell::new(faults),
             context,
+            plan,
             is_over,
             trusts_readiness: Cell::new(true),
             error: OnceCell::new(),
@@ -88,7 +97,7 @@ impl<'a> Recovery<'a> {
 
     /// Waits until `time`. Returns `false` if the load ends first.
     pub fn sleep_until(&self, time: Instant) -> bool {
-        let interval = if self.context.plan.has_disks()
+        let interval = if self.plan.has_disks
             || self.context.policy.accepts_causes
             || self.context.nodes.has_supervisor()
         {
@@ -137,7 +146,7 @@ impl<'a> Recovery<'a> {
     /// Waits until the load has shown whether several nodes accept writes. Only then must each accept the final ones.
     pub fn await_writers(&self) {
         const TIMEOUT: Duration = Duration::from_secs(2);
-        let writes_max = WRITES_MIN * u64::from(self.context.plan.nodes);
+        let writes_max = WRITES_MIN * u64::from(self.context.node_count());
         self.wait_for(TIMEOUT, POLL_INTERVAL, || {
             let seen = self.context.recorder.availability();
             seen.had_several_writers || seen.had_refused_write || seen.writes.served >= writes_max
@@ -202,7 +211,7 @@ impl<'a> Recovery<'a> {
         self.await_service();
         self.faults.borrow_mut().set_recovery(0);
         settling::await_late_elements(self.context, &pause);
-        if self.context.policy.awaits_convergence && !self.context.policy.has_outside_faults {
+        if self.plan.awaits_convergence {
             let since_ns = self.converged_ns.replace(self.context.recorder.now_ns());
             convergence::await_last_writes(self.context, since_ns, &pause);
         }
@@ -254,12 +263,12 @@ impl<'a> Recovery<'a> {
     /// Waits for a write to succeed while links are limited. Records a failure if none does in the recovery
     /// timeout, plus the time in which such a link carries all values that clients have written or read.
     pub fn await_write_through(&self, bottleneck: Bottleneck) {
-        let RunContext { plan, policy, nodes, recorder, .. } = self.context;
+        let RunContext { load, nodes, recorder, .. } = self.context;
         // Reads that return many large values could fill the links, and their sizes are not counted.
         let has_large_reads =
-            plan.value_bytes.is_some() && plan.workload.values == Values::Collected;
+            load.value_bytes.is_some() && load.workload.values == Values::Collected;
         let works = recorder.availability().writes.served >= WRITES_MIN;
-        if !works || has_large_reads || !policy.reaches_any_leader || policy.has_fixed_length {
+        if !works || has_large_reads || !self.plan.awaits_write_through {
             return;
         }
 
@@ -334,10 +343,9 @@ impl<'a> Recovery<'a> {
         false
     }
 
-    /// Only the built-in client requires a leader for its watches. Any other stream may lag for any time.
     fn check_watches(&self) {
         const WATCHES_MIN: u64 = 10;
-        let RunContext { plan, policy, recorder, .. } = self.context;
+        let RunContext { policy, recorder, .. } = self.context;
         for StaleWatches { node, count, first_ns, last_ns } in recorder.stale_watches() {
             // A node first waits for a new leader, and then for a few more election timeouts.
             let has_lasted =
@@ -345,7 +353,7 @@ impl<'a> Recovery<'a> {
             if count >= WATCHES_MIN
                 && has_lasted(first_ns)
                 && has_lasted(self.faults.borrow().may_lag_until_ns())
-                && plan.system.as_ref().is_some_and(|system| !system.has_client_program())
+                && self.plan.checks_watches
                 && !self.has_lasting_damage()
                 && !self.is_over()
             {
@@ -359,13 +367,13 @@ impl<'a> Recovery<'a> {
     }
 
     fn supervise(&self) {
-        let RunContext { plan, policy, nodes, proxy, recorder, .. } = self.context;
+        let RunContext { policy, nodes, proxy, recorder, .. } = self.context;
         // In a deterministic run, healthy links bypass the switch, and take no time.
         if !quorate_scheduler::guest::is_scheduled() {
             self.floods.borrow_mut().sample(Instant::now(), || proxy.delivered_bytes());
         }
         self.end_load_on_error(self.context.restart_after_accepted_exits());
-        if plan.has_disks() || nodes.has_supervisor() {
+        if self.plan.has_disks || nodes.has_supervisor() {
             self.end_load_on_error(nodes.supervise(Some(&self.health())));
         }
 
@@ -460,7 +468,7 @@ impl<'a> Recovery<'a> {
 
     /// Whether a node answers a read of a key of the load. The read is not recorded.
     fn answers(&self, id: NodeId, timeout: Duration) -> bool {
-        let Some(read) = self.context.plan.workload.plain_read() else {
+        let Some(read) = self.context.load.workload.plain_read() else {
             return self.context.nodes.is_ready(id);
         };
         match self.context.extra_client(id, true, timeout) {

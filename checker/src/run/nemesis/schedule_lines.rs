@@ -9,18 +9,27 @@ use quorate_harness::internal::workloads::SeenValues;
 
 use crate::run::context::{RunContext, starvation};
 use crate::run::progress::{ActiveFaults, Lines, View};
+use crate::run::watch::narrator::Narrator;
+use crate::run::watch::observer::Leaders;
 use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::Fact;
 
-pub(super) struct ScheduleLines<'a> {
+pub(crate) struct ScheduleLines<'a> {
     context: &'a RunContext<'a>,
     seen_values: &'a SeenValues,
+    pub(super) narrator: &'a Narrator,
+    pub(super) leaders: &'a Leaders,
     lines: Lines,
 }
 
 impl<'a> ScheduleLines<'a> {
-    pub fn new(context: &'a RunContext<'a>, seen_values: &'a SeenValues) -> ScheduleLines<'a> {
-        ScheduleLines { context, seen_values, lines: Lines::default() }
+    pub fn new(
+        context: &'a RunContext<'a>,
+        seen_values: &'a SeenValues,
+        narrator: &'a Narrator,
+        leaders: &'a Leaders,
+    ) -> ScheduleLines<'a> {
+        ScheduleLines { context, seen_values, narrator, leaders, lines: Lines::default() }
     }
 
     pub fn results(&self) -> &[Observation] {
@@ -39,18 +48,18 @@ impl<'a> ScheduleLines<'a> {
         start_ns: Range<u64>,
         faults: ActiveFaults,
     ) -> LineState {
-        let RunContext { nodes, leaders, recorder, narrator, .. } = self.context;
+        let RunContext { nodes, recorder, .. } = self.context;
         if !self.lines.is_pending() {
             let now_ns = recorder.with_service(|service, now_ns| {
                 self.lines.start(number, condition, start_ns, service, now_ns);
                 now_ns
             });
             recorder.note(&format!("line {number}: {condition}"));
-            narrator.add_step(now_ns, condition.to_string());
+            self.narrator.add_step(now_ns, condition.to_string());
         }
 
         if recorder.with_service(|service, now_ns| self.lines.needs_fresh_leader(service, now_ns)) {
-            leaders.find(nodes, 0);
+            self.leaders.find(nodes, 0);
         }
         let result = self
             .with_view(faults, |lines, service, view| lines.poll(faults.count > 0, service, view));
@@ -83,7 +92,7 @@ impl<'a> ScheduleLines<'a> {
 
     /// Call it before a fault starts.
     pub fn note_leader(&mut self) {
-        self.lines.note_leader(self.context.leaders.current(0));
+        self.lines.note_leader(self.leaders.current(0));
     }
 
     /// Call this after the last line, because the measurement takes seconds on an overloaded machine.
@@ -103,10 +112,10 @@ impl<'a> ScheduleLines<'a> {
         faults: ActiveFaults,
         act: impl FnOnce(&mut Lines, &mut Service, &View<'_>) -> T,
     ) -> T {
-        let RunContext { plan, policy, leaders, recorder, .. } = self.context;
+        let RunContext { load, policy, recorder, .. } = self.context;
         let seen_values = self.seen_values;
-        let key_at = &|place| plan.workload.key_in_use(place, plan.keys, seen_values);
-        let leader = leaders.current(0);
+        let key_at = &|place| load.workload.key_in_use(place, load.keys, seen_values);
+        let leader = self.leaders.current(0);
         recorder.with_service(|service, now_ns| {
             let view =
                 View { policy, key_at, leader, is_leader_hidden: faults.hide_leader, now_ns };
@@ -116,14 +125,14 @@ impl<'a> ScheduleLines<'a> {
 
     /// `remark`: follows the word for a failure in the narration.
     fn record(&self, observation: &Observation, remark: &str) {
-        let RunContext { recorder, narrator, facts, .. } = self.context;
+        let RunContext { recorder, facts, .. } = self.context;
         recorder.note(&observation.to_string());
         let text = match (observation.condition, observation.outcome) {
             (Condition::Writes { .. }, LineResult::Held) => observation.measured(),
             (_, LineResult::Failed) => format!("FAILED{remark}: {}", observation.measured()),
             (_, outcome) => format!("{outcome}: {}", observation.measured()),
         };
-        narrator.add_result(observation.to_ns, text);
+        self.narrator.add_result(observation.to_ns, text);
 
         if observation.outcome == LineResult::Failed {
             facts.add(Fact::ExpectationFailed(observation.clone()));

@@ -13,6 +13,7 @@ use quorate_harness::internal::nodes::subject::Serving;
 use quorate_harness::internal::workloads::{Completion, Operation};
 
 use super::digests;
+use crate::plan::AuditPlan;
 use crate::run::context::RunContext;
 
 /// The timeout of a read.
@@ -31,6 +32,7 @@ const SHARED_KEYS_MAX: usize = 16;
 
 pub(crate) struct Auditor<'a> {
     context: &'a RunContext<'a>,
+    plan: AuditPlan,
     readers: Vec<Reader>,
 }
 
@@ -47,7 +49,7 @@ struct Reader {
 }
 
 impl<'a> Auditor<'a> {
-    pub fn new(context: &'a RunContext<'a>) -> Auditor<'a> {
+    pub fn new(context: &'a RunContext<'a>, plan: AuditPlan) -> Auditor<'a> {
         let mut nodes = context.policy.client_nodes.clone();
         let is_pinned = context.policy.serving != Serving::OnlyLeader;
         if !is_pinned {
@@ -60,17 +62,15 @@ impl<'a> Auditor<'a> {
             processes: 0,
             read_keys: 0,
         };
-        Auditor { context, readers: nodes.into_iter().map(reader).collect() }
+        Auditor { context, plan, readers: nodes.into_iter().map(reader).collect() }
     }
 
     /// Call it while no fault is active.
-    pub fn audit(&mut self, failover: Duration) {
+    pub fn audit(&mut self) {
         let context = self.context;
-        if !context.plan.has_audits() {
-            return;
-        }
+        let AuditPlan { failover, renews_clients } = self.plan;
         // The nodes of Maelstrom may agree only later.
-        let workload = context.plan.workload;
+        let workload = context.load.workload;
         if let Some(read) = workload.plain_read()
             && workload.hooks.settling.is_none()
         {
@@ -80,7 +80,13 @@ impl<'a> Auditor<'a> {
                 for reader in &mut self.readers {
                     if !reader.is_pinned || context.policy.must_serve(reader.node.0, &availability)
                     {
-                        scope.spawn(move || reader.read_keys(context, read, deadline));
+                        scope.spawn(move || {
+                            reader.read_keys(context, read, deadline);
+                            if renews_clients {
+                                // A client program ends with the thread that has started it.
+                                reader.client = None;
+                            }
+                        });
                     }
                 }
             });
@@ -96,13 +102,14 @@ impl Reader {
         read: fn(usize) -> Operation,
         deadline: Instant,
     ) {
-        let RunContext { plan, recorder, .. } = context;
-        let used = recorder.keys(plan.keys);
+        let RunContext { load, recorder, .. } = context;
+        let used = recorder.keys(load.keys);
         let mut shared_keys = (used.saturating_sub(SHARED_KEYS_MAX)..used).peekable();
         let write_once_keys = recorder.write_once_keys();
 
         // A client that is not pinned moves on after each refusal, until it is at the leader.
-        let failures_max = FAILURES_MAX + if self.is_pinned { 0 } else { u32::from(plan.nodes) };
+        let failures_max =
+            FAILURES_MAX + if self.is_pinned { 0 } else { u32::from(context.node_count()) };
         let mut failures = 0;
         let mut process = None;
         while failures < failures_max && Instant::now() < deadline && !context.has_failure() {
@@ -127,10 +134,7 @@ impl Reader {
                 }
             }
         }
-        if plan.search.as_ref().is_some_and(|search| search.renews_audit_clients) {
-            // A client program ends with the thread that has started it.
-            self.client = None;
-        } else if let Some(process) = process {
+        if let Some(process) = process {
             self.client = Some(process.into_client());
         }
     }
@@ -140,7 +144,7 @@ impl Reader {
         let new_client = || context.extra_client(self.node, self.is_pinned, TIMEOUT).ok();
         let client = self.client.take().or_else(new_client)?;
         let number = AUDIT_PROCESSES
-            + self.processes * u64::from(context.plan.nodes)
+            + self.processes * u64::from(context.node_count())
             + u64::from(context.index_of(self.node));
         self.processes += 1;
         Some(Process::of(number, client, context.recorder))

@@ -61,7 +61,7 @@ fn await_additions(context: &RunContext<'_>, pause: Pause<'_>) {
             continue;
         };
         for key in additions.keys() {
-            let read = context.plan.workload.final_read.expect("sets and counters have one")(key);
+            let read = context.load.workload.final_read.expect("sets and counters have one")(key);
             loop {
                 // Other rules judge a node that does not answer.
                 let mut missing = None;

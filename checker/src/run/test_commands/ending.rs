@@ -6,6 +6,7 @@
 use quorate_harness::internal::nodes::CommandKind::{Eventually, Finally};
 
 use super::CommandRunner;
+use crate::plan::Ending;
 use crate::verdict::record::CommandRecord;
 
 impl CommandRunner<'_> {
@@ -24,7 +25,7 @@ impl CommandRunner<'_> {
     /// Whether the ending tests that servers recover by themselves, which a restart would do for them.
     pub fn forbids_restart(&self) -> bool {
         let has_servers = self.commands.host.is_some();
-        self.plan.has_one_ending
+        self.plan.ending != Ending::All
             && has_servers
             && self.endings().iter().any(|index| self.command(*index).kind == Eventually)
     }
@@ -41,7 +42,7 @@ impl CommandRunner<'_> {
         if !CommandRecord::has_kill(&self.records()) {
             possible.extend(self.of_kinds(&[Finally]));
         }
-        self.plan.select_endings(possible)
+        self.plan.ending.select(possible)
     }
 
     fn has_driver_succeeded(&self) -> bool {

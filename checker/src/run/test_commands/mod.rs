@@ -19,7 +19,7 @@ use quorate_lab::internal::lock::lock;
 
 use super::context::facts::Facts;
 use crate::error::Error;
-use crate::plan::Plan;
+use crate::plan::CommandsPlan;
 use crate::verdict::record::{CommandRecord, Fact};
 
 mod ending;
@@ -31,7 +31,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The commands of one run.
 pub(super) struct CommandRunner<'a> {
     commands: &'a TestCommands,
-    plan: &'a Plan,
+    plan: CommandsPlan,
     nodes: &'a Nodes,
     recorder: &'a Recorder,
     facts: &'a Facts,
@@ -66,7 +66,7 @@ impl Drop for EndOnDrop<'_> {
 impl<'a> CommandRunner<'a> {
     /// `None` if the system has no commands. `log`: the file for their output.
     pub fn new(
-        plan: &'a Plan,
+        plan: CommandsPlan,
         nodes: &'a Nodes,
         recorder: &'a Recorder,
         facts: &'a Facts,
@@ -119,7 +119,7 @@ impl<'a> CommandRunner<'a> {
             self.of_kinds(&[ParallelDriver, SerialDriver, Anytime])
         };
 
-        for lane in 0..self.plan.command_lanes() {
+        for lane in 0..self.plan.lanes {
             // Even the shortest load has a driver.
             let first = if lane == 0 { driver } else { None };
             let repeated = repeated.clone();
@@ -183,7 +183,7 @@ impl<'a> CommandRunner<'a> {
             }
 
             // Lanes wake at the same moments. Otherwise short commands would hardly ever overlap.
-            let interval = self.plan.pause_between_commands();
+            let interval = self.plan.pause;
             let now = self.recorder.started().elapsed();
             let next_tick = (now.div_duration_f64(interval) + random.f64()).ceil();
             let pause = interval.mul_f64(next_tick).saturating_sub(now);

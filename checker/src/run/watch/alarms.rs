@@ -5,6 +5,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
+use quorate_harness::internal::nodes::Nodes;
+
 use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
 
@@ -15,7 +17,11 @@ const LINE_BYTES_MAX: u64 = 1 << 20;
 const CAUSES_MAX: usize = 10;
 
 /// The logs of the nodes.
-pub(crate) struct Alarms(Vec<Log>);
+pub(crate) struct Alarms {
+    words: Vec<String>,
+    /// Empty without words.
+    logs: Vec<Log>,
+}
 
 struct Log {
     node: u16,
@@ -26,21 +32,23 @@ struct Log {
 }
 
 impl Alarms {
-    pub fn new(context: &RunContext<'_>) -> Alarms {
-        if context.profile.alarms.is_empty() {
-            return Alarms(Vec::new());
-        }
-        let nodes = context.nodes.processes().into_iter();
-        Alarms(
-            nodes
-                .map(|node| Log {
-                    node: node.id.0,
-                    path: node.log,
-                    searched_bytes: 0,
-                    causes: BTreeMap::new(),
-                })
-                .collect(),
-        )
+    pub fn new(nodes: &Nodes, words: Vec<String>) -> Alarms {
+        let processes = if words.is_empty() { Vec::new() } else { nodes.processes() };
+        let logs = processes.into_iter().map(|node| Log {
+            node: node.id.0,
+            path: node.log,
+            searched_bytes: 0,
+            causes: BTreeMap::new(),
+        });
+        Alarms { logs: logs.collect(), words }
+    }
+
+    /// Names the nodes at which no alarm could show, because they have printed nothing.
+    pub fn ignored(&self) -> Option<String> {
+        let silent =
+            self.logs.iter().filter(|log| !log.path.metadata().is_ok_and(|file| file.len() > 0));
+        let names = Vec::from_iter(silent.map(|log| format!("n{}", log.node))).join(" ");
+        (!names.is_empty()).then(|| format!("the field `alarm` at {names} (no output)"))
     }
 
     /// Searches the new lines, and records the first alarm of each cause at each node.
@@ -54,24 +62,13 @@ impl Alarms {
     }
 
     fn search_lines(&mut self, context: &RunContext<'_>, is_final: bool) {
-        for log in &mut self.0 {
+        for log in &mut self.logs {
             // A node may have removed its log.
-            for line in log.find(&context.profile.alarms, is_final).unwrap_or_default() {
+            for line in log.find(&self.words, is_final).unwrap_or_default() {
                 log.record(line, context);
             }
         }
     }
-}
-
-/// Names the nodes at which no alarm could show, because they have printed nothing.
-pub(crate) fn ignored(context: &RunContext<'_>) -> Option<String> {
-    if context.profile.alarms.is_empty() {
-        return None;
-    }
-    let mut nodes = context.nodes.processes();
-    nodes.retain(|node| !node.log.metadata().is_ok_and(|log| log.len() > 0));
-    let names = Vec::from_iter(nodes.iter().map(|node| format!("n{}", node.id.0))).join(" ");
-    (!nodes.is_empty()).then(|| format!("the field `alarm` at {names} (no output)"))
 }
 
 impl Log {

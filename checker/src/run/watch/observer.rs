@@ -107,10 +107,15 @@ pub(crate) struct Observer {
 }
 
 impl Observer {
-    /// Starts to record the claims of the nodes in `file`. In a seed of a search, also collects their digests.
+    /// Starts to record the claims of the nodes in `file`. If `collects_digests`, also their digests.
     /// Fails if the file, a socket or a thread cannot be created.
-    pub fn start(context: &RunContext<'_>, file: &Path) -> io::Result<Observer> {
-        let RunContext { plan, policy, nodes, leaders, digests, .. } = *context;
+    pub fn start(
+        context: &RunContext<'_>,
+        leaders: &Arc<Leaders>,
+        collects_digests: bool,
+        file: &Path,
+    ) -> io::Result<Observer> {
+        let RunContext { policy, nodes, digests, .. } = *context;
         lock(&leaders.state).file = Some(File::create(file)?);
         let interval = policy.pace.status_interval;
 
@@ -118,7 +123,7 @@ impl Observer {
             Observer { leaders: leaders.clone(), is_over: Arc::default(), threads: Vec::new() };
         for id in nodes.ids() {
             let mut status = nodes.system().status_reader()?;
-            if plan.has_audits() {
+            if collects_digests {
                 status = collecting(status, digests.clone());
             }
             let leaders = leaders.clone();

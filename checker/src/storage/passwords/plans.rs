@@ -8,7 +8,7 @@ use quorate_lab::internal::lock::lock;
 use quorate_systems::described::{Omission, Source};
 use quorate_systems::running::FaultFile;
 use quorate_terminal::stdio::located;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::patterns::{self, Syntax};
 use super::{
@@ -35,10 +35,10 @@ const CODE_EXTENSIONS: [&str; 11] =
     ["py", "js", "mjs", "cjs", "ts", "rb", "lua", "pl", "go", "java", "rs"];
 
 pub(crate) fn learn_from_plan(plan: &Plan) {
-    if let Some(system) = &plan.system {
+    if let Some(system) = plan.target.description() {
         learn_from_description(system);
     }
-    if let Some(cluster) = &plan.running {
+    if let Some(cluster) = plan.target.running() {
         learn_from_faults(&cluster.faults);
     }
 }
@@ -53,24 +53,24 @@ pub(crate) fn mask_plan_json(stored: &mut Json) {
 
 /// The plan as a machine without its passwords would replay it.
 pub(crate) fn mask_plan(plan: Plan) -> Plan {
-    let mut stored = json!(plan);
+    let mut stored = plan.json();
     mask_plan_json(&mut stored);
     plan.with_texts_of(stored)
 }
 
 /// Puts back the passwords that the original files or this process have. Returns whether that were all.
 pub(crate) fn restore_plan(plan: &mut Plan) -> bool {
-    let mut stored = json!(plan);
+    let mut stored = plan.json();
     if !stored.to_string().contains(PLACEHOLDER) {
         return true;
     }
-    if let Some(file) = plan.system.as_ref().and_then(Source::original_file) {
+    if let Some(file) = plan.target.description().and_then(Source::original_file) {
         learn_from_file(&file);
         if let Ok(original) = Source::read(&file.to_string_lossy(), &[]) {
             learn_from_description(&original);
         }
     }
-    if let Some(original) = plan.running.as_ref().and_then(|cluster| cluster.faults.read_again()) {
+    if let Some(original) = plan.target.running().and_then(|cluster| cluster.faults.read_again()) {
         learn_from_faults(&original);
         // The file may no longer be private.
         original
@@ -94,7 +94,7 @@ pub(crate) fn mask_run(plan: &Plan, dir: &RunDir) -> io::Result<()> {
         super::overwrite_in_file(&capture).map_err(located(&capture))?;
     }
     let mut spared = vec![dir.path().join(TEST), dir.path().join(CHECKPOINTS), capture];
-    spared.extend(plan.ids().into_iter().map(|id| nodes::data(&dir.nodes(), id)));
+    spared.extend(plan.target.ids().into_iter().map(|id| nodes::data(&dir.nodes(), id)));
     mask_files_below(dir.path(), &spared)
 }
 

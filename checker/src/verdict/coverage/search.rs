@@ -61,28 +61,34 @@ pub(crate) struct Covered {
 
 impl Requirements {
     pub fn of(outline: &Plan) -> Requirements {
-        let mut usual_kinds = outline.nemesis.clone();
-        usual_kinds.retain(|kind| kind.is_essential(outline.nodes));
+        let mut usual_kinds = outline.faults.kinds.clone();
+        usual_kinds.retain(|kind| kind.is_essential(outline.target.nodes));
         let mut roles = Vec::new();
         if !outline.outage_kinds().is_empty() {
-            roles.extend(outline.roles().all().iter().map(|role| role.name.clone()));
+            roles.extend(outline.target.roles().all().iter().map(|role| role.name.clone()));
         }
-        let mut survivable = outline.survivable(outline.requests().collect());
+        let mut survivable = outline.survivable(outline.faults.requests().collect());
         survivable.retain(|request| {
-            outline.workload.has_clients()
-                && outline.test_of(Claim { request: *request, node: None }, 0).awaits_progress
+            let claim = Claim { request: *request, node: None };
+            outline.load.workload.has_clients()
+                && claim.test(&outline.script(), &outline.target.roles(), 0).awaits_progress
         });
         Requirements {
             claims: outline.claims(),
             survivable,
             roles,
-            kinds: outline.nemesis.clone(),
-            named_kinds: outline.named_kinds(),
+            kinds: outline.faults.kinds.clone(),
+            named_kinds: outline.faults.named_kinds(),
             usual_kinds,
-            needs_overlap: outline.concurrency > 1 && outline.workload.has_clients(),
+            needs_overlap: outline.load.concurrency > 1 && outline.load.workload.has_clients(),
             styles: Vec::new(),
             workloads: Vec::new(),
-            settings: outline.system.iter().flat_map(Source::settings_to_vary).collect(),
+            settings: outline
+                .target
+                .description()
+                .into_iter()
+                .flat_map(Source::settings_to_vary)
+                .collect(),
         }
     }
 }

@@ -8,7 +8,7 @@ use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
 use quorate_lab::internal::disk::{DiskCopy, DiskState};
 
 use super::CopyRequest;
-use crate::plan::{Crash, FinalCrash};
+use crate::plan::{Crash, DiskPlan, FinalCrash};
 use crate::run::context::RunContext;
 
 /// The number of power losses that are drawn for a copy before a sync. Each may undo other changes.
@@ -43,9 +43,9 @@ impl Candidate {
 
 impl Candidates {
     /// Takes the copies from the disks.
-    pub fn take(context: &RunContext<'_>) -> Candidates {
-        let RunContext { plan, policy, nodes, .. } = context;
-        let crashes = plan.copied_crashes();
+    pub fn take(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> Candidates {
+        let RunContext { policy, nodes, .. } = context;
+        let crashes = plan.copied_crashes;
         let classes = nodes.crash_points().0.0;
         let mut random = Rng::with_seed(plan.seed);
         let mut by_point: BTreeMap<String, Vec<Candidate>> = BTreeMap::new();

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::final_files::{DiskStates, FinalFiles};
 use crate::interrupts::Interrupts;
-use crate::plan::FinalCrash;
+use crate::plan::{DiskPlan, FinalCrash};
 use crate::run::context::RunContext;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;
@@ -103,11 +103,12 @@ struct Tester<'a> {
 /// Tests copies if the search has asked for that. Ends all nodes, and leaves their files and logs as they were.
 pub(crate) fn test(
     context: &RunContext<'_>,
+    plan: &DiskPlan<'_>,
     dir: &RunDir,
     interrupts: &Interrupts,
 ) -> io::Result<Option<CopyReport>> {
-    let RunContext { plan, nodes, .. } = context;
-    if plan.copied_crashes().is_empty() || !guest::is_scheduled() {
+    let nodes = context.nodes;
+    if plan.copied_crashes.is_empty() || !guest::is_scheduled() {
         return Ok(None);
     }
     guest::end_record();
@@ -115,12 +116,12 @@ pub(crate) fn test(
         return Ok(None);
     };
     let can_start = !nodes.is_frozen() && nodes.given_up().is_empty();
-    if !can_start || context.check_aborted() || super::failure_ns(context).is_some() {
+    if !can_start || context.check_aborted() || super::failure_ns(context, plan).is_some() {
         return Ok(None);
     }
 
     let final_files = FinalFiles::end_nodes(nodes, dir)?;
-    let reads = Reads::of(context)?;
+    let reads = Reads::of(context, &plan.checking)?;
     let mut tester = Tester {
         context,
         request,
@@ -129,7 +130,7 @@ pub(crate) fn test(
         final_states: &final_files.disks,
         controlled_nodes: BTreeSet::new(),
     };
-    let mut candidates = Candidates::take(context);
+    let mut candidates = Candidates::take(context, plan);
     let seed_time = guest::real_time();
     while !interrupts.received()
         && let Some(candidate) = tester.next(&mut candidates, seed_time)

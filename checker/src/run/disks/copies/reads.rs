@@ -8,6 +8,7 @@ use quorate_harness::internal::load::{FINAL_READERS, Process, Recorder};
 use quorate_harness::internal::workloads::Operation;
 use serde_json::Value as Json;
 
+use crate::checking::Settings;
 use crate::plan::FinalOperations;
 use crate::run::context::RunContext;
 use crate::run::watch::early;
@@ -16,6 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Reads<'a> {
     context: &'a RunContext<'a>,
+    settings: &'a Settings,
     /// One line for each event of the seed.
     history: String,
     operations: Vec<Operation>,
@@ -23,18 +25,22 @@ pub(super) struct Reads<'a> {
 
 impl<'a> Reads<'a> {
     /// `None` if other nodes may have the data, or reads may lag.
-    pub fn of(context: &'a RunContext<'a>) -> io::Result<Option<Reads<'a>>> {
-        let RunContext { plan, policy, recorder, .. } = context;
-        let Some(read) = plan.workload.final_read else { return Ok(None) };
+    pub fn of(
+        context: &'a RunContext<'a>,
+        settings: &'a Settings,
+    ) -> io::Result<Option<Reads<'a>>> {
+        let RunContext { load, policy, recorder, .. } = context;
+        let Some(read) = load.workload.final_read else { return Ok(None) };
         let has_reads = matches!(policy.final_operations, FinalOperations::ReadsAndWrites);
-        if plan.nodes > 1 || !has_reads || policy.lag_max.is_some() {
+        if context.node_count() > 1 || !has_reads || policy.lag_max.is_some() {
             return Ok(None);
         }
-        let keys = (0..recorder.keys(plan.keys))
+        let keys = (0..recorder.keys(load.keys))
             .chain(recorder.write_once_keys())
             .chain(recorder.background_keys());
         Ok(Some(Reads {
             context,
+            settings,
             history: fs::read_to_string(context.history)?,
             operations: keys.map(read).collect(),
         }))
@@ -66,8 +72,7 @@ impl<'a> Reads<'a> {
             history += &format!("{event}\n");
         }
         fs::write(&file, history)?;
-        Ok(early::failure_ns(&context.plan.checking(), &file)
-            .map(|_| "reads contradict the history"))
+        Ok(early::failure_ns(self.settings, &file).map(|_| "reads contradict the history"))
     }
 
     fn first_lines(&self, events: u64) -> impl Iterator<Item = &str> {

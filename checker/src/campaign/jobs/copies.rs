@@ -33,7 +33,7 @@ const FALSE_HINTS_MAX: i32 = 4;
 const STATES_MAX: usize = 20_000;
 
 /// The tests of copies in one search.
-pub(in crate::campaign) struct Copies {
+pub(super) struct Copies {
     account: Mutex<Account>,
     stops_at_first: bool,
     warning_of_unused_disks: Once,
@@ -58,10 +58,10 @@ impl Copies {
 
     /// What the run of a seed is to test; `None` if it has no copies, or no time is left.
     pub fn request(&self, plan: &Plan) -> Option<CopyRequest> {
-        if plan.copied_crashes().is_empty() {
+        if plan.faults.copied_crashes().is_empty() {
             return None;
         }
-        lock(&self.account).request(plan.nodes)
+        lock(&self.account).request(plan.target.nodes)
     }
 
     /// Whether a seed can test none of its copies.
@@ -69,6 +69,7 @@ impl Copies {
         let account = lock(&self.account);
         account.has_too_many_false_hints()
             || plan
+                .faults
                 .copied_crashes()
                 .iter()
                 .all(|crash| account.tested.omitted_nodes.contains(&crash.node))

@@ -1,0 +1,101 @@
+//! Checks the values of a stored plan before it runs again. A report or a summary needs no such check.
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::faults::{Clock, FaultRequest, Needs, Step};
+use quorate_systems::described::VALUE_BYTES_MAX;
+
+use crate::plan::faults::roles::NODES_MAX;
+use crate::plan::{LoadKind, Plan};
+
+/// The latest accepted end of a fault. It is later than the end of any load.
+const STEP_MS_MAX: u64 = 1_000_000_000;
+
+/// Fails with a reason if `plan` contains a value that `checker run` would not write.
+pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
+    let fields = [
+        ("nodes", u64::from(plan.target.nodes), NODES_MAX.into()),
+        ("time_limit_ms", plan.load.time_limit_ms, 86_400_000),
+        ("concurrency", plan.load.concurrency as u64, 32_000),
+        ("keys", plan.load.keys as u64, 100_000),
+        ("nemesis_interval_ms", plan.faults.interval_ms, 3_600_000),
+        ("partitions", plan.target.partitions.into(), 64),
+    ];
+    for (field, value, most) in fields {
+        if !(1..=most).contains(&value) {
+            return Err(format!("{field} is {value}; expected a number from 1 to {most}"));
+        }
+    }
+    if plan.target.ids().len() != usize::from(plan.target.nodes) {
+        return Err(format!(
+            "nodes is {}; expected the number of the running nodes",
+            plan.target.nodes
+        ));
+    }
+    if plan.load.workload.is_of_maelstrom() != plan.target.maelstrom().is_some()
+        || matches!(plan.load.kind, LoadKind::Maelstrom(rules) if rules.rate < 0.0)
+    {
+        return Err(format!(
+            "the workload {} or its rate does not fit the system",
+            plan.load.workload.name
+        ));
+    }
+    if plan.faults.search().is_some_and(|search| !(1..=STEP_MS_MAX).contains(&search.failover_ms)) {
+        return Err(format!("expected a failover_ms from 1 to {STEP_MS_MAX}"));
+    }
+    let is_too_large = |size: &usize| *size > VALUE_BYTES_MAX as usize;
+    let has_wrong_sizes = plan
+        .load
+        .value_bytes
+        .as_ref()
+        .is_some_and(|sizes| sizes.is_empty() || is_too_large(sizes.end()));
+    if has_wrong_sizes || plan.load.background_bytes_max.as_ref().is_some_and(is_too_large) {
+        return Err(format!("expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"));
+    }
+    if plan.faults.final_crash().is_some_and(|last| {
+        !plan.has_disks() || !plan.faults.copied_crashes().contains(&last.crash)
+    }) {
+        return Err(String::from(
+            "final_crash needs simulated disks, and an entry in search.copied_crashes",
+        ));
+    }
+    let mut last_ms = 0;
+    for (number, step) in plan.faults.schedule.steps.iter().enumerate() {
+        check_step(plan, step, last_ms)
+            .map_err(|why| format!("schedule.steps[{number}]: {why}"))?;
+        last_ms = step.at_ms;
+    }
+    plan.load.phases().check(plan.load.keys)
+}
+
+fn check_step(plan: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {
+    let Step { at_ms, heal_ms, fault, order, trigger, .. } = step;
+    let mut nodes = order.clone();
+    nodes.sort();
+    let ids = plan.target.ids();
+    if let Some((NodeId(first), NodeId(last))) =
+        ids.first().zip(ids.last()).filter(|_| nodes != ids)
+    {
+        return Err(format!("order must name each node from {first} to {last} once"));
+    }
+    if heal_ms <= at_ms || *at_ms < last_ms {
+        return Err(String::from("heal_ms must be greater than at_ms, and steps sorted by at_ms"));
+    }
+    if *heal_ms > STEP_MS_MAX {
+        return Err(format!("heal_ms is {heal_ms}; expected a number up to {STEP_MS_MAX}"));
+    }
+    if trigger.is_some_and(|trigger| trigger.timeout_ms > STEP_MS_MAX) {
+        return Err(format!("expected a timeout_ms up to {STEP_MS_MAX}"));
+    }
+    let kind = fault.kind();
+    FaultRequest { kind, aim: fault.aim() }.check_names(&ids)?;
+    if plan.target.nodes == 1 && kind.nodes_min > 1 {
+        return Err(format!("a {kind} needs at least two nodes"));
+    }
+    // The list of kinds decides what a run prepares.
+    let needs_preparation = matches!(kind.needs, Needs::Disks | Needs::Members)
+        || fault.clock() == Some(Clock::Monotonic);
+    if needs_preparation && step.has_effect() && !plan.faults.kinds.contains(&kind) {
+        return Err(format!("the fault needs \"{kind}\" in the field nemesis"));
+    }
+    fault.check()
+}

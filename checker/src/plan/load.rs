@@ -1,0 +1,95 @@
+//! What the clients of a run do, and for how long.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use quorate_consistency::transactions::Level;
+use quorate_harness::internal::workloads::{Phases, Workload};
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, Default)]
+pub struct Load {
+    pub kind: LoadKind,
+    /// The operations of the clients.
+    pub workload: &'static Workload,
+    /// The level at which transactions are checked, if it is not the strictest.
+    pub consistency: Option<Level>,
+    pub time_limit_ms: u64,
+    /// Number of clients.
+    pub concurrency: usize,
+    /// Operations per second over all clients; 0 means as fast as they complete.
+    pub rate: u32,
+    /// Number of keys in use at a time.
+    pub keys: usize,
+    /// The sizes of the values of all clients, if they are padded.
+    pub value_bytes: Option<RangeInclusive<usize>>,
+    /// If the run has a background client: the size of its largest value, or 0 if it only reads.
+    pub background_bytes_max: Option<usize>,
+    /// Whether the load ends after the first violation: as soon as no fault is active, or soon in a search.
+    pub ends_at_violation: bool,
+    /// Whether probes ask where the clients have not.
+    pub has_probes: bool,
+    pub endings: Endings,
+}
+
+#[derive(Clone, Debug)]
+pub enum LoadKind {
+    /// Operations come in bursts, and the load lasts until it has its coverage. Without phases, it is steady.
+    Phased(Phases),
+    Maelstrom(AsMaelstrom),
+}
+
+/// A load that lasts exactly its time limit, whatever its faults and operations have covered by then.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct AsMaelstrom {
+    /// Operations per second, with random pauses; 0 means none. It replaces [`Load::rate`].
+    pub rate: f64,
+}
+
+/// Which of the test commands that end a run take place.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Endings {
+    #[default]
+    All,
+    /// The seed selects one.
+    One,
+}
+
+impl Default for LoadKind {
+    fn default() -> LoadKind {
+        LoadKind::Phased(Phases::default())
+    }
+}
+
+impl Load {
+    pub fn time_limit(&self) -> Duration {
+        Duration::from_millis(self.time_limit_ms)
+    }
+
+    /// Empty if the load is steady.
+    pub fn phases(&self) -> Phases {
+        match &self.kind {
+            LoadKind::Phased(phases) => phases.clone(),
+            LoadKind::Maelstrom(_) => Phases::default(),
+        }
+    }
+
+    /// Whether the run follows the rules of `maelstrom test`.
+    pub fn is_maelstrom_test(&self) -> bool {
+        matches!(self.kind, LoadKind::Maelstrom(_))
+    }
+
+    /// Leaves out the phases, and with them the background client.
+    pub(super) fn make_steady(&mut self) {
+        if let LoadKind::Phased(phases) = &mut self.kind {
+            *phases = Phases::default();
+        }
+        self.background_bytes_max = None;
+    }
+}
+
+/// Whether a client uses only one node. Every second client does, and mostly only reads: if a replaced
+/// leader still answers reads, only a client that does not switch to another node notices.
+pub(crate) fn is_pinned(client: usize) -> bool {
+    client % 2 == 1
+}

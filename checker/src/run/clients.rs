@@ -1,0 +1,194 @@
+//! The threads of the clients: those of the load, the background client, and the reserved clients of the probes.
+//!
+//! They take their operations from a [`ClientsPlan`], and write them to the recorder. They know nothing of the faults.
+
+use std::io;
+use std::thread::{self, Scope, ScopedJoinHandle};
+use std::time::Duration;
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::{Access, Client};
+use quorate_harness::internal::load;
+use quorate_harness::internal::load::{
+    Background, ClientLoad, Dispatcher, ProbeControl, Reserved, Shared,
+};
+use quorate_harness::internal::service::Prober;
+use quorate_harness::internal::workloads::Generator;
+
+use super::context::RunContext;
+use crate::error::Error;
+use crate::plan::{ClientsPlan, Probes, is_pinned};
+use crate::verdict::record::{CheckerPart, Fact};
+
+/// Timeout of an operation: longer than some elections, but shorter than a fault, so that some
+/// client always continues.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Timeout for clients that use only one node, which is usually not the leader.
+const TIMEOUT_PINNED: Duration = Duration::from_millis(250);
+
+/// The one writer that waits for the slow links and disks of a written schedule. The others still notice a failover soon.
+const PATIENT_CLIENT: usize = 0;
+
+/// The least timeout of the background client, whose values are large.
+const TIMEOUT_BACKGROUND: Duration = Duration::from_secs(5);
+
+pub(super) struct Clients<'a> {
+    plan: &'a ClientsPlan,
+    regular: Vec<Box<dyn Client>>,
+    background: Option<Box<dyn Client>>,
+}
+
+pub(super) type ClientThread<'scope> = ScopedJoinHandle<'scope, io::Result<()>>;
+
+impl<'a> Clients<'a> {
+    pub fn connect(context: &RunContext<'_>, plan: &'a ClientsPlan) -> io::Result<Clients<'a>> {
+        let RunContext { load, policy, nodes, .. } = context;
+        if !policy.has_client {
+            return Ok(Clients { plan, regular: Vec::new(), background: None });
+        }
+        let ids = nodes.ids();
+
+        let mut regular = Vec::new();
+        for number in 0..load.concurrency {
+            let is_pinned = policy.pins_all_clients || is_pinned(number);
+            let turn = if policy.pins_all_clients { number } else { number / 2 };
+            let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
+            let features = nodes.system().features();
+            let own_timeout = if is_pinned { features.pinned_timeout } else { features.timeout };
+            let mut timeout = own_timeout.unwrap_or(usual_timeout);
+            if number == PATIENT_CLIENT {
+                timeout += policy.written_latency;
+            }
+            let access =
+                Access { client: number as u32, node: ids[turn % ids.len()], is_pinned, timeout };
+            regular.push(context.client(&access, load.value_bytes.clone())?);
+        }
+
+        let mut background = None;
+        if load.background_bytes_max.is_some() {
+            let timeout = nodes.system().features().timeout.unwrap_or_default();
+            let access = Access {
+                client: plan.background_client,
+                node: ids[0],
+                is_pinned: false,
+                timeout: timeout.max(TIMEOUT_BACKGROUND),
+            };
+            background = Some(context.client(&access, None)?);
+        }
+        Ok(Clients { plan, regular, background })
+    }
+
+    pub fn spawn<'scope>(
+        self,
+        scope: &'scope Scope<'scope, '_>,
+        context: &'scope RunContext<'_>,
+        mut dispatcher: Option<Dispatcher>,
+        shared: &'scope Shared<'_>,
+        of_readers: &'scope Shared<'_>,
+    ) -> io::Result<Vec<ClientThread<'scope>>>
+    where
+        'a: 'scope,
+    {
+        let plan = self.plan;
+        let RunContext { load, policy, recorder, sizes, .. } = context;
+        let mut threads = Vec::new();
+        if let Some(dispatcher) = dispatcher.take_if(|_| policy.probes == Probes::Reserved) {
+            let run = move || run_reserved_clients(context, plan, dispatcher, shared);
+            threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
+        }
+
+        for (number, client) in self.regular.into_iter().enumerate() {
+            let starts = plan.starts.get(number).map_or(&[][..], Vec::as_slice);
+            let mut generator = plan.generators[number].clone().in_phases(
+                &load.phases(),
+                recorder.started(),
+                starts,
+            );
+            // Each function must still succeed at another writer.
+            if number == PATIENT_CLIENT && !policy.written_latency.is_zero() && load.concurrency > 2
+            {
+                generator = generator.with_only_writes();
+            }
+            let work = ClientLoad { number, generator, starts };
+            let shared =
+                if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };
+            let probes = dispatcher.take();
+            let run = move || load::run_client_with_probes(work, client, probes, shared);
+            threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
+        }
+
+        if let Some(client) = self.background {
+            let background = Background {
+                workload: load.workload,
+                seed: plan.seed,
+                keys: load.keys,
+                value_bytes_max: load.background_bytes_max.unwrap_or(0),
+                values_per_second: plan.large_values_per_second,
+                total_bytes_max: plan.background_total_bytes_max,
+                sizes,
+            };
+            threads.push(
+                thread::Builder::new()
+                    .spawn_scoped(scope, move || background.run(client, shared))?,
+            );
+        }
+        Ok(threads)
+    }
+}
+
+/// `None` if the run has no probes.
+pub(super) fn prepare_probes(
+    context: &RunContext<'_>,
+    plan: &ClientsPlan,
+) -> Option<(Dispatcher, ProbeControl)> {
+    let RunContext { load, policy, recorder, .. } = context;
+    if policy.probes == Probes::None {
+        return None;
+    }
+    let timeout_ns = probe_timeout(context).as_nanos() as u64;
+    recorder.with_service(|service, _| service.set_probe_timeout(timeout_ns));
+    let prober = Prober::new(&policy.probed_functions, policy.probed_places, timeout_ns);
+    let generator =
+        Generator::of(load.workload, plan.seed, plan.background_client as usize, load.keys, false);
+    Some(Dispatcher::new(prober, generator))
+}
+
+fn probe_timeout(context: &RunContext<'_>) -> Duration {
+    context.nodes.system().features().timeout.unwrap_or(TIMEOUT)
+}
+
+fn run_reserved_clients(
+    context: &RunContext<'_>,
+    plan: &ClientsPlan,
+    dispatcher: Dispatcher,
+    shared: &Shared<'_>,
+) -> io::Result<()> {
+    let RunContext { load, policy, .. } = context;
+    let connect = |position: usize, latency| {
+        let access = Access {
+            // They share the links of the background client.
+            client: plan.background_client,
+            node: NodeId(policy.client_nodes[position % policy.client_nodes.len()]),
+            is_pinned: policy.pins_all_clients,
+            timeout: probe_timeout(context) + latency,
+        };
+        context.client(&access, load.value_bytes.clone())
+    };
+    let reserved = Reserved {
+        connect: &connect,
+        can_roam: !policy.pins_all_clients,
+        connect_early: !policy.load.observed_lines.is_empty(),
+        latency: policy.written_latency,
+    };
+    dispatcher.run(&reserved, shared)
+}
+
+pub(super) fn join(context: &RunContext<'_>, client: ClientThread<'_>) {
+    let error = match client.join() {
+        Ok(Ok(())) => return,
+        Ok(Err(error)) => Error::io("a client's socket")(error).to_string(),
+        Err(_) => String::from("it panicked; please report the message above"),
+    };
+    context.facts.add_once(Fact::CheckerFailed { part: CheckerPart::Client, error });
+}
