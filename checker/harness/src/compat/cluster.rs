@@ -10,8 +10,8 @@ use quorate_client::wire::NodeId;
 
 use super::clients::{Access, Client};
 pub use crate::nodes::{Error, MemberCommands, NodeProcess, NotReady, Replica, Status};
-pub use crate::nodes::{StatusReader, TRUE_PERCENT, clocks};
 use crate::nodes::{FailedStart, Features, Members};
+pub use crate::nodes::{StatusReader, TRUE_PERCENT, clocks};
 use crate::proxy::Proxy;
 use crate::sandbox::Host;
 use crate::{client, nodes};

@@ -116,8 +116,7 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         }
         let Err(why) = result else { return Ok(true) };
         self.note(why.clone());
-        if command == Command::Heal || self.needs_restart(kind) || features.is_already_running
-        {
+        if command == Command::Heal || self.needs_restart(kind) || features.is_already_running {
             self.report(NodeEvent::CommandFailed { started, error: why.clone() });
             return Err(io::Error::other(why));
         }
@@ -129,7 +128,7 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
 
     fn command_effect(&self, kind: Kind, node: NodeId) -> CommandEffect {
         let faults = self.system.features().own_faults;
-faults.map_or(CommandEffect::Seen, |faults| faults.effect(kind, node))
+        faults.map_or(CommandEffect::Seen, |faults| faults.effect(kind, node))
     }
 
     fn serves(&self, node: NodeId) -> bool {

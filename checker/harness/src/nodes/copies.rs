@@ -99,8 +99,8 @@ impl<S: System + ?Sized> Nodes<S> {
         let mut is_up = false;
         while !is_up && self.is_alive(id) && started.elapsed() < timeout {
             thread::sleep(POLL_INTERVAL.max(started.elapsed() / 4));
-            is_up = self.is_listening(id) != Some(false)
-                && (self.ids().len() > 1 || self.is_ready(id));
+            is_up =
+                self.is_listening(id) != Some(false) && (self.ids().len() > 1 || self.is_ready(id));
         }
         if is_up {
             thread::sleep(SETTLING_TIME);

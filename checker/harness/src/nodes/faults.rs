@@ -98,7 +98,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         let log = self.dir.join("members.log");
         let log = File::options().create(true).append(true).open(&log).map_err(located(&log))?;
         let members = self.members()?;
-let means = match members.calls(id) {
+        let means = match members.calls(id) {
             Some(calls) => Means::Calls(calls),
             None => Means::Commands(members.commands(id)?.into()),
         };

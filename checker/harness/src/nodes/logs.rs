@@ -44,7 +44,9 @@ impl Error {
 impl<S: System + ?Sized> Nodes<S> {
     /// The last lines of a node's log. If they lack its fatal error, that comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
-        if let Some(router) = self.system.features().router { router.flush_log(id); }
+        if let Some(router) = self.system.features().router {
+            router.flush_log(id);
+        }
         // The error of an earlier process must not pass for that of this one.
         let start = lock(&self.log_starts).get(&id).copied().unwrap_or(0);
         let log = read_end(&files::log(&self.dir, id), start).unwrap_or_default();
@@ -55,7 +57,7 @@ impl<S: System + ?Sized> Nodes<S> {
     #[doc(hidden)]
     pub fn ended_error(&self, id: NodeId, status: ExitStatus) -> Error {
         let advice = self.system.advice(FailedStart::Ended(status));
-Error::Ended { id, status, log: self.log_excerpt(id, advice) }
+        Error::Ended { id, status, log: self.log_excerpt(id, advice) }
     }
 
     /// The error for a node that has not become ready in time.

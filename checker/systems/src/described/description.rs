@@ -49,7 +49,7 @@ pub struct Source {
 }
 
 /// The result of parsing a [`Source`], from its first use on. A stored run must open even if its description has
-/// an error, so only [`Source::check`] reports that. Invariant: a change of the text, of `cwd` or of
+/// an error, so only the checks report that. Invariant: a change of the text, of `cwd` or of
 /// `ignores_leader` gets a new value.
 #[derive(Clone, Default)]
 pub(super) struct Parsed(Arc<OnceLock<Parse>>);
@@ -416,6 +416,11 @@ impl Source {
         catalogue::ALL.iter().map(|entry| entry.name).collect::<Vec<&str>>().join(", ")
     }
 
+    /// As [`Source::check`], but checks only what the other methods need: not that a node can start.
+    pub fn check_text(&self) -> Result<(), String> {
+        self.try_description().map(drop)
+    }
+
     /// The default number of clients, if the description has one.
     pub fn concurrency(&self) -> Option<usize> {
         self.description().concurrency.map(usize::from)
@@ -692,6 +697,15 @@ mod tests {
         clone.set.insert(String::from("nonsense"), String::new());
         assert!(clone.check().is_err_and(|why| why.contains("no such setting")));
         assert_eq!(source.check(), Ok(()));
+    }
+
+    #[test]
+    fn stored_description_with_an_error_opens_and_reports_the_error() {
+        let stored = r#"{"name":"mydb.toml","set":{},"text":"= 1","here":"/gone","cwd":"/"}"#;
+        let source: Source = serde_json::from_str(stored).expect("it opens");
+        assert_eq!(serde_json::to_string(&source).expect("JSON"), stored);
+        assert!(source.select_files(&[]).is_ok());
+        assert!(source.check_text().is_err_and(|why| why.starts_with("mydb.toml:1: ")));
     }
 
     #[test]

@@ -14,8 +14,7 @@ impl Source {
     #[doc(hidden)]
     pub fn is_unfair(&self, kind: Kind) -> bool {
         let description = self.description();
-        description.unfair_kinds.contains(&kind)
-            || description.refusal_for_commands(kind).is_some()
+        description.unfair_kinds.contains(&kind) || description.refusal_for_commands(kind).is_some()
     }
 }
 

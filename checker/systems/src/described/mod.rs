@@ -299,7 +299,9 @@ impl System for Described {
     }
 
     fn advice(&self, failure: FailedStart) -> Option<String> {
-let FailedStart::Ended(status) = failure else { return lock(&self.readiness).client_advice() };
+        let FailedStart::Ended(status) = failure else {
+            return lock(&self.readiness).client_advice();
+        };
         let Config { name, description, names, .. } = &self.config;
         let quoting = description.commands().find_map(|(_, run)| names.quoting_advice(run));
         match status.code()? {

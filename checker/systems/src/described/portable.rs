@@ -131,6 +131,10 @@ impl Source {
     }
 
     fn declared_files(&self) -> Vec<String> {
+        // A replay looks for its files before it reports an error in the description.
+        if self.check_text().is_err() {
+            return Vec::new();
+        }
         let text = self.text.trim_start_matches('\u{feff}');
         let description = toml::from_str(text).expect("it was checked");
         let mut names = references::declared(&toml::Value::Table(description));

@@ -67,7 +67,11 @@ impl Source {
     }
 
     pub(crate) fn built_in_client(&self) -> Option<&'static BuiltIn> {
-        if let ClientName::BuiltIn(client) = self.description().client { Some(client) } else { None }
+        if let ClientName::BuiltIn(client) = self.description().client {
+            Some(client)
+        } else {
+            None
+        }
     }
 
     /// The port of the nodes that the checker starts, if the description states it.

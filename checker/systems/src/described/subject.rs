@@ -34,8 +34,7 @@ impl Subject for Source {
         // Maelstrom never repeats a message.
         let mut spared = Vec::from_iter(maelstrom.is_some().then_some(DUPLICATE));
         let forgets = self.is_unfair(KILL) || self.is_unfair(RESTART_ALL);
-        if forgets && !claimed.contains(&TERMINATE) && !description.own_kinds.contains(&TERMINATE)
-        {
+        if forgets && !claimed.contains(&TERMINATE) && !description.own_kinds.contains(&TERMINATE) {
             spared.push(TERMINATE);
         }
         Profile {

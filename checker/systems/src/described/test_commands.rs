@@ -75,7 +75,10 @@ impl Source {
         if self.own_directory().is_none_or(|dir| !dir.is_dir()) {
             return Ok(());
         }
-        self.description().list_commands(names).map(drop).map_err(|why| format!("{}: {why}", self.name))
+        self.description()
+            .list_commands(names)
+            .map(drop)
+            .map_err(|why| format!("{}: {why}", self.name))
     }
 
     /// The files in and below the directory, relative to the description.

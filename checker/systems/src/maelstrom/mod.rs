@@ -141,7 +141,7 @@ impl System for Maelstrom {
     }
 
     fn advice(&self, failure: FailedStart) -> Option<String> {
-let FailedStart::Ended(status) = failure else { return None };
+        let FailedStart::Ended(status) = failure else { return None };
         let advice = match program::lacks_interpreter(&self.options.program) {
             true => Some("a script needs a first line such as #!/usr/bin/env python3"),
             false => status.success().then_some("a node must read messages until its input ends"),

@@ -15,7 +15,9 @@ use crate::faults::definition::{
     ActiveFault, Aim, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
     RunClock, Scene,
 };
-use crate::faults::schedule::{Action, Condition, FaultRules, Schedule, SlowStart, Step, TargetRules, Wait};
+use crate::faults::schedule::{
+    Action, Condition, FaultRules, Schedule, SlowStart, Step, TargetRules, Wait,
+};
 use crate::proxy::{Link, Proxy};
 
 mod free;
@@ -314,7 +316,8 @@ impl Nemesis<'_> {
             lacks_target |= leader == Some(None);
         }
 
-        let is_blocked = waited_ms < rules.blocked_ms && self.is_blocked(&self.steps[number], rules);
+        let is_blocked =
+            waited_ms < rules.blocked_ms && self.is_blocked(&self.steps[number], rules);
         if is_blocked || (waited_ms < rules.aim_ms && lacks_target) {
             return false;
         }
@@ -358,8 +361,14 @@ impl Nemesis<'_> {
         }
         let preferred = self.preferred.filter(|_| rules.prefers_trigger_node);
         let others = Others(&self.active, &[]);
-        let mut targets =
-            targets::select(&step, rules.is_exact, leader, preferred, others, self.cluster.controls());
+        let mut targets = targets::select(
+            &step,
+            rules.is_exact,
+            leader,
+            preferred,
+            others,
+            self.cluster.controls(),
+        );
         if let Some(Aim::Named(named)) = step.fault.aim()
             && named.has_clients()
         {

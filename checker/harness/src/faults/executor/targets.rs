@@ -18,7 +18,13 @@ impl Injection for Missed {
 }
 
 /// Creates the fault of a step that starts now. `number`: its position in the schedule. `targets`: from [`select`].
-pub(super) fn activate(number: usize, step: &Step, rules: FaultRules, targets: Extent, now_ms: u64) -> ActiveFault {
+pub(super) fn activate(
+    number: usize,
+    step: &Step,
+    rules: FaultRules,
+    targets: Extent,
+    now_ms: u64,
+) -> ActiveFault {
     let is_missed = targets.nodes.is_empty();
     let lasts_ms = if is_missed { 0 } else { step.heal_ms.saturating_sub(step.at_ms) };
     ActiveFault {
@@ -37,8 +43,8 @@ pub(super) fn activate(number: usize, step: &Step, rules: FaultRules, targets: E
         took_effect: false,
         started_ms: 0,
         awaits_heal: !is_missed && rules.awaits_heal,
-polls_for_effect: rules.polls_for_effect,
-heal_stops_clock: rules.heal_stops_clock,
+        polls_for_effect: rules.polls_for_effect,
+        heal_stops_clock: rules.heal_stops_clock,
         is_healing: false,
         reported: Effect::default(),
     }

@@ -8,7 +8,8 @@ use quorate_lab::internal::Bottleneck;
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Parameters, Row, Scene, Strength, Supply, Traits, parse,
+    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Parameters, Row, Scene, Strength,
+    Supply, Traits, parse,
 };
 use crate::faults::draw_logarithmic;
 use crate::proxy::Link;

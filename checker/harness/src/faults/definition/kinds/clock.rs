@@ -38,11 +38,15 @@ fn with_strength(
 ) -> Result<Fault, &'static str> {
     let is_jump = |ms: i64| (1..=WRITTEN_JUMP_MS_MAX).contains(&ms.unsigned_abs());
     match (clock, strength) {
-        (Clock::TimeOfDay, Some(Strength::Offset { ms })) if is_jump(ms) => Ok(time_of_day(kind, ms)),
+        (Clock::TimeOfDay, Some(Strength::Offset { ms })) if is_jump(ms) => {
+            Ok(time_of_day(kind, ms))
+        }
         (Clock::TimeOfDay, _) => {
             Err("a jump of the time of day by up to 30 days, such as +5s or -1h")
         }
-        (_, Some(Strength::Offset { ms })) if ms > 0 && is_jump(ms) => Ok(rate(kind, 100, ms as u32)),
+        (_, Some(Strength::Offset { ms })) if ms > 0 && is_jump(ms) => {
+            Ok(rate(kind, 100, ms as u32))
+        }
         (_, Some(Strength::Share { per_mille: share @ 10..=100_000 }))
             if share.is_multiple_of(10) && share != 1_000 =>
         {

@@ -4,7 +4,9 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, FaultyState, Hold, Injection, Kind, Parameters, Row, Scene, Strength, Traits, parse};
+use super::{
+    Fault, FaultyState, Hold, Injection, Kind, Parameters, Row, Scene, Strength, Traits, parse,
+};
 
 /// Nodes are stopped for a part of each 100 ms.
 pub const CPU: Kind = Kind(&Row {
@@ -12,7 +14,7 @@ pub const CPU: Kind = Kind(&Row {
     with_strength: Some(|kind, strength, _| match strength {
         Some(Strength::Share { per_mille: share @ 10..=990 }) if share.is_multiple_of(10) => {
             let cpu = Cpu { percent: Some(share / 10), ..Cpu::default() };
-Ok(Fault::new(kind).with(Parameters::Cpu(cpu)))
+            Ok(Fault::new(kind).with(Parameters::Cpu(cpu)))
         }
         _ => Err("the share of the time that a node runs, from 1% to 99%, such as 25%"),
     }),

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader, One};
 use super::{
-    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Parameters, Row, Scene,
-    Strength, Traits, aimed, for_all, in_turn, member, parse, reached,
+    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Parameters, Row,
+    Scene, Strength, Traits, aimed, for_all, in_turn, member, parse, reached,
 };
 use crate::disk::DiskFault;
 
@@ -63,7 +63,9 @@ const fn row(name: &'static str) -> Row {
         // A disk has one counter for each kind.
         is_one_at_a_time: true,
         variants: &["disk"],
-        draw: |kind, options| { aimed(options, Fault::new(kind).with(Parameters::Disk(FaultyDisk::of(kind)))) },
+        draw: |kind, options| {
+            aimed(options, Fault::new(kind).with(Parameters::Disk(FaultyDisk::of(kind))))
+        },
         ..Row::with_parameters(name, |fault, fields| match parse::<FaultyDisk>(fields)? {
             disk if disk.fault == FaultyDisk::of(fault.kind()).fault => Ok(Parameters::Disk(disk)),
             _ => Err(format!("expected the fault of {}", fault.kind())),

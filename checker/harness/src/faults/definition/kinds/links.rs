@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Clock, Fault, Fields, Injection, Kind, Links, Needs, Options, Parameters, Row, Scene, Strength,
-    Supply, Traits, late, parse,
+    Aims, Bag, Blocks, Clock, Fault, Fields, Injection, Kind, Links, Needs, Options, Parameters,
+    Row, Scene, Strength, Supply, Traits, late, parse,
 };
 use crate::proxy::LinkFaults;
 

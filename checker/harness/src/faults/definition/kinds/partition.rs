@@ -3,7 +3,8 @@
 use std::io;
 
 use super::{
-    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Parameters, Row, Scene, Shape, Traits, cut, in_turn,
+    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Parameters, Row, Scene, Shape, Traits, cut,
+    in_turn,
 };
 use crate::proxy::Link;
 
