@@ -2,8 +2,8 @@
 
 use super::bounds::MESSAGE_BYTES;
 use super::{Action, Bounds, Budget, Elections, Machine, Node, Shared, World, Writes};
-use crate::check::Legend;
-use crate::diagram::Event;
+use crate::search::check::Legend;
+use crate::search::views::diagram::Event;
 use ::node::protocol::invariants::Observed;
 use ::node::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, Status, Write};
 use quorate_core::oracle::{MESSAGE_WORDS, entry_text};

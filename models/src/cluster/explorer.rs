@@ -2,8 +2,8 @@
 
 use super::display::log_text;
 use super::{Action, Machine, Node, World};
-use crate::explore::examples::ActionKind;
-use crate::explore::nodes::NodeRow;
+use crate::search::views::examples::ActionKind;
+use crate::search::views::nodes::NodeRow;
 use ::node::protocol::{Ballot, Index};
 use quorate_terminal::counted;
 

@@ -5,9 +5,9 @@
 //! leader and a log without a new request, and then serve a write and a read. Last, the leader must complete
 //! the next change of members, or else hand over.
 
+use super::reductions::Reductions;
 use super::{Action, Bounds, Machine, Network, World, is_heartbeat};
 use crate::hash::hash_of;
-use crate::reductions::Reductions;
 use node::protocol::{Ballot, Member, NodeId, Outcome, Status};
 use quorate_core::oracle::{Violation, replica_text};
 use std::collections::{BTreeSet, VecDeque};

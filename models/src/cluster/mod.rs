@@ -14,6 +14,7 @@ pub mod display;
 mod explorer;
 pub mod fair;
 mod network;
+pub mod reductions;
 mod setup;
 mod shared;
 #[cfg(test)]
@@ -30,10 +31,10 @@ pub use shared::Shared;
 pub use transition::{KEY, Transition};
 
 use crate::guard::{NO_ASSERTION_FAILS, guarded};
-use crate::reductions::Reductions;
 use crate::watchdog;
 use ::node::protocol::{DiskId, Envelope, NodeId, Replica};
 use quorate_core::oracle::{self, EntryText, Events, Host, Oracle, Violation};
+use reductions::Reductions;
 use std::sync::Arc;
 
 /// The state machine of a model. Its default is the state before the first entry.

@@ -1,9 +1,9 @@
 //! Fixed steps that run before a search starts, so that the search spends no choices on reaching
 //! the interesting state.
 
+use super::reductions::Reductions;
 use super::{Action, Bounds, Budget, Elections, Machine, Network, World, Writes};
 use crate::hash::hash_of;
-use crate::reductions::Reductions;
 use ::node::protocol::{Envelope, NodeId};
 
 /// Fixed steps that run before a search, with a summary.

@@ -1,17 +1,19 @@
 //! The command `check`: its options, and the exhaustive searches of the models that it names.
 
 use super::MEMORY_MIB;
+use super::campaign::cores;
 use super::output::{self, INCOMPLETE};
 use super::quick::Quick;
+use super::report::grouped;
 use super::searched::Searched;
 use super::simulate::SEED_MAX;
-use crate::campaign::cores;
-use crate::check::{Limits, Progress};
-use crate::overrides::Overrides;
-use crate::pages::{self, Section};
-use crate::report::grouped;
+use crate::explore::pages::{self, Section};
+use crate::memory;
+use crate::models;
+use crate::models::overrides::Overrides;
+use crate::search::check::{Limits, Progress};
 use crate::search::{Search, Size};
-use crate::{catalogue, memory, walk};
+use crate::walk;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_terminal::duration::{self, Unit};
@@ -127,7 +129,7 @@ impl Check {
     }
 
     fn search_all(&self, model: &str) -> Result<(u8, Vec<Section>), String> {
-        let entries = catalogue::entries(model, &self.overrides)?;
+        let entries = models::entries(model, &self.overrides)?;
         if self.seed.is_some() {
             return Err(format!(
                 "`{model}` is searched exhaustively, without a seed; omit --seed or the model"

@@ -1,12 +1,15 @@
 //! The command `explore`: selects a search, or the model of a counterexample.
 
 use super::MEMORY_MIB;
-use crate::campaign::cores;
-use crate::check::Limits;
-use crate::overrides::Overrides;
-use crate::path::PathArgument;
+use super::campaign::cores;
+use crate::explore;
+use crate::memory;
+use crate::models;
+use crate::models::overrides::Overrides;
 use crate::search::Search;
-use crate::{catalogue, explore, memory, walk};
+use crate::search::check::Limits;
+use crate::search::path::PathArgument;
+use crate::walk;
 use clap::Args;
 use std::net::SocketAddr;
 
@@ -56,7 +59,7 @@ impl Explore {
     }
 
     fn search(&self, path: Option<&PathArgument>) -> Result<(&'static str, Search), String> {
-        let [entry] = catalogue::entries(&self.model, &self.overrides)?[..] else {
+        let [entry] = models::entries(&self.model, &self.overrides)?[..] else {
             return Err("`explore` takes one model, not all".to_owned());
         };
         if path.is_some_and(|path| path.walk.is_some()) {

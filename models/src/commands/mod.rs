@@ -1,9 +1,11 @@
 //! The commands: their options and their output.
 
+mod campaign;
 mod check;
 mod explore;
 pub mod output;
 mod quick;
+pub mod report;
 mod searched;
 mod simulate;
 
@@ -11,10 +13,10 @@ pub use check::Check;
 pub use explore::Explore;
 pub use simulate::Simulate;
 
-use crate::catalogue::MODELS;
-use crate::overrides::Overrides;
-use crate::report::grouped;
+use crate::models::MODELS;
+use crate::models::overrides::Overrides;
 use crate::search::{Search, Size};
+use report::grouped;
 
 /// The default limit of a search.
 const MEMORY_MIB: u64 = 4096;

@@ -1,16 +1,16 @@
 //! `models check` without a model: random walks, small exhaustive searches and seeds of the simulator, on all
 //! cores, until the first violation. `models check walks` runs only the walks.
 
+use super::campaign::campaign;
 use super::output::{self, HOLDS, VIOLATED};
+use super::report::{self, grouped};
 use super::searched::{Searched, counterexample_json, print_counterexample};
 use super::simulate::replay_arguments;
-use crate::campaign::campaign;
-use crate::catalogue::MODELS;
-use crate::check::Limits;
-use crate::overrides::Overrides;
-use crate::pages::Section;
-use crate::report::{self, grouped};
+use crate::explore::pages::Section;
+use crate::models::MODELS;
+use crate::models::overrides::Overrides;
 use crate::search::Search;
+use crate::search::check::Limits;
 use crate::simulation::{self, Always, Tally};
 use crate::walk::{self, Coverage, Shrunk};
 use crate::watchdog;

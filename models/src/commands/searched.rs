@@ -1,12 +1,12 @@
 //! A finished search: its verdict, as text and as JSON.
 
 use super::output::{self, HOLDS, INCOMPLETE, VIOLATED};
-use crate::check::{Limits, Report, Watch};
-use crate::counterexample::Counterexample;
-use crate::overrides::Overrides;
-use crate::pages::Section;
-use crate::report::grouped;
+use super::report::grouped;
+use crate::explore::pages::Section;
+use crate::models::overrides::Overrides;
 use crate::search::Search;
+use crate::search::check::{Limits, Report, Watch};
+use crate::search::counterexample::Counterexample;
 use quorate_terminal::{counted, quoted};
 use serde_json::json;
 

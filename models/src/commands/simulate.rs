@@ -1,9 +1,10 @@
 //! The command `simulate`: its options and its output.
 
+use super::campaign::{campaign, cores};
 use super::output::{self, HOLDS, VIOLATED};
-use crate::campaign::{campaign, cores};
+use super::report;
 use crate::simulation::{self, Always, Run, Scenario, Tally};
-use crate::{report, watchdog};
+use crate::watchdog;
 use clap::Args;
 use quorate_terminal::counted;
 use serde_json::json;

@@ -7,17 +7,15 @@
 //! The search is that of `models check`. The one of stateright's server rebuilds the path of each state
 //! that it visits, and has no limit on memory.
 
-pub mod examples;
-pub mod nodes;
+pub mod pages;
 mod result;
-pub mod steps;
 
-use crate::check::{Limits, Progress};
-use crate::course::{self, Bug};
-use crate::overrides::Overrides;
-use crate::path::Reopened;
+use crate::models::course::{self, Bug};
+use crate::models::overrides::Overrides;
+use crate::search::check::{Limits, Progress};
+use crate::search::path::Reopened;
 use crate::search::{Search, Size};
-use crate::{pages, walk};
+use crate::walk;
 use result::{SearchResult, Status};
 use serde_json::json;
 use std::io::{self, Read, Write};

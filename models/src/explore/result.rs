@@ -5,9 +5,9 @@ use std::fmt;
 use quorate_terminal::counted;
 use serde::Serialize;
 
-use crate::check::Report;
-use crate::counterexample::Counterexample;
-use crate::report::grouped;
+use crate::commands::report::grouped;
+use crate::search::check::Report;
+use crate::search::counterexample::Counterexample;
 
 #[derive(Serialize)]
 pub struct SearchResult {

@@ -7,7 +7,7 @@ use super::link::request_name;
 use super::queue::Event;
 use super::trace::Subject;
 use super::world::World;
-use crate::clients::reply_text;
+use crate::models::store::reply_text;
 use node::internal::Event as LinkEvent;
 use node::kv::Reply;
 use node::wire::{Response, ResponseBody};

@@ -14,11 +14,11 @@ mod shrink;
 pub use coverage::Coverage;
 pub use plan::WalkId;
 
-use crate::append_model::AppendModel;
-use crate::check::CheckedModel;
-use crate::clients::StoreModel;
 use crate::cluster::{Action, Bounds, Machine, Stepped, World, fair};
-use crate::counterexample::Counterexample;
+use crate::models::append::AppendModel;
+use crate::models::store::StoreModel;
+use crate::search::check::CheckedModel;
+use crate::search::counterexample::Counterexample;
 use crate::search::{Search, Size};
 use node::protocol::NodeId;
 use plan::Plan;
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
     use crate::cluster::{Budget, Chain, Elections};
     use crate::guard::NO_ASSERTION_FAILS;
-    use crate::path::{PathArgument, follow};
+    use crate::search::path::{PathArgument, follow};
     use stateright::Model;
 
     #[test]

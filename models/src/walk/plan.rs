@@ -1,8 +1,8 @@
 //! The cluster and the clients of a walk. Each feature is in only some walks, so that the others go deeper
 //! without it. Source: Groce et al., Swarm Testing (2012).
 
-use crate::clients::Call;
 use crate::cluster::{Bounds, Budget, Elections, Writes};
+use crate::models::store::Call;
 use fastrand::Rng;
 use node::protocol::NodeId;
 use std::fmt;

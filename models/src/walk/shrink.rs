@@ -6,7 +6,7 @@
 use super::plan::Plan;
 use super::{Choice, Shrunk, WalkId, WalkedModel, walk};
 use crate::cluster::{Action, Shared};
-use crate::counterexample::Counterexample;
+use crate::search::counterexample::Counterexample;
 use node::protocol::Envelope;
 use std::collections::BTreeMap;
 use std::mem::discriminant;

@@ -1,7 +1,7 @@
 //! Options that change the bounds of a model.
 
+use super::course::Bug;
 use crate::cluster::{Bounds, Budget};
-use crate::course::Bug;
 
 /// Bounds from the command line. A model rejects those that it does not support.
 #[derive(clap::Args, Clone, PartialEq, Default, Debug)]

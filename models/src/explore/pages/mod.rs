@@ -1,9 +1,9 @@
-//! Fills the templates in `pages/`: the page of the explorer, and that of counterexamples.
+//! Fills the templates of this directory: the page of the explorer, and that of counterexamples.
 
-use crate::check::Legend;
-use crate::counterexample::Counterexample;
-use crate::explore::examples::Examples;
 use crate::search::Search;
+use crate::search::check::Legend;
+use crate::search::counterexample::Counterexample;
+use crate::search::views::examples::Examples;
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, Value, context};
 use serde::Serialize;
@@ -61,16 +61,16 @@ pub fn explorer(
         examples => Serde(examples),
         start => start.unwrap_or("0"),
         notice => notice.unwrap_or_default(),
-        script => Value::from_safe_string(include_str!("pages/explorer.js").into()),
+        script => Value::from_safe_string(include_str!("explorer.js").into()),
     };
-    render("explorer.html", include_str!("pages/explorer.html"), variables)
+    render("explorer.html", include_str!("explorer.html"), variables)
 }
 
 /// One page with the counterexamples of these searches. It needs no other file.
 pub fn counterexamples(searches: &[Section]) -> String {
     render(
         "counterexamples.html",
-        include_str!("pages/counterexamples.html"),
+        include_str!("counterexamples.html"),
         context! { searches => Serde(searches) },
     )
 }
@@ -79,7 +79,6 @@ pub fn counterexamples(searches: &[Section]) -> String {
 fn render(name: &str, source: &str, variables: Value) -> String {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
-    environment
-        .add_global("style", Value::from_safe_string(include_str!("pages/pages.css").into()));
+    environment.add_global("style", Value::from_safe_string(include_str!("pages.css").into()));
     environment.render_named_str(name, source, variables).expect("the template is valid")
 }

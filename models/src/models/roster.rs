@@ -4,11 +4,11 @@
 
 use node::protocol::{Ballot, NodeId, Roster};
 
-use crate::append_model::{ModelProperty, search_after};
+use super::append::{ModelProperty, search_after};
 
+use super::overrides::Overrides;
 use crate::cluster::Move::{Change, Elect, Settle, Tick};
 use crate::cluster::{Bounds, Budget, Setup, Writes};
-use crate::overrides::Overrides;
 use crate::search::{Search, Size};
 
 /// Properties of all searches.

@@ -3,7 +3,7 @@
 //! An *address* has the positions of the initial state and of each action, as in `0/2/1`. With another protocol, it
 //! leads to other actions. So a path that must outlast a build also has a short *digest* of the text of each action.
 
-use crate::check::CheckedModel;
+use super::check::CheckedModel;
 use crate::hash::hash_of;
 use crate::walk::WalkId;
 use quorate_terminal::counted;

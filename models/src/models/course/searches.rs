@@ -3,9 +3,9 @@
 
 use super::process::Pid;
 use super::{AGREEMENT, Bug, Course};
-use crate::check::Control;
 use crate::cluster::Budget;
-use crate::overrides::Overrides;
+use crate::models::overrides::Overrides;
+use crate::search::check::Control;
 use crate::search::{Search, Size};
 use std::fmt;
 

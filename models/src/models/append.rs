@@ -1,15 +1,15 @@
 //! The model that all searches use except those of `store` and `course`: a cluster whose clients
 //! append single letters and wait for no reply.
 
-use crate::check::{CheckedModel, Control, INVARIANTS, Legend};
+use super::overrides::Overrides;
+use crate::cluster::reductions::{Reductions, Selection};
 use crate::cluster::{
     self, Action, Bounds, Chain, NO_SETUP, Setup, Stepped, Transition, World, display,
 };
-use crate::diagram::{Event, draw};
-use crate::explore::examples::ActionKind;
-use crate::explore::nodes::NodeRow;
-use crate::overrides::Overrides;
-use crate::reductions::{Reductions, Selection};
+use crate::search::check::{CheckedModel, Control, INVARIANTS, Legend};
+use crate::search::views::diagram::{Event, draw};
+use crate::search::views::examples::ActionKind;
+use crate::search::views::nodes::NodeRow;
 use crate::search::{Search, Size};
 use crate::walk::{Choice, WalkedModel};
 use quorate_core::oracle::Violation;

@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use crate::check::{CheckedModel, violated};
-use crate::path::follow;
+use crate::search::check::{CheckedModel, violated};
+use crate::search::path::follow;
 
 /// One node.
 #[derive(Clone, Default, PartialEq, Serialize)]

@@ -4,10 +4,10 @@
 //! Not covered: crashes (see `recovery`), elections by heartbeat (see `election`), more than three
 //! elections on a path, logs of more than two entries.
 
-use crate::append_model::{ModelProperty, search, search_after};
+use super::append::{ModelProperty, search, search_after};
+use super::overrides::Overrides;
 use crate::cluster::Move::{Arrive, Elect, Exchange, Propose};
 use crate::cluster::{Bounds, Budget, Setup};
-use crate::overrides::Overrides;
 use crate::search::{Search, Size};
 use node::protocol::{Index, Message};
 

@@ -12,7 +12,7 @@
 //! messages have the same actions and equivalent successors. No property can distinguish them, because
 //! properties see only the messages in transit.
 
-use crate::cluster::{Addressed, Budget, Network, Shared};
+use super::{Addressed, Budget, Network, Shared};
 use crate::hash::{WordHasher, hash_of};
 use dashmap::DashMap;
 use std::hash::{BuildHasherDefault, Hash};
@@ -93,10 +93,10 @@ impl<T> Clone for Reductions<T> {
 #[cfg(test)]
 pub mod tests {
     use super::*;
-    use crate::catalogue::{Entry, MODELS};
-    use crate::check::CheckedModel;
-    use crate::overrides::Overrides;
+    use crate::models::overrides::Overrides;
+    use crate::models::{Entry, MODELS};
     use crate::search::Search;
+    use crate::search::check::CheckedModel;
     use std::collections::HashMap;
 
     /// Visits all states of `model` without reductions, and takes each action in the reduced model as well. Both

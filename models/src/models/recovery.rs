@@ -3,10 +3,10 @@
 //!
 //! Not covered: snapshots, and damaged disks and torn records, which the simulator covers.
 
-use crate::append_model::{ModelProperty, search};
+use super::append::{ModelProperty, search};
+use super::overrides::Overrides;
+use super::replication::reachable;
 use crate::cluster::{Bounds, Budget, Node, Shared, Writes};
-use crate::overrides::Overrides;
-use crate::replication::reachable;
 use crate::search::{Search, Size};
 use node::protocol::Message;
 

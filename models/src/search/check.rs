@@ -1,11 +1,11 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
-use crate::counterexample::{Blame, Counterexample};
-use crate::explore::examples::ActionKind;
-use crate::explore::nodes::NodeRow;
+use super::counterexample::{Blame, Counterexample};
+use super::path::address_of;
+use super::views::examples::ActionKind;
+use super::views::nodes::NodeRow;
+use crate::cluster::reductions::Selection;
 use crate::memory::{held_bytes, peak_bytes};
-use crate::path::address_of;
-use crate::reductions::Selection;
 use quorate_core::oracle::Violation;
 use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Property};
 use std::collections::BTreeMap;

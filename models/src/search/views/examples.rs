@@ -3,8 +3,8 @@
 
 use serde::Serialize;
 
-use crate::check::CheckedModel;
-use crate::path::{follow, possible_actions};
+use crate::search::check::CheckedModel;
+use crate::search::path::{follow, possible_actions};
 
 /// The kinds of actions that the explorer distinguishes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -136,8 +136,8 @@ impl<M: CheckedModel> Path<'_, M> {
 
 #[cfg(test)]
 mod tests {
-    use crate::catalogue::MODELS;
-    use crate::overrides::Overrides;
+    use crate::models::MODELS;
+    use crate::models::overrides::Overrides;
 
     #[test]
     fn examples_of_all_searches_are_paths_without_a_violation() {

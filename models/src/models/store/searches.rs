@@ -4,7 +4,7 @@ use super::register::{Call, Response};
 use super::{Client, ModelProperty, StoreModel, level_2};
 use crate::cluster::Move::{Change, Exchange, Settle, Tick};
 use crate::cluster::{Bounds, Budget, NO_SETUP, Setup, World};
-use crate::overrides::Overrides;
+use crate::models::overrides::Overrides;
 use crate::search::{Search, Size};
 use node::kv::{Command, Operation, Reply};
 use node::protocol::{Message, NodeId};

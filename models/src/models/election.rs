@@ -5,10 +5,10 @@
 //! only from heartbeats; preferred replicas; stalled disks. `models simulate --scenario` checks
 //! that a leader is elected *in time* and stays.
 
-use crate::append_model::{ModelProperty, search, search_after};
+use super::append::{ModelProperty, search, search_after};
+use super::overrides::Overrides;
 use crate::cluster::Move::{Elect, Exchange, Propose, Tick};
 use crate::cluster::{Bounds, Budget, Elections, Setup};
-use crate::overrides::Overrides;
 use crate::search::{Search, Size};
 use node::protocol::{Ballot, Message, NodeId, Replica, StateMachine};
 

@@ -1,6 +1,6 @@
 //! Prints the results of a simulation: the verdict, its evidence, and how to repeat a failure.
 
-use crate::commands::output;
+use super::output;
 use crate::simulation::{Case, Fault, Tally};
 use std::time::Duration;
 

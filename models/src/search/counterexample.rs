@@ -1,8 +1,8 @@
 //! A path to a violation, from a search or a walk: as text, for a page, and as an argument of the explorer.
 
-use crate::check::{CheckedModel, violated};
+use super::check::{CheckedModel, violated};
+use super::path::{PathArgument, actions_of, address_of, digest, follow};
 use crate::guard::guarded;
-use crate::path::{PathArgument, actions_of, address_of, digest, follow};
 use crate::walk::WalkId;
 use serde::Serialize;
 use stateright::Path;

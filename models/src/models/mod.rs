@@ -1,8 +1,17 @@
 //! The table of models: what each one proves, its bounds and its number of states.
 
-use crate::overrides::Overrides;
+pub mod append;
+pub mod course;
+mod election;
+pub mod overrides;
+mod recovery;
+mod replication;
+mod roster;
+mod snapshot;
+pub mod store;
+
 use crate::search::Search;
-use crate::{clients, course, election, recovery, replication, roster, snapshot};
+use overrides::Overrides;
 
 /// A model and its searches.
 pub struct Entry {
@@ -43,7 +52,7 @@ pub const MODELS: [Entry; 7] = [
     Entry {
         name: "store",
         proves: "the store is linearizable, even if clients retry or read from a deposed leader",
-        searches: clients::searches,
+        searches: store::searches,
         unsupported: &[("--entries", SCRIPTS)],
     },
     Entry {
@@ -68,7 +77,7 @@ pub const MODELS: [Entry; 7] = [
 
 /// The numbers of states when the tests last recorded them. They show progress, and which searches are the
 /// smallest. A search with another number still holds.
-const COUNTS: &str = include_str!("../tests/models/counts.tsv");
+const COUNTS: &str = include_str!("../../tests/models/counts.tsv");
 
 /// Returns the model with this name, or all, if they support the overrides. The error is one line.
 pub fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>, String> {

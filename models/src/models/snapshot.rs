@@ -4,11 +4,11 @@
 //! Not covered: crashes in clusters of more than two nodes, more than one election on a path,
 //! snapshots of more than two pieces.
 
-use crate::append_model::{ModelProperty, search, search_after};
+use super::append::{ModelProperty, search, search_after};
+use super::overrides::Overrides;
+use super::replication::reachable;
 use crate::cluster::Move::{Arrive, Elect, Exchange, Propose, Tick};
 use crate::cluster::{Bounds, Budget, Node, Setup, Shared, Writes};
-use crate::overrides::Overrides;
-use crate::replication::reachable;
 use crate::search::{Search, Size};
 use node::protocol::{Envelope, Message, NodeId};
 

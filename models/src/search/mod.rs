@@ -1,16 +1,21 @@
 //! One search of a model: its bounds, and what it is expected to find.
 
-use crate::check::{CheckedModel, Legend, Limits, Report, Watch, check};
-use crate::counterexample::Counterexample;
-use crate::explore::examples::{self, Examples};
-use crate::explore::nodes::{self, Nodes};
-use crate::explore::steps::{self, NextStep, TakenStep};
-use crate::path::{PathArgument, Reopened};
+pub mod check;
+pub mod counterexample;
+pub mod path;
+pub mod views;
+
 #[cfg(test)]
-use crate::reductions::{self, Selection};
+use crate::cluster::reductions::{self, Selection};
+use check::{CheckedModel, Legend, Limits, Report, Watch, check};
+use counterexample::Counterexample;
+use path::{PathArgument, Reopened};
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::thread::{self, JoinHandle};
+use views::examples::{self, Examples};
+use views::nodes::{self, Nodes};
+use views::steps::{self, NextStep, TakenStep};
 
 /// One search: a model within bounds.
 pub struct Search {

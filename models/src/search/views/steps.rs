@@ -4,8 +4,8 @@
 use serde::Serialize;
 
 use super::examples::ActionKind;
-use crate::check::CheckedModel;
-use crate::path::{actions_of, digest, follow, positions, possible_actions};
+use crate::search::check::CheckedModel;
+use crate::search::path::{actions_of, digest, follow, positions, possible_actions};
 
 /// A step of a path, as stateright's script expects it.
 #[derive(Default, Serialize)]

@@ -14,16 +14,16 @@ pub use level_2::reply_text;
 pub use register::Call;
 pub use searches::searches;
 
-use crate::check::{CheckedModel, Control, INVARIANTS, Legend};
+use crate::cluster::reductions::{Reductions, Selection};
 use crate::cluster::{
     self, Action, Bounds, Budget, ClientRequest, KEY, NO_SETUP, Setup, Shared, Stepped, Transition,
     World, Writes, display,
 };
-use crate::diagram::{Event, draw};
-use crate::explore::examples::ActionKind;
-use crate::explore::nodes::NodeRow;
 use crate::guard::guarded;
-use crate::reductions::{Reductions, Selection};
+use crate::search::check::{CheckedModel, Control, INVARIANTS, Legend};
+use crate::search::views::diagram::{Event, draw};
+use crate::search::views::examples::ActionKind;
+use crate::search::views::nodes::NodeRow;
 use crate::walk::{Choice, WalkedModel};
 use node::kv::{Command, Operation, Reply, Store, mvcc};
 use node::protocol::{Answer, NodeId, Outcome};
