@@ -2,7 +2,7 @@
 
 use super::bounds::MESSAGE_BYTES;
 use super::{Action, Bounds, Budget, Elections, Machine, Node, Shared, World, Writes};
-use crate::search::check::Legend;
+use crate::search::model::Legend;
 use crate::search::views::diagram::Event;
 use ::node::protocol::invariants::Observed;
 use ::node::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, Status, Write};

@@ -2,8 +2,7 @@
 
 use super::display::log_text;
 use super::{Action, Machine, Node, World};
-use crate::search::views::examples::ActionKind;
-use crate::search::views::nodes::NodeRow;
+use crate::search::model::{ActionKind, NodeRow};
 use ::node::protocol::{Ballot, Index};
 use quorate_terminal::counted;
 

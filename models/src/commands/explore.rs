@@ -8,8 +8,8 @@ use crate::models;
 use crate::models::overrides::Overrides;
 use crate::search::Search;
 use crate::search::check::Limits;
-use crate::search::path::PathArgument;
-use crate::walk;
+
+use crate::walk::{self, PathArgument};
 use clap::Args;
 use std::net::SocketAddr;
 
@@ -43,7 +43,7 @@ impl Explore {
         } else {
             self.search(path.as_ref())?
         };
-        let opened = path.map(|path| search.model.reopen(&path)).transpose()?;
+        let opened = path.map(|argument| search.model.reopen(&argument.path)).transpose()?;
         let memory_bytes = memory::available_bytes(MEMORY_MIB << 20);
         // With one thread, a known bug always has the same counterexample.
         let threads = if search.expected_violation.is_some() { 1 } else { cores() };

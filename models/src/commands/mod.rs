@@ -1,11 +1,12 @@
-//! The commands: their options and their output.
+//! The commands. Each turns its options into searches, walks or seeds, runs them, prints the results and returns
+//! an exit code. No other module knows exit codes, or how to spread seeds over threads.
 
 mod campaign;
 mod check;
 mod explore;
 pub mod output;
 mod quick;
-pub mod report;
+mod report;
 mod searched;
 mod simulate;
 
@@ -15,8 +16,8 @@ pub use simulate::Simulate;
 
 use crate::models::MODELS;
 use crate::models::overrides::Overrides;
+use crate::numbers::grouped;
 use crate::search::{Search, Size};
-use report::grouped;
 
 /// The default limit of a search.
 const MEMORY_MIB: u64 = 4096;

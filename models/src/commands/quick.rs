@@ -3,16 +3,17 @@
 
 use super::campaign::campaign;
 use super::output::{self, HOLDS, VIOLATED};
-use super::report::{self, grouped};
+use super::report::{self};
 use super::searched::{Searched, counterexample_json, print_counterexample};
 use super::simulate::replay_arguments;
 use crate::explore::pages::Section;
 use crate::models::MODELS;
 use crate::models::overrides::Overrides;
+use crate::numbers::grouped;
 use crate::search::Search;
 use crate::search::check::Limits;
 use crate::simulation::{self, Always, Tally};
-use crate::walk::{self, Coverage, Shrunk};
+use crate::walk::{self, Coverage, PathArgument, Shrunk};
 use crate::watchdog;
 use quorate_terminal::counted;
 use serde_json::json;
@@ -268,7 +269,7 @@ fn print_walk(seed: u64, is_json: bool) -> Section {
         "{} explore {} --path {}",
         output::program(),
         walk::NAME,
-        counterexample.argument(Some(walk))
+        PathArgument { walk: Some(walk), path: counterexample.path() }
     );
     let section = Section::of(
         walk::NAME,

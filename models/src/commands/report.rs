@@ -1,6 +1,7 @@
 //! Prints the results of a simulation: the verdict, its evidence, and how to repeat a failure.
 
 use super::output;
+use crate::numbers::grouped;
 use crate::simulation::{Case, Fault, Tally};
 use std::time::Duration;
 
@@ -100,29 +101,4 @@ pub fn distribution(recoveries: &[f64], leader_changes: &[u64]) {
     let (least, most) = (leader_changes.iter().min(), leader_changes.iter().max());
     let (least, most) = (least.copied().unwrap_or(0), most.copied().unwrap_or(0));
     println!("  leader changes in a run: {least} to {most}");
-}
-
-/// Formats 1234567 as `1,234,567`.
-pub fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut grouped = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            grouped.push(',');
-        }
-        grouped.push(digit);
-    }
-    grouped
-}
-
-#[cfg(test)]
-mod tests {
-    use super::grouped;
-
-    #[test]
-    fn thousands_are_grouped() {
-        assert_eq!(grouped(0), "0");
-        assert_eq!(grouped(999), "999");
-        assert_eq!(grouped(1_234_567), "1,234,567");
-    }
 }

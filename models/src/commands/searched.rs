@@ -1,9 +1,9 @@
 //! A finished search: its verdict, as text and as JSON.
 
 use super::output::{self, HOLDS, INCOMPLETE, VIOLATED};
-use super::report::grouped;
 use crate::explore::pages::Section;
 use crate::models::overrides::Overrides;
+use crate::numbers::grouped;
 use crate::search::Search;
 use crate::search::check::{Limits, Report, Watch};
 use crate::search::counterexample::Counterexample;
@@ -86,7 +86,7 @@ impl Searched {
     }
 
     fn command(&self, counterexample: &Counterexample) -> String {
-        format!("{} --path {}", self.explore, counterexample.argument(None))
+        format!("{} --path {}", self.explore, counterexample.path())
     }
 }
 

@@ -1,4 +1,5 @@
-//! Serves a model to a browser, with stateright's explorer. Works offline.
+//! Serves a model to a browser, with stateright's explorer. Works offline. The input is a [`Search`], and
+//! possibly a saved path; the outputs are pages and JSON. No search or model depends on this module.
 //!
 //! ```text
 //!   browser ──► this server ──► stateright's server: its own page, and the script of ours
@@ -15,7 +16,7 @@ use crate::models::overrides::Overrides;
 use crate::search::check::{Limits, Progress};
 use crate::search::path::Reopened;
 use crate::search::{Search, Size};
-use crate::walk;
+use crate::walk::{self, PathArgument};
 use result::{SearchResult, Status};
 use serde_json::json;
 use std::io::{self, Read, Write};
@@ -156,7 +157,9 @@ impl<'a> Explorer<'a> {
             "nodes" => model.nodes_at(address).map(|nodes| json!(nodes)),
             "deliver" => model.deliver_all(address).map(|address| json!(address)),
             "reopen" => {
-                address.parse().and_then(|path| model.reopen(&path)).map(|reopened| json!(reopened))
+                let reopened =
+                    address.parse().and_then(|PathArgument { path, .. }| model.reopen(&path));
+                reopened.map(|reopened| json!(reopened))
             }
             _ => return None,
         })

@@ -5,7 +5,7 @@ use std::fmt;
 use quorate_terminal::counted;
 use serde::Serialize;
 
-use crate::commands::report::grouped;
+use crate::numbers::grouped;
 use crate::search::check::Report;
 use crate::search::counterexample::Counterexample;
 

@@ -2,16 +2,16 @@
 //! append single letters and wait for no reply.
 
 use super::overrides::Overrides;
-use crate::cluster::reductions::{Reductions, Selection};
+use crate::cluster::reductions::Reductions;
 use crate::cluster::{
-    self, Action, Bounds, Chain, NO_SETUP, Setup, Stepped, Transition, World, display,
+    self, Action, Bounds, Chain, Choice, NO_SETUP, Setup, Stepped, Transition, WalkedModel, World,
+    display,
 };
-use crate::search::check::{CheckedModel, Control, INVARIANTS, Legend};
+use crate::search::model::{
+    ActionKind, CheckedModel, Control, INVARIANTS, Legend, NodeRow, Selection,
+};
 use crate::search::views::diagram::{Event, draw};
-use crate::search::views::examples::ActionKind;
-use crate::search::views::nodes::NodeRow;
 use crate::search::{Search, Size};
-use crate::walk::{Choice, WalkedModel};
 use quorate_core::oracle::Violation;
 use stateright::{Model, Path, Property};
 use std::fmt;

@@ -1,4 +1,7 @@
-//! The table of models: what each one proves, its bounds and its number of states.
+//! The models, and their table: what each one proves, its bounds and its number of states. Each model turns the
+//! bounds from the command line into a list of [`Search`]es. `store` and `course` have their own types of
+//! states; the others are bounds and goals for the model in `append.rs`. A model does not know whether it is
+//! searched, walked or explored.
 
 pub mod append;
 pub mod course;
@@ -124,6 +127,7 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::search::model::Selection;
 
     #[test]
     fn each_search_without_a_fault_has_a_recorded_count() {
@@ -145,6 +149,52 @@ mod tests {
             for (at, label) in labels.iter().enumerate() {
                 assert!(!labels[..at].contains(label), "{name}: {label}");
             }
+        }
+    }
+
+    #[test]
+    fn examples_of_all_searches_are_paths_without_a_violation() {
+        let mut count = 0;
+        for search in MODELS.iter().flat_map(|entry| entry.searches(&Overrides::default())) {
+            let examples = search.model.examples();
+            for address in examples.round.iter().chain(&examples.change_of_leader) {
+                let nodes = serde_json::json!(search.model.nodes_at(address).expect("a path"));
+                assert_eq!(nodes["violated"], serde_json::json!([]), "{}", search.bounds);
+                count += 1;
+            }
+        }
+        assert!(count > 2 * MODELS.len(), "only {count} examples");
+    }
+
+    /// Tests each reduction alone, on the searches of a model that have at most `states_max` states.
+    fn compare_searches(entry: &Entry, states_max: usize) -> Vec<(usize, usize)> {
+        let mut searches = entry.searches(&Overrides::default());
+        searches.retain(|search| search.states.is_some_and(|states| states <= states_max));
+        let compare = |search: &Search| {
+            search.model.compare(Selection { forgets_arrived: false, ..Selection::ALL });
+            search.model.compare(Selection { caches_steps: false, ..Selection::ALL })
+        };
+        searches.iter().map(compare).collect()
+    }
+
+    #[test]
+    fn reductions_keep_the_behaviour_of_tiny_searches() {
+        let counts = Vec::from_iter(MODELS.iter().flat_map(|entry| compare_searches(entry, 150)));
+        assert!(counts.iter().any(|(full, reduced)| reduced < full), "{counts:?}");
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn reductions_keep_the_behaviour_of_each_model() {
+        for entry in &MODELS {
+            let smallest = entry
+                .searches(&Overrides::default())
+                .iter()
+                .filter_map(|search| search.states)
+                .min();
+            assert!(
+                !compare_searches(entry, smallest.expect("it is counted").max(2_000)).is_empty()
+            );
         }
     }
 }

@@ -1,106 +1,14 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
-use super::counterexample::{Blame, Counterexample};
+use super::counterexample::Counterexample;
+use super::model::{CheckedModel, Control, INVARIANTS, Selection};
 use super::path::address_of;
-use super::views::examples::ActionKind;
-use super::views::nodes::NodeRow;
-use crate::cluster::reductions::Selection;
 use crate::memory::{held_bytes, peak_bytes};
-use quorate_core::oracle::Violation;
-use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Property};
+use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Property};
 use std::collections::BTreeMap;
-use std::fmt::Debug;
-use std::hash::Hash;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-
-/// Stops a search, or restricts it to one property, to find the shortest path to a violation. Every
-/// model contains one.
-#[derive(Clone, Default)]
-pub struct Control {
-    stop: Arc<AtomicBool>,
-    only: Option<&'static str>,
-}
-
-impl Control {
-    /// Whether the search was stopped.
-    pub fn is_stopped(&self) -> bool {
-        self.stop.load(Ordering::Relaxed)
-    }
-
-    /// Returns the properties of `all` that this search checks.
-    pub fn select<M: Model>(&self, mut all: Vec<Property<M>>) -> Vec<Property<M>> {
-        all.retain(|property| self.only.is_none_or(|only| only == property.name));
-        all
-    }
-}
-
-/// The one property that stands for all [invariants](CheckedModel::invariants) of a model.
-pub const INVARIANTS: &str = "all invariants of the protocol";
-
-/// A model that can be checked, and whose paths can be described.
-pub trait CheckedModel:
-    Model<State: States, Action: Actions> + Clone + Send + Sync + 'static
-{
-    fn control(&mut self) -> &mut Control;
-    /// Switches reductions on. They must keep the actions of each state, and their order.
-    fn reduce(&mut self, selection: Selection);
-
-    /// The names of the invariants that [`INVARIANTS`] stands for.
-    fn invariants(&self) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    /// The invariant that `state` breaks.
-    fn broken<'a>(&self, _state: &'a Self::State) -> Option<&'a Violation> {
-        None
-    }
-
-    /// Describes a path, one line for each action and each effect.
-    fn describe(&self, path: &[(Self::State, Option<Self::Action>)]) -> Vec<String>;
-
-    /// The messages of a path, as SVG. Unlike `as_svg`, it needs no `Path`, which tries all actions of each state.
-    fn diagram(&self, path: &[(Self::State, Option<Self::Action>)]) -> String;
-
-    fn nodes(&self, state: &Self::State) -> Vec<NodeRow>;
-
-    /// `None` for a fault or a timeout.
-    fn kind(&self, state: &Self::State, action: &Self::Action) -> Option<ActionKind>;
-
-    /// The name of the protocol.
-    fn protocol(&self) -> &'static str {
-        "Sequence Paxos, as Quorate's nodes run it"
-    }
-
-    /// The step of a counterexample at which a known bug does its harm.
-    fn blame(&self, _path: &[(Self::State, Option<Self::Action>)]) -> Option<Blame> {
-        None
-    }
-
-    /// The words and signs in its states and steps, with their meanings.
-    fn legend(&self) -> Legend;
-}
-
-pub type Legend = Vec<(&'static str, &'static str)>;
-
-/// The names of the invariants and other properties that `state` violates.
-pub fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static str> {
-    let mut names = Vec::from_iter(model.broken(state).map(|violation| violation.property));
-    for Property { expectation, name, condition } in model.properties() {
-        if expectation == Expectation::Always && name != INVARIANTS && !condition(model, state) {
-            names.push(name);
-        }
-    }
-    names
-}
-
-/// The traits that the model checker needs of states.
-pub trait States: Clone + PartialEq + Hash + Debug + Send + Sync + 'static {}
-impl<T: Clone + PartialEq + Hash + Debug + Send + Sync + 'static> States for T {}
-/// The traits that the model checker needs of actions.
-pub trait Actions: Clone + PartialEq + Debug + Send + Sync + 'static {}
-impl<T: Clone + PartialEq + Debug + Send + Sync + 'static> Actions for T {}
 
 /// Limits at which a search stops early.
 #[derive(Clone, Copy, Debug)]
@@ -193,8 +101,8 @@ fn search<M: CheckedModel>(
 ) -> Report {
     let mut reduced = model.clone();
     reduced.reduce(Selection::ALL);
-    *reduced.control() = Control { only, ..Control::default() };
-    let stop = Arc::clone(&reduced.control().stop);
+    let stop = Arc::new(AtomicBool::new(false));
+    *reduced.control() = Control::new(Arc::clone(&stop), only);
     let started = Instant::now();
     let builder =
         reduced.checker().threads(limits.threads).finish_when(HasDiscoveries::AnyFailures);

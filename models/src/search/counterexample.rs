@@ -1,9 +1,8 @@
 //! A path to a violation, from a search or a walk: as text, for a page, and as an argument of the explorer.
 
-use super::check::{CheckedModel, violated};
-use super::path::{PathArgument, actions_of, address_of, digest, follow};
+use super::model::{Blame, CheckedModel, violated};
+use super::path::{SavedPath, actions_of, address_of, digest, follow};
 use crate::guard::guarded;
-use crate::walk::WalkId;
 use serde::Serialize;
 use stateright::Path;
 
@@ -24,14 +23,6 @@ pub struct Counterexample {
     pub address: String,
     #[serde(skip)]
     digests: String,
-}
-
-/// The faulty step of a counterexample.
-#[derive(Clone, Serialize)]
-pub struct Blame {
-    /// Its number, from 1.
-    pub step: usize,
-    pub explanation: String,
 }
 
 /// A step of a counterexample, for a page.
@@ -73,8 +64,8 @@ impl Counterexample {
         Counterexample::of(model, &actions_of::<M>(&follow(model, address).ok()?))
     }
 
-    pub fn argument(&self, walk: Option<WalkId>) -> PathArgument {
-        PathArgument { walk, address: self.address.clone(), digests: self.digests.clone() }
+    pub fn path(&self) -> SavedPath {
+        SavedPath { address: self.address.clone(), digests: self.digests.clone() }
     }
 
     fn describe<M: CheckedModel>(&mut self, model: &M, path: Path<M::State, M::Action>) {

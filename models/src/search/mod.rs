@@ -1,15 +1,24 @@
-//! One search of a model: its bounds, and what it is expected to find.
+//! Searches all states of a model within bounds. The input is a [`CheckedModel`] and limits; the output is a
+//! report with counterexamples, whose paths can be saved, reopened and shown. This module knows no particular
+//! model, no cluster and no command line.
+//!
+//! `model.rs` states what a model must offer, and `check.rs` runs the search. A [`Search`] hides the type of its
+//! model, so that one table can list all searches.
 
 pub mod check;
+#[cfg(test)]
+mod comparison;
 pub mod counterexample;
+pub mod model;
 pub mod path;
 pub mod views;
 
-#[cfg(test)]
-use crate::cluster::reductions::{self, Selection};
-use check::{CheckedModel, Legend, Limits, Report, Watch, check};
+use check::{Limits, Report, Watch, check};
 use counterexample::Counterexample;
-use path::{PathArgument, Reopened};
+#[cfg(test)]
+use model::Selection;
+use model::{CheckedModel, Legend};
+use path::{Reopened, SavedPath};
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::thread::{self, JoinHandle};
@@ -65,7 +74,7 @@ pub enum Size {
 /// A model whose type is hidden, so that one table can list all models.
 pub trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
-    fn reopen(&self, path: &PathArgument) -> Result<Reopened, String>;
+    fn reopen(&self, path: &SavedPath) -> Result<Reopened, String>;
     fn counterexample_at(&self, address: &str) -> Option<Counterexample>;
     fn steps_of(&self, address: &str) -> Result<Vec<TakenStep>, String>;
     fn steps_after(&self, address: &str) -> Result<Vec<NextStep>, String>;
@@ -86,7 +95,7 @@ impl<M: CheckedModel> Runnable for M {
         check(self, limits, only, watch)
     }
 
-    fn reopen(&self, path: &PathArgument) -> Result<Reopened, String> {
+    fn reopen(&self, path: &SavedPath) -> Result<Reopened, String> {
         path.reopen(self)
     }
 
@@ -108,7 +117,7 @@ impl<M: CheckedModel> Runnable for M {
 
     #[cfg(test)]
     fn compare(&self, selection: Selection) -> (usize, usize) {
-        reductions::tests::compare(self, selection)
+        comparison::compare(self, selection)
     }
 
     fn legend(&self) -> Legend {

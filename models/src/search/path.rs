@@ -3,9 +3,8 @@
 //! An *address* has the positions of the initial state and of each action, as in `0/2/1`. With another protocol, it
 //! leads to other actions. So a path that must outlast a build also has a short *digest* of the text of each action.
 
-use super::check::CheckedModel;
+use super::model::CheckedModel;
 use crate::hash::hash_of;
-use crate::walk::WalkId;
 use quorate_terminal::counted;
 use serde::Serialize;
 use std::fmt;
@@ -17,16 +16,15 @@ const DIGEST_DIGITS: usize = 5;
 /// Release 0.6 printed one checksum of this length for all actions.
 const CHECKSUM_DIGITS: usize = 8;
 
-const DAMAGED: &str = "the path is damaged; copy all of it, such as 0/2/1@5e1f03a7c4";
+pub const DAMAGED: &str = "the path is damaged; copy all of it, such as 0/2/1@5e1f03a7c4";
 
 /// The states of a path, each with the action that follows it.
 pub type Steps<M> =
     Vec<(<M as stateright::Model>::State, Option<<M as stateright::Model>::Action>)>;
 
-/// The value of `--path`: `ADDRESS@DIGESTS`, for a walk after `WALK:`.
+/// A path that outlasts a build. Its text is `ADDRESS@DIGESTS`.
 #[derive(Clone, PartialEq, Debug)]
-pub struct PathArgument {
-    pub walk: Option<WalkId>,
+pub struct SavedPath {
     pub address: String,
     pub digests: String,
 }
@@ -91,7 +89,7 @@ pub fn digest<M: CheckedModel>(model: &M, action: &M::Action) -> String {
     format!("{:016x}", hash_of(&model.format_action(action)))[..DIGEST_DIGITS].to_owned()
 }
 
-impl PathArgument {
+impl SavedPath {
     /// Takes the same actions as the build that has made this path, for as long as they are possible.
     pub fn reopen<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
         if self.digests.len() == CHECKSUM_DIGITS {
@@ -141,34 +139,23 @@ impl PathArgument {
     }
 }
 
-impl fmt::Display for PathArgument {
+impl fmt::Display for SavedPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(walk) = self.walk {
-            write!(f, "{walk}:")?;
-        }
         write!(f, "{}@{}", self.address, self.digests)
     }
 }
 
-impl FromStr for PathArgument {
+impl FromStr for SavedPath {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<PathArgument, String> {
-        let (walk, rest) = match text.trim().split_once(':') {
-            Some((walk, rest)) => (Some(WalkId::parse(walk).ok_or(DAMAGED)?), rest),
-            None => (None, text.trim()),
-        };
-        let (address, digests) = rest.split_once('@').ok_or(DAMAGED)?;
+    fn from_str(text: &str) -> Result<SavedPath, String> {
+        let (address, digests) = text.split_once('@').ok_or(DAMAGED)?;
         let lengths = [positions(address)?.len() * DIGEST_DIGITS, CHECKSUM_DIGITS];
         if !lengths.contains(&digests.len())
             || !digests.bytes().all(|digit| digit.is_ascii_hexdigit())
         {
             return Err(DAMAGED.to_owned());
         }
-        Ok(PathArgument {
-            walk,
-            address: address.to_owned(),
-            digests: digests.to_ascii_lowercase(),
-        })
+        Ok(SavedPath { address: address.to_owned(), digests: digests.to_ascii_lowercase() })
     }
 }

@@ -1,7 +1,6 @@
 //! Counts what walks have reached before their fair phases. Walks in which nothing happens would pass.
 
-use super::Choice;
-use crate::cluster::{Action, Machine, World};
+use crate::cluster::{Action, Choice, Machine, World};
 use node::protocol::Message;
 
 #[derive(Clone, Copy, Default)]

@@ -1,29 +1,28 @@
 //! Random walks over the models of the exhaustive searches, far beyond their bounds. A seed determines the
 //! cluster (`plan.rs`) and each choice (`schedule.rs`). A walk ends with a fair phase, and a walk with a
-//! violation is shrunk (`shrink.rs`).
+//! violation is shrunk (`shrink.rs`). The result is the walk's coverage, or a counterexample. Walks print nothing.
 //!
 //! stateright's `spawn_simulation` does not fit. It has one model for all walks, while each of these has other
 //! nodes and limits. It lists all actions at each step, here each message that was ever sent. And in 0.31 it
 //! records actions without an effect in the path, which then cannot be replayed.
 
+mod argument;
 mod coverage;
 mod plan;
 mod schedule;
 mod shrink;
 
+pub use argument::PathArgument;
 pub use coverage::Coverage;
 pub use plan::WalkId;
 
-use crate::cluster::{Action, Bounds, Machine, Stepped, World, fair};
+use crate::cluster::{Action, WalkedModel, fair};
 use crate::models::append::AppendModel;
 use crate::models::store::StoreModel;
-use crate::search::check::CheckedModel;
 use crate::search::counterexample::Counterexample;
 use crate::search::{Search, Size};
-use node::protocol::NodeId;
 use plan::Plan;
 use schedule::Schedule;
-use std::fmt::Display;
 
 /// The name of the walks on the command line, in place of a model.
 pub const NAME: &str = "walks";
@@ -32,30 +31,6 @@ pub const NAME: &str = "walks";
 const LATER_WALKS: u64 = 300;
 const LATER_FAILURES_MAX: usize = 5;
 const READABLE_LENGTH: usize = 12;
-
-/// A model of a cluster of real replicas.
-pub trait WalkedModel: CheckedModel<Action: From<Action>> + Display {
-    type Machine: Machine;
-
-    fn bounds(&self) -> &Bounds;
-    fn world(state: &Self::State) -> &World<Self::Machine>;
-    /// As `Model::actions`, without the arrivals of messages.
-    fn local_actions(&self, state: &Self::State, actions: &mut Vec<Self::Action>);
-    /// As `Model::next_state`, with the messages that were sent.
-    fn step(
-        &self,
-        state: &Self::State,
-        action: &Self::Action,
-    ) -> Stepped<Self::State, Self::Machine>;
-    fn choice(action: &Self::Action) -> Choice<'_>;
-}
-
-/// An action of either model.
-pub enum Choice<'a> {
-    Cluster(&'a Action),
-    Call { client: usize, retry: bool, node: NodeId },
-    Receive { client: usize },
-}
 
 /// The shrunk counterexample of a walk.
 pub struct Shrunk {
@@ -162,9 +137,9 @@ fn walk<M: WalkedModel>(model: &M, seed: u64) -> Result<Coverage, Vec<M::Action>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::{Budget, Chain, Elections};
+    use crate::cluster::{Bounds, Budget, Chain, Elections, World};
     use crate::guard::NO_ASSERTION_FAILS;
-    use crate::search::path::{PathArgument, follow};
+    use crate::search::path::follow;
     use stateright::Model;
 
     #[test]
@@ -217,8 +192,9 @@ mod tests {
                 assert_eq!(world.broken, None, "without step {position} of {actions:?}");
             }
 
-            let path: PathArgument =
-                counterexample.argument(Some(walk)).to_string().parse().expect("it was printed");
+            let printed =
+                PathArgument { walk: Some(walk), path: counterexample.path() }.to_string();
+            let PathArgument { path, .. } = printed.parse().expect("it was printed");
             let open = |model| {
                 let reopened = path.reopen(&model).expect("it is whole");
                 assert_eq!(reopened.parting, None);

@@ -4,8 +4,7 @@
 //! messages arrive soon, and some very late or again. Partitions and stalled disks last for many steps.
 
 use super::plan::{one_in, one_of};
-use super::{Choice, WalkedModel};
-use crate::cluster::{Action, Bounds, Machine, Shared, World, is_heartbeat};
+use crate::cluster::{Action, Bounds, Choice, Machine, Shared, WalkedModel, World, is_heartbeat};
 use fastrand::Rng;
 use node::protocol::{Envelope, Message, NodeId};
 

@@ -4,8 +4,8 @@
 //! that takes the place of the original one, and skips actions that have become impossible.
 
 use super::plan::Plan;
-use super::{Choice, Shrunk, WalkId, WalkedModel, walk};
-use crate::cluster::{Action, Shared};
+use super::{Shrunk, WalkId, walk};
+use crate::cluster::{Action, Choice, Shared, WalkedModel};
 use crate::search::counterexample::Counterexample;
 use node::protocol::Envelope;
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Fills the templates of this directory: the page of the explorer, and that of counterexamples.
 
 use crate::search::Search;
-use crate::search::check::Legend;
 use crate::search::counterexample::Counterexample;
+use crate::search::model::Legend;
 use crate::search::views::examples::Examples;
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, Value, context};

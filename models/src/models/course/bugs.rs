@@ -2,7 +2,7 @@
 
 use super::process::Repairs;
 use super::{Action, Course, State};
-use crate::search::counterexample::Blame;
+use crate::search::model::Blame;
 use stateright::Model;
 use std::mem::discriminant;
 

@@ -11,13 +11,10 @@ mod searches;
 pub use bugs::Bug;
 pub use searches::searches;
 
-use crate::cluster::reductions::{Reductions, Selection};
+use crate::cluster::reductions::Reductions;
 use crate::cluster::{Budget, Shared};
-use crate::search::check::{CheckedModel, Control, Legend};
-use crate::search::counterexample::Blame;
+use crate::search::model::{ActionKind, Blame, CheckedModel, Control, Legend, NodeRow, Selection};
 use crate::search::views::diagram::{Event, draw};
-use crate::search::views::examples::ActionKind;
-use crate::search::views::nodes::NodeRow;
 use links::{Envelope, Links};
 use process::{Command, Message, PROCESSES, Phase, Pid, Process, Repairs, Round, Sends};
 use stateright::{Model, Path, Property};

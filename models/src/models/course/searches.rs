@@ -5,7 +5,7 @@ use super::process::Pid;
 use super::{AGREEMENT, Bug, Course};
 use crate::cluster::Budget;
 use crate::models::overrides::Overrides;
-use crate::search::check::Control;
+use crate::search::model::Control;
 use crate::search::{Search, Size};
 use std::fmt;
 

@@ -14,17 +14,16 @@ pub use level_2::reply_text;
 pub use register::Call;
 pub use searches::searches;
 
-use crate::cluster::reductions::{Reductions, Selection};
+use crate::cluster::reductions::Reductions;
 use crate::cluster::{
-    self, Action, Bounds, Budget, ClientRequest, KEY, NO_SETUP, Setup, Shared, Stepped, Transition,
-    World, Writes, display,
+    self, Action, Bounds, Budget, Choice, ClientRequest, KEY, NO_SETUP, Setup, Shared, Stepped,
+    Transition, WalkedModel, World, Writes, display,
 };
 use crate::guard::guarded;
-use crate::search::check::{CheckedModel, Control, INVARIANTS, Legend};
+use crate::search::model::{
+    ActionKind, CheckedModel, Control, INVARIANTS, Legend, NodeRow, Selection,
+};
 use crate::search::views::diagram::{Event, draw};
-use crate::search::views::examples::ActionKind;
-use crate::search::views::nodes::NodeRow;
-use crate::walk::{Choice, WalkedModel};
 use node::kv::{Command, Operation, Reply, Store, mvcc};
 use node::protocol::{Answer, NodeId, Outcome};
 use node::session::SessionId;

@@ -3,20 +3,8 @@
 
 use serde::Serialize;
 
-use crate::search::check::CheckedModel;
+use crate::search::model::{ActionKind, CheckedModel};
 use crate::search::path::{follow, possible_actions};
-
-/// The kinds of actions that the explorer distinguishes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum ActionKind {
-    /// The election of the node with this position, from 0.
-    Election(usize),
-    Request,
-    /// A message arrives for the first time, or a disk completes a write.
-    Progress,
-    /// It follows the arrival of the same message among the actions.
-    Loss,
-}
 
 /// The addresses of the paths; `None` if the bounds of the model do not allow one.
 #[derive(Default, Serialize)]
@@ -131,25 +119,5 @@ impl<M: CheckedModel> Path<'_, M> {
         self.positions
             .iter()
             .fold(self.start.to_owned(), |address, position| format!("{address}/{position}"))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::models::MODELS;
-    use crate::models::overrides::Overrides;
-
-    #[test]
-    fn examples_of_all_searches_are_paths_without_a_violation() {
-        let mut count = 0;
-        for search in MODELS.iter().flat_map(|entry| entry.searches(&Overrides::default())) {
-            let examples = search.model.examples();
-            for address in examples.round.iter().chain(&examples.change_of_leader) {
-                let nodes = serde_json::json!(search.model.nodes_at(address).expect("a path"));
-                assert_eq!(nodes["violated"], serde_json::json!([]), "{}", search.bounds);
-                count += 1;
-            }
-        }
-        assert!(count > 2 * MODELS.len(), "only {count} examples");
     }
 }

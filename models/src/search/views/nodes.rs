@@ -2,29 +2,8 @@
 
 use serde::Serialize;
 
-use crate::search::check::{CheckedModel, violated};
+use crate::search::model::{CheckedModel, NodeRow, violated};
 use crate::search::path::follow;
-
-/// One node.
-#[derive(Clone, Default, PartialEq, Serialize)]
-pub struct NodeRow {
-    pub name: String,
-    pub role: &'static str,
-    pub leads: bool,
-    /// The ballot with which it is a candidate, if it has one.
-    pub candidate: Option<String>,
-    /// The highest ballot that it has promised to follow; `None` before its first promise.
-    pub promised: Option<String>,
-    /// The ballot in which it has accepted its log.
-    pub accepted_in: Option<String>,
-    /// Number of entries before `log`, which a snapshot has replaced.
-    pub trimmed: u64,
-    pub log: Vec<String>,
-    /// Number of decided entries, including the trimmed ones.
-    pub decided: u64,
-    /// The state of its disk, if that matters.
-    pub note: String,
-}
 
 /// The nodes before and after the last step of a path.
 #[derive(Serialize)]

@@ -3,8 +3,7 @@
 
 use serde::Serialize;
 
-use super::examples::ActionKind;
-use crate::search::check::CheckedModel;
+use crate::search::model::{ActionKind, CheckedModel};
 use crate::search::path::{actions_of, digest, follow, positions, possible_actions};
 
 /// A step of a path, as stateright's script expects it.
