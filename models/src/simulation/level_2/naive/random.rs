@@ -1,1 +1,0 @@
-../../../../../node/core/src/kv/mvcc/tests/random.rs

@@ -1,0 +1,129 @@
+//! Measures a cluster under a flood, and checks the outcomes of its requests against the log.
+
+use crate::simulation::world::World;
+use crate::simulation::world::checks::Violation;
+use crate::simulation::world::load::{Demand, tag_of};
+use node::client::Outcome;
+use std::collections::BTreeSet;
+use std::mem;
+
+const SAMPLE_US: u64 = 50_000;
+/// A client that looks for the leader sends at most one request in this time, on average.
+const SEARCH_US: u64 = 20_000;
+
+/// What has happened in one part of a run.
+#[derive(Debug, Default)]
+pub struct Measured {
+    pub succeeded: u64,
+    pub indeterminate: u64,
+    /// The size of the values of the requests that have succeeded.
+    pub useful_bytes: u64,
+    /// The size of the datagrams between hosts.
+    pub sent_bytes: u64,
+    pub single_put_us_max: u64,
+    pub undecided_bytes_max: u64,
+    pub elections: u64,
+    pub overflowed: u64,
+    pub misdirected: u64,
+    /// The misdirected requests that one search of each client explains.
+    pub searches_max: u64,
+    repeated_puts: u64,
+    repeated_entries: u64,
+}
+
+impl Measured {
+    /// Fails if any layer has taken a delay for a failure.
+    pub fn check_slow_is_not_lost(&self) -> Result<(), Violation> {
+        at_most("elections", self.elections, 0)?;
+        at_most("entries that a follower gets again", self.repeated_entries, 0)?;
+        // A put whose reply is lost must be sent again, and so may one that bypasses the stream.
+        at_most(
+            "puts that the leader gets again",
+            self.repeated_puts,
+            64 + self.succeeded / 20 + self.overflowed,
+        )?;
+        at_most("requests to nodes that do not lead", self.misdirected, self.searches_max)
+    }
+}
+
+impl World {
+    pub(crate) fn measure_flood(
+        &mut self,
+        flood: Demand,
+        duration_us: u64,
+    ) -> Result<Measured, Violation> {
+        self.set_flood(flood);
+        let before = self.tally.clone();
+        let start_us = self.now_us();
+        let mut measured = Measured::default();
+        // A step may end late. Two measurements of one duration must still have the same number of samples.
+        for sample in 1..=duration_us.div_ceil(SAMPLE_US) {
+            self.run_until(start_us + sample * SAMPLE_US)?;
+            if let Some(leader) = self.leader().and_then(|at| self.nodes[at].replica()) {
+                let status = leader.status();
+                let undecided = leader.log().iter(status.decided, status.accepted);
+                let undecided_bytes = undecided.map(|entry| entry.len() as u64).sum();
+                measured.undecided_bytes_max = measured.undecided_bytes_max.max(undecided_bytes);
+            }
+            for started_us in self.loads[0].started.values() {
+                measured.single_put_us_max =
+                    measured.single_put_us_max.max(self.now_us() - started_us);
+            }
+        }
+
+        for load in &mut self.loads {
+            for ended in load.ended.iter().filter(|ended| ended.ended_us > start_us) {
+                if ended.outcome == Outcome::Ok(()) {
+                    measured.succeeded += 1;
+                    measured.useful_bytes += load.demand.value_bytes as u64;
+                }
+                measured.indeterminate +=
+                    u64::from(matches!(ended.outcome, Outcome::Indeterminate(_)));
+            }
+            measured.repeated_puts += mem::take(&mut load.repeated);
+            measured.misdirected += mem::take(&mut load.misdirected);
+            measured.searches_max += duration_us / SEARCH_US;
+        }
+        measured.sent_bytes = self.tally.sent_bytes - before.sent_bytes;
+        measured.elections = self.tally.elections - before.elections;
+        measured.overflowed = self.tally.overflowed - before.overflowed;
+        measured.repeated_entries = self.tally.repeated_entries - before.repeated_entries;
+        self.note(|| format!("{flood:?}: {measured:?}"));
+        Ok(measured)
+    }
+
+    /// Fails if a put has run, although its client has concluded that it never does. The oracle checks the other replies.
+    pub fn check_outcomes(&mut self) -> Result<(), Violation> {
+        let decided = BTreeSet::from_iter(
+            self.oracle.decided().iter().filter_map(|decided| tag_of(&decided.entry)),
+        );
+        for ended in self.loads.iter().flat_map(|load| &load.ended) {
+            self.tally.operations += 1;
+            if let Outcome::Fail(failure) = &ended.outcome
+                && decided.contains(&ended.tag)
+            {
+                return Err(format!(
+                    "a put is in the log, although it has failed at {} us: {failure}",
+                    ended.ended_us
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+pub fn at_most(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
+    if value <= limit {
+        Ok(())
+    } else {
+        Err(format!("under overload, too many {what}: {value}; the limit is {limit}"))
+    }
+}
+
+pub fn at_least(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
+    if value >= limit {
+        Ok(())
+    } else {
+        Err(format!("under overload, too few {what}: {value}; the least is {limit}"))
+    }
+}

@@ -1,0 +1,145 @@
+//! Carries datagrams between the addresses of nodes and clients.
+
+use super::World;
+use super::checks::Violation;
+use super::network::Links;
+use super::queue::Event;
+use node::internal::ClusterId;
+use node::protocol::{Envelope, Message};
+use std::net::{IpAddr, SocketAddr};
+use std::rc::Rc;
+
+/// The maximum number of replies kept for each node.
+const COPIES_MAX: usize = 200;
+const LOOPBACK_US: u64 = 50;
+
+#[derive(Clone)]
+pub struct Datagram {
+    pub from: SocketAddr,
+    pub to: SocketAddr,
+    pub bytes: Rc<[u8]>,
+}
+
+/// A message that reaches its replica again. Links drop copies of packets, but only until their node restarts, so
+/// the protocol must tolerate any copy. Through the links, too few would arrive to test that.
+#[derive(Clone)]
+pub struct MessageCopy {
+    pub cluster_id: Option<ClusterId>,
+    pub envelope: Envelope,
+}
+
+/// Returns the address of the node at position `at` on one of its hosts.
+pub fn node_address(at: usize, host: u8) -> SocketAddr {
+    ([10, 0, host, at as u8 + 1], 7001).into()
+}
+
+/// Returns the address of the client with this number.
+pub fn client_address(number: u64) -> SocketAddr {
+    let [low, middle, high, ..] = number.to_le_bytes();
+    ([11, high, middle, low], 7002).into()
+}
+
+/// Returns the position of the node that may run at an address; none for the address of a client.
+pub fn node_of(address: SocketAddr) -> Option<usize> {
+    let IpAddr::V4(ip) = address.ip() else { return None };
+    let [10, _, _, id] = ip.octets() else { return None };
+    Some(usize::from(id) - 1)
+}
+
+/// Returns the address of a [load](crate::simulation::phases::overload::Load) on the host of a node.
+pub fn load_address(host: usize, load: usize) -> SocketAddr {
+    ([12, 0, host as u8, load as u8], 7003).into()
+}
+
+/// The reverse of [`load_address`].
+fn load_of(address: SocketAddr) -> Option<(usize, usize)> {
+    let IpAddr::V4(ip) = address.ip() else { return None };
+    let [12, _, host, load] = ip.octets() else { return None };
+    Some((host.into(), load.into()))
+}
+
+fn host_of(address: SocketAddr) -> Option<usize> {
+    node_of(address).or(load_of(address).map(|(host, _)| host))
+}
+
+impl World {
+    pub(crate) fn send(&mut self, from: SocketAddr, to: SocketAddr, bytes: Rc<[u8]>) {
+        let size_bytes = bytes.len();
+        let datagram = Datagram { from, to, bytes };
+        let World { links, queue, random, tally, plan, .. } = self;
+        if let Some(link) = host_of(from).zip(host_of(to)) {
+            if link.0 == link.1 {
+                return queue.after(LOOPBACK_US, Event::Deliver(datagram));
+            }
+            let now_us = queue.now_us();
+            let arrives = |delay_us, datagram| queue.after(delay_us, Event::Deliver(datagram));
+            return links.send(link, (datagram, size_bytes), now_us, random, tally, arrives);
+        }
+
+        // No partition affects clients.
+        if !self.converging {
+            if let Some(late_us) = Links::replay_delay_us(&plan.network, random) {
+                queue.after(late_us, Event::Deliver(datagram.clone()));
+            }
+            if random.u64(0..1000) < plan.network.loss {
+                return;
+            }
+        }
+        queue.after(random.u64(plan.network.delay_us.clone()), Event::Deliver(datagram));
+    }
+
+    /// Handles a datagram that has arrived at the host of its receiver.
+    pub(crate) fn deliver(&mut self, datagram: Datagram) -> Result<(), Violation> {
+        if let Some((_, load)) = load_of(datagram.to) {
+            return self.run_load(load, Some(datagram));
+        }
+        let Some(at) = node_of(datagram.to) else { return self.deliver_to_client(datagram) };
+        let node = &mut self.nodes[at];
+        if !node.is_up() || node.address != datagram.to {
+            return Ok(());
+        }
+        node.inbox.push(datagram);
+        self.wake(at)
+    }
+
+    /// Draws whether a message reaches its replica again: soon, much later, or after several changes of leader.
+    pub(crate) fn copy_message(&mut self, at: usize, envelope: &Envelope) {
+        let World { plan, random, queue, nodes, converging: false, .. } = self else { return };
+        let node = &mut nodes[at];
+        let copy = || {
+            Box::new(MessageCopy {
+                cluster_id: node.disk.identity.cluster_id,
+                envelope: envelope.clone(),
+            })
+        };
+        if random.u64(0..1000) < plan.network.duplicate {
+            queue.after(random.u64(0..plan.network.delay_us.end), Event::Repeat(at, copy()));
+        }
+        if let Some(late_us) = Links::replay_delay_us(&plan.network, random) {
+            queue.after(late_us, Event::Repeat(at, copy()));
+        }
+
+        let is_reply = matches!(
+            envelope.message,
+            Message::Confirmed { .. }
+                | Message::Accepted { .. }
+                | Message::Promise(_)
+                | Message::Hello(_)
+                | Message::HeartbeatReply { .. }
+        );
+        if is_reply && plan.network.replay > 0 && random.u8(0..8) == 0 {
+            if node.old_replies.len() == COPIES_MAX {
+                node.old_replies.swap_remove(random.usize(0..COPIES_MAX));
+            }
+            node.old_replies.push(*copy());
+        }
+    }
+
+    pub(crate) fn repeat_message(&mut self, at: usize, copy: MessageCopy) -> Result<(), Violation> {
+        self.take_turn(at, |driver, host| {
+            if copy.cluster_id.is_some() && copy.cluster_id == driver.cluster_id() {
+                driver.groups.message(host, copy.envelope, 0);
+            }
+        })
+    }
+}

@@ -1,0 +1,1 @@
+../../../../../../node/core/src/kv/mvcc/tests/model.rs

@@ -1,0 +1,184 @@
+//! A simulated network: a link for each ordered pair of nodes, and the faults of links.
+
+use crate::simulation::plan::{Bottleneck, Fault, Network};
+use crate::simulation::tally::Tally;
+use fastrand::Rng;
+use std::ops::Range;
+
+/// The links between all ordered pairs of nodes, and their current faults.
+#[derive(Clone)]
+pub struct Links {
+    nodes: usize,
+    links: Vec<Link>,
+    pub active: Vec<Active>,
+    behaviour: Network,
+}
+
+#[derive(Clone, Default)]
+struct Link {
+    /// The latest arrival of the datagrams sent so far. A datagram that arrives before it is
+    /// reordered.
+    latest_us: u64,
+    /// When a limited link will have sent all datagrams in its queue.
+    idle_us: u64,
+}
+
+/// A current fault of links.
+#[derive(Clone)]
+pub struct Active {
+    /// The number by which the nemesis ends the fault.
+    pub id: u64,
+    pub fault: Fault,
+    /// Ordered pairs of positions whose link is cut.
+    pub cuts: Vec<(usize, usize)>,
+    /// Additional loss, per mille.
+    pub loss: u64,
+    /// Additional delay of each datagram.
+    pub delay_us: u64,
+    /// Ordered pairs of positions, each with the steady latency that is added to its link.
+    pub latencies_us: Vec<((usize, usize), u64)>,
+    /// The limits of each link.
+    pub bottleneck: Option<Bottleneck>,
+    /// Whether the fault has affected a datagram yet.
+    pub effective: bool,
+}
+
+impl Active {
+    /// A fault that affects nothing.
+    pub fn new(id: u64, fault: Fault) -> Active {
+        Active {
+            id,
+            fault,
+            cuts: Vec::new(),
+            loss: 0,
+            delay_us: 0,
+            latencies_us: Vec::new(),
+            bottleneck: None,
+            effective: false,
+        }
+    }
+}
+
+impl Link {
+    /// Returns the time until a datagram has left the queue; none if it does not fit.
+    fn enqueue(&mut self, size_bytes: usize, bottleneck: Bottleneck, now_us: u64) -> Option<u64> {
+        let time_us = |size_bytes: usize| (size_bytes as u64 * 8).div_ceil(bottleneck.rate_mbit);
+        let wait_us = self.idle_us.saturating_sub(now_us) + time_us(size_bytes);
+        if wait_us > time_us(bottleneck.queue_bytes) {
+            return None;
+        }
+        self.idle_us = now_us + wait_us;
+        Some(wait_us)
+    }
+}
+
+/// The longest delay of a replayed datagram. Most delays are much shorter.
+const REPLAY_AFTER_US_MAX: u64 = 3_000_000;
+
+impl Links {
+    pub fn new(nodes: usize, behaviour: Network) -> Links {
+        let links = vec![Link::default(); nodes * nodes];
+        Links { nodes, links, active: Vec::new(), behaviour }
+    }
+
+    /// Ends all faults. From now on, all links have a delay of `delay_us` and lose `loss` of 1000
+    /// datagrams.
+    pub fn heal(&mut self, delay_us: Range<u64>, loss: u64) {
+        self.active.clear();
+        self.behaviour = Network { delay_us, loss, duplicate: 0, replay: 0 };
+    }
+
+    /// Sets of how many of 1000 datagrams a copy arrives much later. Returns the previous number.
+    pub fn set_replay(&mut self, replay: u64) -> u64 {
+        std::mem::replace(&mut self.behaviour.replay, replay)
+    }
+
+    /// Draws whether a copy of a datagram arrives much later, even if the link is cut by then.
+    /// Returns the copy's delay.
+    pub fn replay_delay_us(behaviour: &Network, random: &mut Rng) -> Option<u64> {
+        if behaviour.replay == 0 || random.u64(0..1000) >= behaviour.replay {
+            return None;
+        }
+        let halvings = random.u32(0..6);
+        Some(random.u64(0..REPLAY_AFTER_US_MAX >> halvings))
+    }
+
+    /// Starts a fault that limits each link.
+    pub fn limit(&mut self, id: u64, fault: Fault, bottleneck: Bottleneck) {
+        self.active.push(Active { bottleneck: Some(bottleneck), ..Active::new(id, fault) });
+    }
+
+    /// Ends one fault.
+    pub fn end(&mut self, id: u64) {
+        self.active.retain(|active| active.id != id);
+    }
+
+    /// Sends a datagram. Calls `arrives` with a delay for each copy that arrives, if any.
+    pub fn send<M: Clone>(
+        &mut self,
+        (from, to): (usize, usize),
+        (message, size_bytes): (M, usize),
+        now_us: u64,
+        random: &mut Rng,
+        tally: &mut Tally,
+        mut arrives: impl FnMut(u64, M),
+    ) {
+        tally.sent += 1;
+        tally.sent_bytes += size_bytes as u64;
+        let (mut loss, mut extra_us, mut cut) = (self.behaviour.loss, 0, false);
+        for active in &mut self.active {
+            let affected = active.cuts.contains(&(from, to));
+            cut |= affected;
+            loss += active.loss;
+            extra_us += active.delay_us;
+            if (affected || active.loss + active.delay_us > 0) && !active.effective {
+                active.effective = true;
+                tally.effective(active.fault);
+            }
+        }
+        if cut {
+            tally.cut += 1;
+            return;
+        }
+        let link = &mut self.links[from * self.nodes + to];
+        let mut queued_us = 0;
+        if let Some(active) = self.active.iter_mut().rfind(|active| active.bottleneck.is_some())
+            && let Some(bottleneck) = active.bottleneck
+        {
+            let Some(wait_us) = link.enqueue(size_bytes, bottleneck, now_us) else {
+                tally.overflowed += 1;
+                if !std::mem::replace(&mut active.effective, true) {
+                    tally.effective(active.fault);
+                }
+                return;
+            };
+            queued_us = wait_us;
+        }
+        let latencies = self.active.iter().flat_map(|active| &active.latencies_us);
+        queued_us +=
+            latencies.filter(|(pair, _)| *pair == (from, to)).map(|(_, us)| us).sum::<u64>();
+        if let Some(late_us) = Links::replay_delay_us(&self.behaviour, random) {
+            tally.replayed += 1;
+            arrives(late_us, message.clone());
+        }
+        if random.u64(0..1000) < loss {
+            tally.lost += 1;
+            return;
+        }
+        let mut delay = || {
+            let extra = if extra_us > 0 { random.u64(0..=extra_us) } else { 0 };
+            queued_us + random.u64(self.behaviour.delay_us.clone()) + extra
+        };
+        let delay_us = delay();
+        let again_us = delay();
+        if now_us + delay_us < link.latest_us {
+            tally.reordered += 1;
+        }
+        link.latest_us = link.latest_us.max(now_us + delay_us);
+        if self.behaviour.duplicate > 0 && random.u64(0..1000) < self.behaviour.duplicate {
+            tally.duplicated += 1;
+            arrives(again_us, message.clone());
+        }
+        arrives(delay_us, message);
+    }
+}
