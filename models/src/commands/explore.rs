@@ -8,7 +8,6 @@ use crate::models;
 use crate::models::overrides::Overrides;
 use crate::search::Search;
 use crate::search::check::Limits;
-
 use crate::walk::{self, PathArgument};
 use clap::Args;
 use std::net::SocketAddr;

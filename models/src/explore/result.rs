@@ -1,13 +1,11 @@
 //! The result of the explorer's search, for its page and for the terminal.
 
-use std::fmt;
-
-use quorate_terminal::counted;
-use serde::Serialize;
-
 use crate::numbers::grouped;
 use crate::search::check::Report;
 use crate::search::counterexample::Counterexample;
+use quorate_terminal::counted;
+use serde::Serialize;
+use std::fmt;
 
 #[derive(Serialize)]
 pub struct SearchResult {

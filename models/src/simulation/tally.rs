@@ -48,6 +48,16 @@ pub struct Tally {
     pub cases: Cases,
 }
 
+/// A part of a run in which the waits of clients are measured.
+#[derive(Clone, Copy)]
+pub enum Period {
+    LastingFaults,
+    /// Just after all faults have ended.
+    Recovery,
+    /// Without faults.
+    Steady,
+}
+
 /// A situation at level 2 that the checks must meet. [`Case::ALL`] describes each.
 #[derive(Clone, Copy, Debug)]
 pub enum Case {
@@ -164,6 +174,16 @@ impl Tally {
     /// Counts a fault that had an effect. Call it once for each fault.
     pub fn effective(&mut self, fault: Fault) {
         self.faults.entry(fault).or_default().1 += 1;
+    }
+
+    /// Records the wait of a client, if it is the longest of its period.
+    pub fn waited(&mut self, period: Period, wait_us: u64) {
+        let longest_us = match period {
+            Period::LastingFaults => &mut self.lasting_faults_us_max,
+            Period::Recovery => &mut self.recovery_us_max,
+            Period::Steady => &mut self.steady_us_max,
+        };
+        *longest_us = wait_us.max(*longest_us);
     }
 
     /// Adds the counts of other runs.

@@ -1,10 +1,9 @@
 //! The paths that the explorer plays with one click: a normal round, and then a change of leader. On
 //! them, each message arrives once, in the order in which it was sent.
 
-use serde::Serialize;
-
 use crate::search::model::{ActionKind, CheckedModel};
 use crate::search::path::{follow, possible_actions};
+use serde::Serialize;
 
 /// The addresses of the paths; `None` if the bounds of the model do not allow one.
 #[derive(Default, Serialize)]

@@ -1,9 +1,8 @@
 //! The nodes of a state, as the rows of the explorer's table.
 
-use serde::Serialize;
-
 use crate::search::model::{CheckedModel, NodeRow, violated};
 use crate::search::path::follow;
+use serde::Serialize;
 
 /// The nodes before and after the last step of a path.
 #[derive(Serialize)]

@@ -1,10 +1,9 @@
 //! The steps of a path, and those that can follow it. stateright's own server follows the whole path again for each
 //! possible step of each of its states, which takes minutes on a long path.
 
-use serde::Serialize;
-
 use crate::search::model::{ActionKind, CheckedModel};
 use crate::search::path::{actions_of, digest, follow, positions, possible_actions};
+use serde::Serialize;
 
 /// A step of a path, as stateright's script expects it.
 #[derive(Default, Serialize)]

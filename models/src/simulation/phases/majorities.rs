@@ -1,55 +1,43 @@
 //! Every majority serves: after the faults, each majority of the last roster must decide writes while all
 //! other nodes stay down. Each is tried on its own copy of the world, before any member has caught up.
 
-use super::convergence::HEALED_TIMEOUTS_MAX;
+use super::deadlines::{HEALED_TIMEOUTS_MAX, serve};
 use crate::simulation::plan::Fault;
-use crate::simulation::world::World;
-use crate::simulation::world::checks::Violation;
-use crate::simulation::world::node::position;
-use std::mem;
+use crate::simulation::world::{Violation, World, position};
 
-impl World {
-    /// Tries each majority, and leaves the world as it was. All nodes must have been restarted.
-    pub(crate) fn try_each_majority(&mut self) -> Result<(), Violation> {
-        // Until a change is done, the last roster is not known.
-        if !self.has_formed() || self.may_change() {
-            return Ok(());
-        }
-        let (voters, quorum) = (self.voter_positions(), self.roster().members.quorum());
-        let sets = (0..1_u32 << voters.len()).filter(|set| set.count_ones() as usize == quorum);
-        let history = mem::take(&mut self.history);
-        let original = self.clone();
-        for set in sets {
-            let chosen = (0..).zip(&voters).filter(|(bit, _)| set >> bit & 1 == 1);
-            let majority: Vec<usize> = chosen.map(|(_, at)| *at).collect();
-            self.serve_alone(&majority).map_err(|violation| {
-                let nodes: Vec<usize> = majority.iter().map(|at| at + 1).collect();
-                format!("with only the nodes {nodes:?}, a majority: {violation}")
-            })?;
-            let World { tally, trace, random, .. } = mem::replace(self, original.clone());
-            self.tally = tally;
-            self.random = random;
-            self.trace.take_hash(&trace);
-        }
-        self.history = history;
-        Ok(())
+/// Tries each majority, and leaves the world as it was. All nodes must have been restarted.
+pub fn try_each_majority(world: &mut World) -> Result<(), Violation> {
+    // Until a change is done, the last roster is not known.
+    if !world.has_formed() || world.may_change() {
+        return Ok(());
     }
+    let (voters, quorum) = (world.voter_positions(), world.roster().members.quorum());
+    let sets = (0..1_u32 << voters.len()).filter(|set| set.count_ones() as usize == quorum);
+    for set in sets {
+        let chosen = (0..).zip(&voters).filter(|(bit, _)| set >> bit & 1 == 1);
+        let majority: Vec<usize> = chosen.map(|(_, at)| *at).collect();
+        world.try_and_undo(|world| serve_alone(world, &majority)).map_err(|violation| {
+            let nodes: Vec<usize> = majority.iter().map(|at| at + 1).collect();
+            format!("with only the nodes {nodes:?}, a majority: {violation}")
+        })?;
+    }
+    Ok(())
+}
 
-    fn serve_alone(&mut self, majority: &[usize]) -> Result<(), Violation> {
-        self.tally.injected(Fault::Majority);
-        self.tally.effective(Fault::Majority);
-        self.note(|| format!("nemesis: stops all nodes but {majority:?}, counted from 0"));
-        let members = self.roster().members;
-        for at in 0..self.plan.nodes {
-            if !majority.contains(&at) {
-                self.shut_down(at)?;
-            } else if self.random.bool() {
-                self.crash(at)?;
-                self.restart(at)?;
-            }
+fn serve_alone(world: &mut World, majority: &[usize]) -> Result<(), Violation> {
+    world.count_injected(Fault::Majority);
+    world.count_effective(Fault::Majority);
+    world.note(|| format!("nemesis: stops all nodes but {majority:?}, counted from 0"));
+    let members = world.roster().members;
+    for at in 0..world.plan().nodes {
+        if !majority.contains(&at) {
+            world.shut_down(at)?;
+        } else if world.random().bool() {
+            world.crash(at)?;
+            world.restart(at)?;
         }
-        self.plan.known = members.iter().map(position).collect();
-        self.forget_stopped_nodes()?;
-        self.serve(1, 2 * HEALED_TIMEOUTS_MAX, false).map(|_| ())
     }
+    world.set_known_nodes(members.iter().map(position));
+    world.forget_stopped_nodes()?;
+    serve(world, 1, 2 * HEALED_TIMEOUTS_MAX, false).map(|_| ())
 }

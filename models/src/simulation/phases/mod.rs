@@ -1,10 +1,64 @@
-//! The phases of a run.
+//! The phases of a run. Each phase is a function over a [`World`]: it injects faults, lets time pass, and returns a
+//! violation if the cluster misses a deadline. Phases do not know how the world runs nodes, clients or checks.
+//!
+//! A few seeds overload a healthy cluster: see `overload/`. Others give it one ordinary trouble, such as slow links:
+//! see `steady.rs`. All others have these phases:
+//!
+//! 1. **Faults:** lost, delayed and repeated messages, partitions, crashes that lose unsynced
+//!    writes, failing syncs, damaged log records, wrong clocks, and nodes that move to other
+//!    addresses. Half of the seeds also change members and replace disks; with `--members`, all
+//!    seeds do.
+//! 2. **Majorities:** for each majority of the final members, the simulator copies the cluster's
+//!    state, and runs only the nodes of that majority in the copy. That majority must be able to
+//!    serve.
+//! 3. **Lasting faults:** links stay cut or narrow, disks stay slow or stuck, snapshots take long or never
+//!    end, or the preferred leader applies its log slowly. Operations must still succeed within a
+//!    bounded time.
+//! 4. **No faults:** operations must again succeed within a bounded time.
+//! 5. **An operator's action**, in some seeds. The operator moves the cluster to other nodes,
+//!    re-creates it while old nodes and clients run, or restores from a backup twice in a row. Or
+//!    the operator starts removed nodes, or an older copy of a data directory. The store's revision
+//!    must never decrease. If the cluster was re-created or restored, a `quorate-etcd` node left
+//!    over from the old cluster must get no result from the new cluster.
 
-pub mod convergence;
-pub mod lasting;
-pub mod majorities;
-pub mod operator;
-pub mod overload;
-pub mod partial;
-pub mod restores;
-pub mod steady;
+mod convergence;
+mod deadlines;
+mod lasting;
+mod majorities;
+mod operator;
+mod overload;
+mod partial;
+mod restores;
+mod steady;
+
+pub use partial::Scenario;
+
+use crate::simulation::faults;
+use crate::simulation::plan::TROUBLES;
+use crate::simulation::world::{Violation, World};
+
+/// Runs all phases of the world's plan.
+pub fn run(world: &mut World) -> Result<(), Violation> {
+    match world.plan().only_fault {
+        Some(fault) if TROUBLES.contains(&fault) => steady::serve_steadily(world, fault),
+        Some(fault) => overload::survive_overload(world, fault),
+        None => survive_faults(world),
+    }
+}
+
+/// Runs the fault phase, in which no invariant may break, then the phases in which clients must make progress.
+fn survive_faults(world: &mut World) -> Result<(), Violation> {
+    world.start();
+    faults::schedule_next(world);
+    world.run_until(world.plan().fault_phase_us)?;
+
+    if !world.may_never_form() {
+        convergence::end_faults(world)?;
+        majorities::try_each_majority(world)?;
+        lasting::tolerate_lasting_faults(world)?;
+        convergence::converge(world)?;
+        convergence::finish_level_2(world)?;
+        operator::finale(world)?;
+    }
+    world.check_history()
+}

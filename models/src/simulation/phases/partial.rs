@@ -1,9 +1,10 @@
 //! Measures the recovery from the three partial partitions of Omni-Paxos (EuroSys 2023, section 2):
 //! the time until a write is decided, and unnecessary changes of leader.
 
+use crate::simulation::faults::cut;
 use crate::simulation::plan::{Always, Fault, Plan};
-use crate::simulation::world::World;
-use crate::simulation::{Run, Tally};
+use crate::simulation::tally::Tally;
+use crate::simulation::world::{Run, World};
 use fastrand::Rng;
 use node::protocol::Ballot;
 
@@ -54,19 +55,20 @@ impl Scenario {
     }
 
     fn measure(self, world: &mut World) -> Result<Measured, String> {
-        let busy_us = std::mem::replace(&mut world.plan.think_us, 0..IDLE_US);
-        world.start()?;
+        let busy_us = world.plan().think_us.clone();
+        world.set_think_time(0..IDLE_US);
+        world.start();
         world.run_until(BEFORE_US - IDLE_US)?;
-        world.plan.think_us = busy_us;
+        world.set_think_time(busy_us);
         world.run_until(BEFORE_US)?;
         let leader = world.leader().ok_or("no leader before the partition")?;
-        let others: Vec<usize> = (0..world.plan.nodes).filter(|node| *node != leader).collect();
-        let hub = others[world.random.usize(0..others.len())];
+        let others: Vec<usize> = (0..world.plan().nodes).filter(|node| *node != leader).collect();
+        let hub = others[world.random().usize(0..others.len())];
         if self == Scenario::Constrained {
-            world.cut(Fault::Hub, |a, b| (a == leader && b == hub) || (a == hub && b == leader));
+            cut(world, Fault::Hub, |a, b| (a == leader && b == hub) || (a == hub && b == leader));
             world.run_until(BEFORE_US + 300_000)?;
         }
-        world.cut(Fault::Hub, |a, b| match self {
+        cut(world, Fault::Hub, |a, b| match self {
             Scenario::QuorumLoss => a != hub && b != hub,
             Scenario::Constrained => a == leader || b == leader || (a != hub && b != hub),
             Scenario::Chained => a.min(b) == leader.min(hub) && a.max(b) == leader.max(hub),
@@ -78,7 +80,7 @@ impl Scenario {
     /// to decide has decided a write.
     fn recovery(self, world: &mut World) -> Result<Measured, String> {
         let cut_us = world.now_us();
-        let elections = world.elections();
+        let elections = world.tally().elections;
         let before = world.highest_leadership();
         let able = |ballot: Option<Ballot>| self == Scenario::Chained || ballot > before;
         let (mut base, mut recovered_us) = (None, None);
@@ -89,16 +91,16 @@ impl Scenario {
                 let base = *base.get_or_insert(decided);
                 if decided > base {
                     recovered_us = Some(world.now_us());
-                    world.plan.think_us = 0..IDLE_US;
+                    world.set_think_time(0..IDLE_US);
                 }
             }
         }
-        let timeout_us = world.plan.election_timeout_us() as f64;
+        let timeout_us = world.plan().election_timeout_us() as f64;
         let recovered_us = recovered_us.ok_or("nothing was decided for 5 s after the partition")?;
         Ok(Measured {
             recovery_timeouts: (recovered_us - cut_us) as f64 / timeout_us,
-            leader_changes: world.elections() - elections,
-            tally: world.tally(),
+            leader_changes: world.tally().elections - elections,
+            tally: world.total(),
         })
     }
 }

@@ -229,3 +229,13 @@ impl Fault {
         }
     }
 }
+
+/// The ordinary troubles, during which a cluster must serve.
+pub const TROUBLES: [Fault; 6] = [
+    Fault::SlowLinks,
+    Fault::SlowPeer,
+    Fault::Flapping,
+    Fault::BrokenLinks,
+    Fault::DiskPause,
+    Fault::Burst,
+];

@@ -1,10 +1,12 @@
 //! The parameters of a run, drawn from its seed: cluster, network, disks, clients and faults. Some
-//! runs have few faults, others have many. Times are microseconds of virtual time.
+//! runs have few faults, others have many. A plan is only data, and knows nothing of the running
+//! cluster. Times are microseconds of virtual time.
 
-pub mod fault;
+mod fault;
 
 use fastrand::Rng;
-pub use fault::Fault;
+pub use fault::{Fault, TROUBLES};
+
 use node::config::{self, Cluster, Timing};
 use node::internal::Sizes;
 use node::internal::driver::Settings;
@@ -121,7 +123,7 @@ pub struct Network {
 const BOTTLENECK_EVERY: u8 = 16;
 /// The same for an overload.
 const OVERLOAD_EVERY: u8 = 32;
-/// The same for the runs of `steady.rs`.
+/// The same for a steady trouble.
 const STEADY_EVERY: u8 = 8;
 /// The maximum number of pieces in which a snapshot is sent.
 const PIECES_MAX: usize = 160;
@@ -296,6 +298,20 @@ impl Plan {
             plan.tick_us *= 3;
         }
         plan
+    }
+
+    fn with_steady_trouble(self, random: &mut Rng) -> Plan {
+        let fault = TROUBLES[random.usize(0..TROUBLES.len())];
+        let nodes = if fault == Fault::SlowPeer || random.u8(0..4) == 0 { 5 } else { 3 };
+        let timing = Timing::default();
+        Plan {
+            only_fault: Some(fault),
+            clients: 0,
+            tick_us: timing.heartbeat_ms * 1_000,
+            retransmit_ms: timing.retransmit_ms,
+            priorities: (1..=nodes as u8).rev().collect(),
+            ..self.healthy(nodes, 100..101)
+        }
     }
 
     /// Adds limited links. At level 1, each value overflows the queue of such a link.

@@ -25,7 +25,7 @@ const BOUNDS: Bounds = Bounds { configurations: 3_000_000, memory_bytes: 1 << 30
 impl World {
     /// Calls `step` with an output that lacks the messages and answers of earlier steps. Keeps its violation for the
     /// end of the turn, and takes no further steps after one.
-    pub(crate) fn check_alone(
+    pub(super) fn check_alone(
         &mut self,
         output: &mut Output<Store>,
         step: impl FnOnce(&mut World, &mut Output<Store>) -> Result<(), Violation>,
@@ -43,7 +43,7 @@ impl World {
     }
 
     /// Takes and checks a step of the replica of a node.
-    pub(crate) fn checked_step(
+    pub(super) fn checked_step(
         &mut self,
         at: usize,
         replica: &mut Replica<Store>,
@@ -76,7 +76,7 @@ impl World {
     }
 
     /// As [`World::checked_step`], for the result of a costly entry.
-    pub(crate) fn checked_install(
+    pub(super) fn checked_install(
         &mut self,
         at: usize,
         replica: &mut Replica<Store>,
@@ -93,7 +93,7 @@ impl World {
     }
 
     /// Checks a replica that has just started from its disk.
-    pub(crate) fn check_start(
+    pub(super) fn check_start(
         &mut self,
         at: usize,
         replica: &Replica<Store>,
@@ -177,7 +177,7 @@ impl World {
     }
 
     /// Checks the whole logs of all nodes.
-    pub(crate) fn sweep(&mut self) -> Result<(), Violation> {
+    pub fn sweep(&mut self) -> Result<(), Violation> {
         let hosts = hosts(&self.nodes);
         let mut running =
             self.nodes.iter().filter_map(|node| Some((node.replica()?, &node.disk.records)));
@@ -187,7 +187,7 @@ impl World {
     }
 
     /// Ends the operations in progress, and checks and forgets all operations so far.
-    pub(crate) fn check_history(&mut self) -> Result<(), Violation> {
+    pub fn check_history(&mut self) -> Result<(), Violation> {
         let now_us = self.queue.now_us();
         for client in self.clients.iter_mut().filter(|client| client.waiting_since().is_some()) {
             self.history.extend(client.restart(None, now_us, &mut self.ids));
@@ -232,7 +232,7 @@ impl World {
     }
 
     /// Records the entry and the ballot of a violation, and returns its text.
-    pub(crate) fn record_dispute(&mut self, violation: &oracle::Violation) -> Violation {
+    pub(super) fn record_dispute(&mut self, violation: &oracle::Violation) -> Violation {
         self.dispute.entry = violation.entry;
         self.dispute.ballot = violation.ballot;
         format!("{violation}\n  {}", oracle::meaning(violation.property).unwrap_or_default())

@@ -452,16 +452,3 @@ fn decode(value: &[u8]) -> Result<u64, String> {
         format!("a client read {:?}, which was never written", value.escape_ascii().to_string())
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::simulation::{Always, run};
-
-    /// The cluster is formatted again while a client opens a session for an operation that has ended.
-    #[test]
-    fn user_notices_the_refusal_of_a_session_that_an_earlier_operation_requested() {
-        let always = Always { changes_members: false, upgrades: false };
-        let failure = run(1_125_823_534, always, false).result.err();
-        assert_eq!(failure, None);
-    }
-}

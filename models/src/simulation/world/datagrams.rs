@@ -1,12 +1,13 @@
-//! Carries datagrams between the addresses of nodes and clients.
+//! Carries datagrams between the addresses of nodes and clients, and starts and ends the faults of links.
 
 use super::World;
 use super::checks::Violation;
-use super::network::Links;
+use super::network::{LinkFault, Links};
 use super::queue::Event;
 use node::internal::ClusterId;
 use node::protocol::{Envelope, Message};
 use std::net::{IpAddr, SocketAddr};
+use std::ops::Range;
 use std::rc::Rc;
 
 /// The maximum number of replies kept for each node.
@@ -46,7 +47,7 @@ pub fn node_of(address: SocketAddr) -> Option<usize> {
     Some(usize::from(id) - 1)
 }
 
-/// Returns the address of a [load](crate::simulation::phases::overload::Load) on the host of a node.
+/// Returns the address of a [load](super::Load) on the host of a node.
 pub fn load_address(host: usize, load: usize) -> SocketAddr {
     ([12, 0, host as u8, load as u8], 7003).into()
 }
@@ -63,7 +64,7 @@ fn host_of(address: SocketAddr) -> Option<usize> {
 }
 
 impl World {
-    pub(crate) fn send(&mut self, from: SocketAddr, to: SocketAddr, bytes: Rc<[u8]>) {
+    pub(super) fn send(&mut self, from: SocketAddr, to: SocketAddr, bytes: Rc<[u8]>) {
         let size_bytes = bytes.len();
         let datagram = Datagram { from, to, bytes };
         let World { links, queue, random, tally, plan, .. } = self;
@@ -89,7 +90,7 @@ impl World {
     }
 
     /// Handles a datagram that has arrived at the host of its receiver.
-    pub(crate) fn deliver(&mut self, datagram: Datagram) -> Result<(), Violation> {
+    pub(super) fn deliver(&mut self, datagram: Datagram) -> Result<(), Violation> {
         if let Some((_, load)) = load_of(datagram.to) {
             return self.run_load(load, Some(datagram));
         }
@@ -103,7 +104,7 @@ impl World {
     }
 
     /// Draws whether a message reaches its replica again: soon, much later, or after several changes of leader.
-    pub(crate) fn copy_message(&mut self, at: usize, envelope: &Envelope) {
+    pub(super) fn copy_message(&mut self, at: usize, envelope: &Envelope) {
         let World { plan, random, queue, nodes, converging: false, .. } = self else { return };
         let node = &mut nodes[at];
         let copy = || {
@@ -135,11 +136,49 @@ impl World {
         }
     }
 
-    pub(crate) fn repeat_message(&mut self, at: usize, copy: MessageCopy) -> Result<(), Violation> {
+    pub(super) fn repeat_message(&mut self, at: usize, copy: MessageCopy) -> Result<(), Violation> {
         self.take_turn(at, |driver, host| {
             if copy.cluster_id.is_some() && copy.cluster_id == driver.cluster_id() {
                 driver.groups.message(host, copy.envelope, 0);
             }
         })
+    }
+
+    /// Starts a fault of links. After `for_us`, it ends; without that, it lasts until all such faults end.
+    pub fn start_link_fault(&mut self, fault: LinkFault, for_us: Option<u64>) {
+        let id = self.ids.next();
+        self.links.start(id, fault);
+        if let Some(for_us) = for_us {
+            self.queue.after(for_us, Event::EndFault(id));
+        }
+    }
+
+    pub fn end_link_faults(&mut self) {
+        self.links.end_all();
+    }
+
+    /// Ends all faults of links. From now on, the links between hosts have a delay of `delay_us`, lose `loss` of
+    /// 1000 datagrams, and repeat none.
+    pub fn heal_links(&mut self, delay_us: Range<u64>, loss: u64) {
+        self.links.heal(delay_us, loss);
+    }
+
+    /// Sets the delay of datagrams from and to clients.
+    pub fn set_client_delay(&mut self, delay_us: Range<u64>) {
+        self.plan.network.delay_us = delay_us;
+    }
+
+    /// Sets of how many of 1000 datagrams between hosts a copy arrives much later. Returns the previous number.
+    pub fn set_replay(&mut self, replay: u64) -> u64 {
+        self.links.set_replay(replay)
+    }
+
+    /// Delivers old replies to a leader again, while it may be deposed.
+    pub fn replay_replies(&mut self, leader: usize, within_us: u64) {
+        for copy in &self.nodes[leader].old_replies {
+            let late_us = self.random.u64(0..within_us);
+            self.queue.after(late_us, Event::Repeat(leader, Box::new(copy.clone())));
+            self.tally.replayed += 1;
+        }
     }
 }

@@ -151,8 +151,8 @@ fn with_entry(line: &Line, entry: Option<Index>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::trace::Trace;
     use super::*;
+    use crate::simulation::world::trace::Trace;
     use node::protocol::{
         DiskId, Entries, Envelope, GroupId, Input, Message, NodeId, Record, Timer,
     };

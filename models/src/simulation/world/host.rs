@@ -2,11 +2,11 @@
 //! is checked.
 
 use super::World;
+use super::ailments::Ailment;
 use super::checks::Violation;
 use super::disk::directory;
 use super::node::node_at;
 use super::queue::Event;
-use crate::simulation::phases::lasting::Ailment;
 use crate::simulation::plan::Fault;
 use crate::simulation::tally::Case;
 use node::internal::Stored;
@@ -178,7 +178,7 @@ impl World {
         self.queue.after(took_us, Event::Synced { node: at, incarnation });
     }
 
-    pub(crate) fn finish_sync(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn finish_sync(&mut self, at: usize) -> Result<(), Violation> {
         let node = &mut self.nodes[at];
         node.disk.commit(&mut node.threads.syncing);
         for _ in 0..node.threads.syncing_writes {
@@ -205,7 +205,7 @@ impl World {
         self.queue.after(took_us, Event::Saved { node: at, incarnation: node.incarnation });
     }
 
-    pub(crate) fn finish_order(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn finish_order(&mut self, at: usize) -> Result<(), Violation> {
         let order = self.nodes[at].threads.orders.pop_front().expect("it has started");
         self.start_order(at);
         let node = &mut self.nodes[at];
@@ -219,7 +219,7 @@ impl World {
         self.wake(at)
     }
 
-    pub(crate) fn finish_record(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn finish_record(&mut self, at: usize) -> Result<(), Violation> {
         let node = &mut self.nodes[at];
         let stored = node.threads.recording.take().expect("a write has started");
         node.disk.record(stored.clone());
@@ -229,7 +229,7 @@ impl World {
 
     /// Starts to apply the costly entry of the last turn. Until its result arrives, the replica may crash, install a
     /// snapshot, get another leader or enter another roster.
-    pub(crate) fn start_applying(&mut self, at: usize, replica: &Replica<Store>) {
+    pub(super) fn start_applying(&mut self, at: usize, replica: &Replica<Store>) {
         let node = &mut self.nodes[at];
         let (Some(level_2), Some(costly)) = (&self.plan.level_2, node.threads.costly.take()) else {
             return;
@@ -255,7 +255,7 @@ impl World {
     }
 
     /// `before`: the replica when it left the entry to the thread.
-    pub(crate) fn finish_applying(
+    pub(super) fn finish_applying(
         &mut self,
         at: usize,
         (applied, before): (Applied, Observed),

@@ -42,9 +42,9 @@ pub struct Load {
     pub ended: Vec<Ended>,
     /// The puts that were sent, by node and request number, and how often one was sent there again.
     sent: BTreeSet<(NodeId, u64)>,
-    pub repeated: u64,
+    repeated: u64,
     /// Requests and queries to a node that does not lead.
-    pub misdirected: u64,
+    misdirected: u64,
 }
 
 /// A request with its outcome. The value of a put starts with its tag.
@@ -57,7 +57,7 @@ pub struct Ended {
 }
 
 /// Returns the tag of the put in an entry.
-pub fn tag_of(entry: &[u8]) -> Option<u64> {
+fn tag_of(entry: &[u8]) -> Option<u64> {
     let Operation::Put { value, .. } = Command::decode(entry).ok()?.operation else { return None };
     Some(u64::from_le_bytes(*value.first_chunk()?))
 }
@@ -90,7 +90,11 @@ impl World {
     }
 
     /// Lets a client act, after a datagram or at its timer.
-    pub fn run_load(&mut self, at: usize, datagram: Option<Datagram>) -> Result<(), Violation> {
+    pub(super) fn run_load(
+        &mut self,
+        at: usize,
+        datagram: Option<Datagram>,
+    ) -> Result<(), Violation> {
         let now_us = self.now_us();
         let load = &mut self.loads[at];
         if datagram.is_none() && now_us != load.wake_us {
@@ -125,6 +129,41 @@ impl World {
         let from = load_address(load.host, at);
         for (to, bytes) in mem::take(&mut link.socket().outbox) {
             self.send(from, to, bytes);
+        }
+        Ok(())
+    }
+
+    pub fn set_demand(&mut self, load: usize, demand: Demand) {
+        self.loads[load].demand = demand;
+    }
+
+    /// Lets a load start no further request.
+    pub fn stop_load(&mut self, load: usize) {
+        self.loads[load].demand.in_flight_max = 0;
+    }
+
+    /// Returns the numbers of repeated puts and of misdirected requests of all loads, since the last call.
+    pub fn take_needless_requests(&mut self) -> (u64, u64) {
+        let repeated = self.loads.iter_mut().map(|load| mem::take(&mut load.repeated)).sum();
+        let misdirected = self.loads.iter_mut().map(|load| mem::take(&mut load.misdirected)).sum();
+        (repeated, misdirected)
+    }
+
+    /// Fails if a put has run, although its client has concluded that it never does. The oracle checks the other replies.
+    pub fn check_outcomes(&mut self) -> Result<(), Violation> {
+        let decided = BTreeSet::from_iter(
+            self.oracle.decided().iter().filter_map(|decided| tag_of(&decided.entry)),
+        );
+        for ended in self.loads.iter().flat_map(|load| &load.ended) {
+            self.tally.operations += 1;
+            if let Outcome::Fail(failure) = &ended.outcome
+                && decided.contains(&ended.tag)
+            {
+                return Err(format!(
+                    "a put is in the log, although it has failed at {} us: {failure}",
+                    ended.ended_us
+                ));
+            }
         }
         Ok(())
     }

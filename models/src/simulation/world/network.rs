@@ -10,7 +10,8 @@ use std::ops::Range;
 pub struct Links {
     nodes: usize,
     links: Vec<Link>,
-    pub active: Vec<Active>,
+    /// The current faults, each with the id that ends it.
+    active: Vec<(u64, LinkFault)>,
     behaviour: Network,
 }
 
@@ -23,11 +24,9 @@ struct Link {
     idle_us: u64,
 }
 
-/// A current fault of links.
+/// A fault of links.
 #[derive(Clone)]
-pub struct Active {
-    /// The number by which the nemesis ends the fault.
-    pub id: u64,
+pub struct LinkFault {
     pub fault: Fault,
     /// Ordered pairs of positions whose link is cut.
     pub cuts: Vec<(usize, usize)>,
@@ -39,15 +38,14 @@ pub struct Active {
     pub latencies_us: Vec<((usize, usize), u64)>,
     /// The limits of each link.
     pub bottleneck: Option<Bottleneck>,
-    /// Whether the fault has affected a datagram yet.
+    /// Whether the fault was counted as effective. Otherwise the first datagram that it affects counts it.
     pub effective: bool,
 }
 
-impl Active {
+impl LinkFault {
     /// A fault that affects nothing.
-    pub fn new(id: u64, fault: Fault) -> Active {
-        Active {
-            id,
+    pub fn new(fault: Fault) -> LinkFault {
+        LinkFault {
             fault,
             cuts: Vec::new(),
             loss: 0,
@@ -103,14 +101,17 @@ impl Links {
         Some(random.u64(0..REPLAY_AFTER_US_MAX >> halvings))
     }
 
-    /// Starts a fault that limits each link.
-    pub fn limit(&mut self, id: u64, fault: Fault, bottleneck: Bottleneck) {
-        self.active.push(Active { bottleneck: Some(bottleneck), ..Active::new(id, fault) });
+    pub fn start(&mut self, id: u64, fault: LinkFault) {
+        self.active.push((id, fault));
     }
 
     /// Ends one fault.
     pub fn end(&mut self, id: u64) {
-        self.active.retain(|active| active.id != id);
+        self.active.retain(|(other, _)| *other != id);
+    }
+
+    pub fn end_all(&mut self) {
+        self.active.clear();
     }
 
     /// Sends a datagram. Calls `arrives` with a delay for each copy that arrives, if any.
@@ -126,7 +127,7 @@ impl Links {
         tally.sent += 1;
         tally.sent_bytes += size_bytes as u64;
         let (mut loss, mut extra_us, mut cut) = (self.behaviour.loss, 0, false);
-        for active in &mut self.active {
+        for (_, active) in &mut self.active {
             let affected = active.cuts.contains(&(from, to));
             cut |= affected;
             loss += active.loss;
@@ -142,7 +143,8 @@ impl Links {
         }
         let link = &mut self.links[from * self.nodes + to];
         let mut queued_us = 0;
-        if let Some(active) = self.active.iter_mut().rfind(|active| active.bottleneck.is_some())
+        if let Some((_, active)) =
+            self.active.iter_mut().rfind(|(_, active)| active.bottleneck.is_some())
             && let Some(bottleneck) = active.bottleneck
         {
             let Some(wait_us) = link.enqueue(size_bytes, bottleneck, now_us) else {
@@ -154,7 +156,7 @@ impl Links {
             };
             queued_us = wait_us;
         }
-        let latencies = self.active.iter().flat_map(|active| &active.latencies_us);
+        let latencies = self.active.iter().flat_map(|(_, active)| &active.latencies_us);
         queued_us +=
             latencies.filter(|(pair, _)| *pair == (from, to)).map(|(_, us)| us).sum::<u64>();
         if let Some(late_us) = Links::replay_delay_us(&self.behaviour, random) {

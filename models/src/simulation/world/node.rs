@@ -1,12 +1,12 @@
 //! A simulated node: the real driver, its disk and its clock.
 
+use super::ailments::Ailment;
 use super::datagrams::{Datagram, MessageCopy};
 use super::disk::Disk;
 use super::host::Threads;
 use super::level_2::Front;
 use super::link::File;
 use super::queue::Event;
-use crate::simulation::phases::lasting::Ailment;
 use crate::simulation::plan::Fault;
 use node::internal::driver::Driver;
 use node::kv::Store;
@@ -18,47 +18,47 @@ use std::net::SocketAddr;
 #[derive(Clone)]
 pub struct Node {
     /// None while the node is down, and during its turn.
-    pub(crate) driver: Option<Box<Driver>>,
-    pub(crate) disk: Disk,
+    pub(super) driver: Option<Box<Driver>>,
+    pub(super) disk: Disk,
     /// Whether the node has lost its disk, without a new one that may vote.
-    pub(crate) wiped: bool,
-    pub(crate) threads: Threads,
+    pub(super) wiped: bool,
+    pub(super) threads: Threads,
     /// The request numbers of the writes that the replica has not answered.
-    pub(crate) pending_writes: BTreeSet<u64>,
-    pub(crate) front: Front,
-    pub(crate) address: SocketAddr,
+    pub(super) pending_writes: BTreeSet<u64>,
+    pub(super) front: Front,
+    pub(super) address: SocketAddr,
     /// Its copy of the cluster file.
-    pub(crate) file: File,
+    pub(super) file: File,
     /// Whether the node is left from an earlier life of the cluster. It runs, but counts as down in all
     /// checks.
-    pub(crate) is_former: bool,
+    pub(super) is_former: bool,
     /// Whether the node was removed and shut down forever.
-    pub(crate) gone: bool,
+    pub(super) gone: bool,
     /// Counts starts and stops, so that events from before a crash do not reach the restarted node.
-    pub(crate) incarnation: u64,
+    pub(super) incarnation: u64,
     /// The datagrams for the next turn.
-    pub(crate) inbox: Vec<Datagram>,
-    pub(crate) next_turn_us: u64,
+    pub(super) inbox: Vec<Datagram>,
+    pub(super) next_turn_us: u64,
     /// The time of the earliest [`Event::Turn`].
-    pub(crate) scheduled_us: Option<u64>,
+    pub(super) scheduled_us: Option<u64>,
     /// The end of the last turn.
-    pub(crate) busy_until_us: u64,
-    pub(crate) paused_until_us: u64,
+    pub(super) busy_until_us: u64,
+    pub(super) paused_until_us: u64,
     /// Events that wait for the end of a pause.
-    pub(crate) mailbox: Vec<Event>,
+    pub(super) mailbox: Vec<Event>,
     /// Copies of replies that the node has received, for later replay.
-    pub(crate) old_replies: Vec<MessageCopy>,
+    pub(super) old_replies: Vec<MessageCopy>,
     /// The current pause, if it has not delayed an event yet.
-    pub(crate) unnoticed_pause: Option<Fault>,
-    pub(crate) slow_disk_until_us: u64,
+    pub(super) unnoticed_pause: Option<Fault>,
+    pub(super) slow_disk_until_us: u64,
     /// The lasting fault of the disk; none if it is healthy.
-    pub(crate) ailment: Option<Ailment>,
+    pub(super) ailment: Option<Ailment>,
     /// How long the node stays down after its next sync, which fails; none if that sync succeeds.
-    pub(crate) failing_sync_us: Option<u64>,
-    pub(crate) clock: Clock,
+    pub(super) failing_sync_us: Option<u64>,
+    pub(super) clock: Clock,
     /// How long the node stays down after a crash soon after its next write; none if it does not
     /// crash.
-    pub(crate) crash_at_write_us: Option<u64>,
+    pub(super) crash_at_write_us: Option<u64>,
 }
 
 /// The clock of a node, whose rate may be wrong.
@@ -102,7 +102,7 @@ pub fn node_at(position: usize) -> NodeId {
 
 impl Node {
     /// Creates a node that has never run.
-    pub(crate) fn new(disk: Disk, address: SocketAddr, file: File) -> Node {
+    pub(super) fn new(disk: Disk, address: SocketAddr, file: File) -> Node {
         Node {
             driver: None,
             disk,
@@ -132,32 +132,54 @@ impl Node {
     }
 
     /// The replica, unless the node is down or of an earlier life.
-    pub(crate) fn replica(&self) -> Option<&Replica<Store>> {
+    pub fn replica(&self) -> Option<&Replica<Store>> {
         if self.is_former { None } else { Some(self.driver.as_ref()?.groups.at(0).replica()) }
     }
 
     /// Whether the node runs, in any life of the cluster.
-    pub(crate) fn is_up(&self) -> bool {
+    pub fn is_up(&self) -> bool {
         self.driver.is_some()
     }
 
     /// Whether the node runs, and admission has let its replica take part.
-    pub(crate) fn takes_part(&self) -> bool {
+    pub fn takes_part(&self) -> bool {
         self.driver.as_ref().is_some_and(|driver| driver.groups.all_take_part())
     }
 
+    /// Whether the node was removed and shut down.
+    pub fn is_gone(&self) -> bool {
+        self.gone
+    }
+
+    /// None while the node is down.
+    pub fn driver(&self) -> Option<&Driver> {
+        self.driver.as_deref()
+    }
+
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    pub fn ailment(&self) -> Option<Ailment> {
+        self.ailment
+    }
+
+    pub fn disk(&self) -> &Disk {
+        &self.disk
+    }
+
     /// The number of the node's disk.
-    pub(crate) fn disk_id(&self) -> DiskId {
+    pub fn disk_id(&self) -> DiskId {
         self.disk.identity.record.disk
     }
 
     /// Whether the node can never take part again.
-    pub(crate) fn has_lost_its_disk(&self) -> bool {
+    pub fn has_lost_its_disk(&self) -> bool {
         self.wiped || self.disk.damaged
     }
 
     /// Whether the node is running and has its disk.
-    pub(crate) fn is_healthy(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         self.replica().is_some() && !self.has_lost_its_disk()
     }
 }

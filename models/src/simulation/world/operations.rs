@@ -1,19 +1,20 @@
-//! Runs the operations of clients: their datagrams, their timeouts and their results.
+//! Runs the operations of clients: their datagrams, their timeouts and their results. Also sets their pace.
 
 use super::World;
 use super::checks::Violation;
 use super::client::{Action, End, Step};
 use super::datagrams::{Datagram, client_address};
-use super::link::request_name;
+use super::link::{File, request_name};
 use super::queue::Event;
 use super::trace::Subject;
 use crate::models::store::reply_text;
 use node::internal::Event as LinkEvent;
 use node::kv::Reply;
 use node::wire::{Response, ResponseBody};
+use std::ops::Range;
 
 impl World {
-    pub(crate) fn deliver_to_client(&mut self, datagram: Datagram) -> Result<(), Violation> {
+    pub(super) fn deliver_to_client(&mut self, datagram: Datagram) -> Result<(), Violation> {
         let Some(at) =
             self.clients.iter().position(|client| client_address(client.own()) == datagram.to)
         else {
@@ -24,7 +25,7 @@ impl World {
     }
 
     /// Lets a client act, and carries out what it does.
-    pub(crate) fn turn(&mut self, client: usize) -> Result<(), Violation> {
+    pub(super) fn turn(&mut self, client: usize) -> Result<(), Violation> {
         let now_us = self.queue.now_us();
         let own = self.clients[client].own();
         let action = self.clients[client].action();
@@ -71,7 +72,7 @@ impl World {
     }
 
     /// Adds the operation of a client to the history, or checks its receipt.
-    pub(crate) fn end(&mut self, client: usize, end: End) -> Result<(), Violation> {
+    pub(super) fn end(&mut self, client: usize, end: End) -> Result<(), Violation> {
         let recorded = match end {
             End::Done(recorded) => recorded,
             End::Called(result) => return self.replied(client, result),
@@ -85,9 +86,60 @@ impl World {
     }
 
     /// Schedules the next operation of a client.
-    pub(crate) fn rest(&mut self, client: usize) {
+    pub(super) fn rest(&mut self, client: usize) {
         let think = self.random.u64(self.plan.think_us.clone());
         self.queue.after(think, Event::NextOperation(client));
+    }
+
+    /// Lets a client start operations until `until_us`, and give up none of them.
+    pub fn continue_client(&mut self, client: usize, until_us: u64) {
+        self.clients[client].continue_until(until_us);
+        self.rest(client);
+    }
+
+    /// Sets the pause of clients between operations.
+    pub fn set_think_time(&mut self, think_us: Range<u64>) {
+        self.plan.think_us = think_us;
+    }
+
+    /// Sets the time after which a client without a reply tries another node.
+    pub fn set_client_timeout(&mut self, timeout_us: u64) {
+        self.plan.client_timeout_us = timeout_us;
+    }
+
+    /// Sets the chance, per mille, that a client starts an operation at a random known node.
+    pub fn set_switch_chance(&mut self, chance: u64) {
+        self.plan.switch_node = chance;
+    }
+
+    /// Sets the positions of the nodes at which clients may start an operation.
+    pub fn set_known_nodes(&mut self, positions: impl Iterator<Item = usize>) {
+        self.plan.known = positions.collect();
+    }
+
+    /// Lets all running clients read a cluster file.
+    pub fn give_clients_file(&mut self, file: &File) {
+        for client in &mut self.clients {
+            client.read_file(file, self.queue.now_us());
+        }
+    }
+
+    /// Starts all clients again, with a cluster file. Their writes in progress are indeterminate.
+    pub fn restart_clients(&mut self, file: &File) {
+        for client in &mut self.clients {
+            self.history.extend(client.restart(Some(file), self.queue.now_us(), &mut self.ids));
+        }
+    }
+
+    /// Starts the first client again, with exactly the running members in its file. Its deadlines measure
+    /// the cluster alone. The other clients get more time, because they must find the leader first.
+    pub fn forget_stopped_nodes(&mut self) -> Result<(), Violation> {
+        let nodes = &self.nodes;
+        self.plan.known.retain(|at| nodes[*at].replica().is_some());
+        let running = (0..self.plan.nodes).filter(|at| nodes[*at].is_healthy());
+        let file = self.file_of(running);
+        let recorded = self.clients[0].restart(Some(&file), self.queue.now_us(), &mut self.ids);
+        self.end(0, End::Done(recorded))
     }
 }
 

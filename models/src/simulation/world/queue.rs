@@ -1,10 +1,16 @@
 //! The event queue, which determines virtual time.
 
+use super::World;
+use super::checks::Violation;
 use super::datagrams::{Datagram, MessageCopy};
 use node::internal::driver::Applied;
 use node::protocol::invariants::Observed;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::rc::Rc;
+
+/// A fault that is injected later. Copies of a world share it.
+pub type Injection = Rc<dyn Fn(&mut World) -> Result<(), Violation>>;
 
 /// An event in virtual time.
 #[allow(missing_docs, reason = "the names describe the fields")]
@@ -21,15 +27,12 @@ pub enum Event {
     Load(usize),
     NextOperation(usize),
     ClientTimeout(usize),
-    NextFault,
+    Fault(Injection),
     CrashAtWrite { node: usize, incarnation: u64, down_us: u64 },
     EndFault(u64),
     Restart(usize),
     Resume(usize),
-    InvertPartition { leader: usize, for_us: u64 },
-    Change { voters: Vec<usize>, attempts: u32 },
     ShutDown(usize),
-    WipeQuorum { down: Vec<usize>, wiped: usize, for_us: u64 },
 }
 
 /// Events in order of time; at equal times, in order of scheduling.

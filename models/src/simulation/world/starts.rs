@@ -22,16 +22,11 @@ const FAIL_BACK_TICKS: u32 = 40;
 
 impl World {
     /// Creates the node at a position, with a newly formatted disk.
-    pub(crate) fn new_node(&mut self, at: usize, address: SocketAddr, file: &File) -> Node {
+    pub(super) fn new_node(&mut self, at: usize, address: SocketAddr, file: &File) -> Node {
         Node::new(self.new_disk(at, at < self.founders.count()), address, file.clone())
     }
 
-    /// Gives a node a newly formatted disk. `is_founder`: whether it is formatted for a new cluster.
-    pub(crate) fn format(&mut self, at: usize, is_founder: bool) {
-        self.nodes[at].disk = self.new_disk(at, is_founder);
-    }
-
-    fn new_disk(&mut self, at: usize, is_founder: bool) -> Disk {
+    pub(super) fn new_disk(&mut self, at: usize, is_founder: bool) -> Disk {
         let record = if is_founder { identity::Record::founder } else { identity::Record::joining };
         let identity = Identity::new(&self.cluster.name, node_at(at), &self.cluster.layout());
         Disk::new(
@@ -42,7 +37,7 @@ impl World {
 
     /// Starts a node from its disk, unless it is running. The node must reject a damaged disk, and
     /// accept any other.
-    pub(crate) fn restart(&mut self, at: usize) -> Result<(), Violation> {
+    pub fn restart(&mut self, at: usize) -> Result<(), Violation> {
         let node = &mut self.nodes[at];
         if node.is_up() || node.gone {
             return Ok(());
@@ -83,7 +78,7 @@ impl World {
     }
 
     /// Makes a sync fail: the node stops, and loses its unsynced records. Restarts after `down_us`.
-    pub(crate) fn fail_sync(&mut self, at: usize, down_us: u64) -> Result<(), Violation> {
+    pub(super) fn fail_sync(&mut self, at: usize, down_us: u64) -> Result<(), Violation> {
         self.tally.effective(Fault::FailedSync);
         self.note(|| format!("n{} stops: a sync failed", at + 1));
         self.stop(at, 0)?;
@@ -92,7 +87,7 @@ impl World {
     }
 
     /// Crashes a node, which may lose its unsynced records.
-    pub(crate) fn crash(&mut self, at: usize) -> Result<(), Violation> {
+    pub fn crash(&mut self, at: usize) -> Result<(), Violation> {
         let Node { disk, threads, .. } = &mut self.nodes[at];
         let has_written = !threads.syncing.is_empty();
         let kept = disk
@@ -109,7 +104,7 @@ impl World {
     }
 
     /// Stops a node. Only the first `kept` unsynced records have reached its log.
-    pub(crate) fn stop(&mut self, at: usize, kept: usize) -> Result<(), Violation> {
+    pub(super) fn stop(&mut self, at: usize, kept: usize) -> Result<(), Violation> {
         self.sweep()?;
         let node = &mut self.nodes[at];
         node.disk.close(kept).map_err(|broken| format!("n{}: {broken}", at + 1))?;
@@ -126,5 +121,25 @@ impl World {
         node.inbox.clear();
         node.mailbox.clear();
         Ok(())
+    }
+
+    /// Shuts down a node forever.
+    pub fn shut_down(&mut self, at: usize) -> Result<(), Violation> {
+        self.note(|| format!("nemesis: shuts down n{} forever", at + 1));
+        self.nodes[at].gone = true;
+        match self.nodes[at].replica().is_some() {
+            true => self.crash(at),
+            false => Ok(()),
+        }
+    }
+
+    /// Lets a node that was shut down start again.
+    pub fn allow_restart(&mut self, at: usize) {
+        self.nodes[at].gone = false;
+    }
+
+    /// Schedules a [restart](World::restart).
+    pub fn restart_after(&mut self, at: usize, delay_us: u64) {
+        self.queue.after(delay_us, Event::Restart(at));
     }
 }

@@ -14,7 +14,7 @@ const TIMER_US: u64 = 1_000;
 
 impl World {
     /// Lets a node take a turn as soon as its last one has ended.
-    pub(crate) fn wake(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn wake(&mut self, at: usize) -> Result<(), Violation> {
         let busy_us = self.nodes[at].busy_until_us.saturating_sub(self.now_us());
         if busy_us > 0 {
             self.schedule_turn(at, busy_us);
@@ -24,7 +24,7 @@ impl World {
     }
 
     /// Handles an [`Event::Turn`], which a later turn may have made unnecessary.
-    pub(crate) fn turn_due(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn turn_due(&mut self, at: usize) -> Result<(), Violation> {
         let now_us = self.now_us();
         let node = &mut self.nodes[at];
         if node.scheduled_us.take_if(|scheduled_us| *scheduled_us <= now_us).is_none() {
@@ -40,7 +40,7 @@ impl World {
     }
 
     /// Lets a running node take a turn now. `call` gives its driver further input.
-    pub(crate) fn take_turn(
+    pub(super) fn take_turn(
         &mut self,
         at: usize,
         call: impl FnOnce(&mut Driver, &mut dyn Host),
@@ -98,7 +98,7 @@ impl World {
     }
 
     /// Delivers the waiting events to a node, if its pause is over. They share one turn.
-    pub(crate) fn resume(&mut self, at: usize) {
+    pub fn resume(&mut self, at: usize) {
         let node = &mut self.nodes[at];
         if node.paused_until_us <= self.queue.now_us() {
             node.busy_until_us = self.queue.now_us() + 1;

@@ -1,11 +1,7 @@
-//! Measures a cluster under a flood, and checks the outcomes of its requests against the log.
+//! Measures a cluster under a flood.
 
-use crate::simulation::world::World;
-use crate::simulation::world::checks::Violation;
-use crate::simulation::world::load::{Demand, tag_of};
+use crate::simulation::world::{Demand, Violation, World};
 use node::client::Outcome;
-use std::collections::BTreeSet;
-use std::mem;
 
 const SAMPLE_US: u64 = 50_000;
 /// A client that looks for the leader sends at most one request in this time, on average.
@@ -46,70 +42,58 @@ impl Measured {
     }
 }
 
-impl World {
-    pub(crate) fn measure_flood(
-        &mut self,
-        flood: Demand,
-        duration_us: u64,
-    ) -> Result<Measured, Violation> {
-        self.set_flood(flood);
-        let before = self.tally.clone();
-        let start_us = self.now_us();
-        let mut measured = Measured::default();
-        // A step may end late. Two measurements of one duration must still have the same number of samples.
-        for sample in 1..=duration_us.div_ceil(SAMPLE_US) {
-            self.run_until(start_us + sample * SAMPLE_US)?;
-            if let Some(leader) = self.leader().and_then(|at| self.nodes[at].replica()) {
-                let status = leader.status();
-                let undecided = leader.log().iter(status.decided, status.accepted);
-                let undecided_bytes = undecided.map(|entry| entry.len() as u64).sum();
-                measured.undecided_bytes_max = measured.undecided_bytes_max.max(undecided_bytes);
-            }
-            for started_us in self.loads[0].started.values() {
-                measured.single_put_us_max =
-                    measured.single_put_us_max.max(self.now_us() - started_us);
-            }
+pub fn measure_flood(
+    world: &mut World,
+    flood: Demand,
+    duration_us: u64,
+) -> Result<Measured, Violation> {
+    set_flood(world, flood);
+    let before = world.tally().clone();
+    let start_us = world.now_us();
+    let mut measured = Measured::default();
+    // A step may end late. Two measurements of one duration must still have the same number of samples.
+    for sample in 1..=duration_us.div_ceil(SAMPLE_US) {
+        world.run_until(start_us + sample * SAMPLE_US)?;
+        if let Some(leader) = world.leader().and_then(|at| world.nodes()[at].replica()) {
+            let status = leader.status();
+            let undecided = leader.log().iter(status.decided, status.accepted);
+            let undecided_bytes = undecided.map(|entry| entry.len() as u64).sum();
+            measured.undecided_bytes_max = measured.undecided_bytes_max.max(undecided_bytes);
         }
-
-        for load in &mut self.loads {
-            for ended in load.ended.iter().filter(|ended| ended.ended_us > start_us) {
-                if ended.outcome == Outcome::Ok(()) {
-                    measured.succeeded += 1;
-                    measured.useful_bytes += load.demand.value_bytes as u64;
-                }
-                measured.indeterminate +=
-                    u64::from(matches!(ended.outcome, Outcome::Indeterminate(_)));
-            }
-            measured.repeated_puts += mem::take(&mut load.repeated);
-            measured.misdirected += mem::take(&mut load.misdirected);
-            measured.searches_max += duration_us / SEARCH_US;
+        for started_us in world.loads()[0].started.values() {
+            measured.single_put_us_max =
+                measured.single_put_us_max.max(world.now_us() - started_us);
         }
-        measured.sent_bytes = self.tally.sent_bytes - before.sent_bytes;
-        measured.elections = self.tally.elections - before.elections;
-        measured.overflowed = self.tally.overflowed - before.overflowed;
-        measured.repeated_entries = self.tally.repeated_entries - before.repeated_entries;
-        self.note(|| format!("{flood:?}: {measured:?}"));
-        Ok(measured)
     }
 
-    /// Fails if a put has run, although its client has concluded that it never does. The oracle checks the other replies.
-    pub fn check_outcomes(&mut self) -> Result<(), Violation> {
-        let decided = BTreeSet::from_iter(
-            self.oracle.decided().iter().filter_map(|decided| tag_of(&decided.entry)),
-        );
-        for ended in self.loads.iter().flat_map(|load| &load.ended) {
-            self.tally.operations += 1;
-            if let Outcome::Fail(failure) = &ended.outcome
-                && decided.contains(&ended.tag)
-            {
-                return Err(format!(
-                    "a put is in the log, although it has failed at {} us: {failure}",
-                    ended.ended_us
-                ));
+    for load in world.loads() {
+        for ended in load.ended.iter().filter(|ended| ended.ended_us > start_us) {
+            if ended.outcome == Outcome::Ok(()) {
+                measured.succeeded += 1;
+                measured.useful_bytes += load.demand.value_bytes as u64;
             }
+            measured.indeterminate += u64::from(matches!(ended.outcome, Outcome::Indeterminate(_)));
         }
-        Ok(())
+        measured.searches_max += duration_us / SEARCH_US;
     }
+    (measured.repeated_puts, measured.misdirected) = world.take_needless_requests();
+    measured.sent_bytes = world.tally().sent_bytes - before.sent_bytes;
+    measured.elections = world.tally().elections - before.elections;
+    measured.overflowed = world.tally().overflowed - before.overflowed;
+    measured.repeated_entries = world.tally().repeated_entries - before.repeated_entries;
+    world.note(|| format!("{flood:?}: {measured:?}"));
+    Ok(measured)
+}
+
+/// Divides a demand among the flooding clients.
+pub fn set_flood(world: &mut World, flood: Demand) {
+    let count = world.loads().len() - 1;
+    let share = Demand {
+        per_second: flood.per_second / count as u64,
+        in_flight_max: flood.in_flight_max / count,
+        ..flood
+    };
+    (1..=count).for_each(|load| world.set_demand(load, share));
 }
 
 pub fn at_most(what: &str, value: u64, limit: u64) -> Result<(), Violation> {

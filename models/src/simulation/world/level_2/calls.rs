@@ -42,7 +42,7 @@ pub struct Write {
 
 impl World {
     /// Lets an idle client start a call, if it draws one. Returns whether it has.
-    pub fn start_call(&mut self, client: usize) -> bool {
+    pub(in crate::simulation::world) fn start_call(&mut self, client: usize) -> bool {
         let now_us = self.queue.now_us();
         let (Some(level_2), Some(reference)) = (&self.plan.level_2, &self.reference) else {
             return false;
@@ -71,7 +71,7 @@ impl World {
     }
 
     /// Records in the reference what a command of level 2 that a client sends stands for.
-    pub fn notice_command(&mut self, client: usize, entry: &[u8]) {
+    pub(in crate::simulation::world) fn notice_command(&mut self, client: usize, entry: &[u8]) {
         let Some(reference) = &mut self.reference else {
             return;
         };
@@ -90,7 +90,7 @@ impl World {
     }
 
     /// Checks the result of the call of a client, and lets the client continue.
-    pub fn replied(
+    pub(in crate::simulation::world) fn replied(
         &mut self,
         client: usize,
         result: Result<Receipt, Unfinished>,

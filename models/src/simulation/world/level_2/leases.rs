@@ -1,7 +1,6 @@
-//! The timers of leases on every node. No expiry may be proposed early, and an abandoned lease must end.
+//! The timers of leases on every node. No expiry may be proposed early.
 
 use super::calls::TTL_S_MAX;
-use crate::simulation::phases::convergence::HEALED_TIMEOUTS_MAX;
 use crate::simulation::tally::Case;
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
@@ -9,6 +8,9 @@ use node::kv::mvcc::{Operation, Timers};
 
 /// How much faster the time of leases passes, so that many of them end within a run.
 const SPEED: u64 = 10;
+/// The longest time until an abandoned lease's expiry is proposed. A follower waits a second longer than the lease
+/// lasts, and a dropped expiry is repeated after a second.
+pub const LEASE_US_MAX: u64 = (TTL_S_MAX + 2) * 1_000_000 / SPEED;
 /// The most expiries that wait for a client. The timers repeat those that are dropped.
 const EXPIRIES_MAX: usize = 4;
 
@@ -25,7 +27,7 @@ pub struct Clock {
 
 impl World {
     /// Lets a node count the time since its last tick, and propose expiries.
-    pub fn count_lease_time(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn count_lease_time(&mut self, at: usize) -> Result<(), Violation> {
         let (now_us, node) = (self.queue.now_us(), &mut self.nodes[at]);
         let Some(driver) = &node.driver else { return Ok(()) };
         let replica = driver.groups.at(0).replica();
@@ -59,20 +61,6 @@ impl World {
             }
         }
         Ok(())
-    }
-
-    /// Lets one client continue, without renewals, until no lease is left. Several could evict each other's
-    /// sessions, and with them each expiry.
-    pub(crate) fn await_expiries(&mut self) -> Result<(), Violation> {
-        // A follower waits a second longer, and a dropped expiry is repeated after a second.
-        let leases_us = (TTL_S_MAX + 2) * 1_000_000 / SPEED;
-        let timeouts = leases_us.div_ceil(self.plan.deadline_unit_us()) + HEALED_TIMEOUTS_MAX;
-        self.clients[0].continue_until(u64::MAX);
-        self.rest(0);
-        self.wait(timeouts, |world| {
-            world.reference().has_leases().then_some("an abandoned lease has not ended")
-        })?;
-        self.serve(0, HEALED_TIMEOUTS_MAX, false).map(drop)
     }
 
     /// Fails unless the lease has lasted its seconds since the client sent the renewal, by the fastest

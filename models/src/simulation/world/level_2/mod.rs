@@ -39,6 +39,7 @@ mod reference;
 mod watches;
 
 pub use calls::encoded;
+pub use leases::LEASE_US_MAX;
 pub use reference::{ALL, Reference, same};
 
 use super::World;
@@ -76,7 +77,7 @@ pub struct Front {
 
 impl World {
     /// Prepares the clients and the oracle, if the run goes to level 2.
-    pub(crate) fn start_callers(&mut self) {
+    pub(super) fn start_callers(&mut self) {
         if self.plan.level_2.is_some() {
             self.reference = Some(Reference::new(self.plan.sessions));
             self.callers.calls = vec![None; self.plan.clients];
@@ -85,22 +86,18 @@ impl World {
         }
     }
 
-    /// Checks that a converged cluster ends its leases and completes its watches.
-    pub(crate) fn finish_calls(&mut self) -> Result<(), Violation> {
-        if self.reference.is_none() {
-            return Ok(());
-        }
-        self.await_expiries()?;
-        self.complete_watches()
+    /// Whether a lease exists.
+    pub fn has_leases(&self) -> bool {
+        self.reference.as_ref().is_some_and(Reference::has_leases)
     }
 
     /// Whether the upgrade is decided.
-    pub(crate) fn is_at_level_2(&self) -> bool {
+    pub fn is_at_level_2(&self) -> bool {
         self.reference.as_ref().is_some_and(|reference| reference.revision() > 0)
     }
 
     /// Does what the front of a node does after a turn.
-    pub(crate) fn run_front(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn run_front(&mut self, at: usize) -> Result<(), Violation> {
         let now_us = self.now_us();
         let node = &mut self.nodes[at];
         if now_us >= node.front.next_tick_us

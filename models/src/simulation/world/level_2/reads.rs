@@ -29,7 +29,7 @@ pub enum Purpose {
 
 impl World {
     /// Serves the readers of a node that has their entries.
-    pub fn serve_readers(&mut self, at: usize) -> Result<(), Violation> {
+    pub(super) fn serve_readers(&mut self, at: usize) -> Result<(), Violation> {
         let node = &mut self.nodes[at];
         let Some(replica) = node.replica().filter(|_| !node.front.readers.is_empty()) else {
             return Ok(());
@@ -47,7 +47,7 @@ impl World {
     }
 
     /// Lets a random node run `txn` when it has `applied` entries: at once, or after its next step.
-    pub(crate) fn read_at_any_node(
+    pub(super) fn read_at_any_node(
         &mut self,
         applied: Index,
         txn: Txn<'static>,
@@ -66,7 +66,7 @@ impl World {
     }
 
     /// Draws a transaction without writes.
-    pub(crate) fn draw_read(&mut self) -> Txn<'static> {
+    pub(super) fn draw_read(&mut self) -> Txn<'static> {
         let mut txn = random::txn(&mut Random(self.random.fork()), self.reference().revision());
         remove_writes(&mut txn);
         txn

@@ -1,11 +1,11 @@
 //! Clients that watch keys. Each reads from one node at its own pace, and resumes at any other one.
 
-use super::super::queue;
 use super::naive::{Random, random};
 use super::reference::{ALL, Reference, same};
 use crate::simulation::tally::{Case, Cases};
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
+use crate::simulation::world::queue;
 use node::kv::mvcc::{Compacted, Event, Revision, Span, View, Watch};
 
 const WATCHERS: usize = 2;
@@ -25,7 +25,10 @@ pub struct Watcher {
 
 impl World {
     /// Lets a watcher get its next response, from the same node or from another one.
-    pub fn poll_watch(&mut self, watcher: usize) -> Result<(), Violation> {
+    pub(in crate::simulation::world) fn poll_watch(
+        &mut self,
+        watcher: usize,
+    ) -> Result<(), Violation> {
         let Some(reference) = &self.reference else { return Ok(()) };
         let pause_us = self.random.u64(0..PAUSE_US_MAX) >> self.random.u32(0..3);
         self.queue.after(pause_us, queue::Event::Watch(watcher));
@@ -47,7 +50,7 @@ impl World {
         polled.map_err(|wrong| format!("a watch at n{}: {wrong}", at + 1))
     }
 
-    pub(crate) fn start_watchers(&mut self) {
+    pub(super) fn start_watchers(&mut self) {
         for watcher in 0..WATCHERS {
             let span = match watcher {
                 0 => ALL,
@@ -60,7 +63,7 @@ impl World {
     }
 
     /// Checks that one more response of the leader brings each watcher to its revision.
-    pub(crate) fn complete_watches(&mut self) -> Result<(), Violation> {
+    pub fn complete_watches(&mut self) -> Result<(), Violation> {
         let (Some(at), Some(reference)) = (self.leader(), &self.reference) else {
             return Ok(());
         };

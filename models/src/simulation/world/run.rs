@@ -1,0 +1,33 @@
+//! The result of a run, with the trace that explains a violation.
+
+use super::World;
+use super::checks::Violation;
+use super::excerpt::{self, Dispute};
+use super::trace::Line;
+use crate::guard::guarded;
+
+/// A finished run.
+pub struct Run<T> {
+    /// Its measurements, or the violated property with details.
+    pub result: Result<T, Violation>,
+    /// All steps, if they were requested.
+    pub trace: Vec<Line>,
+    dispute: Dispute,
+}
+
+impl<T> Run<T> {
+    /// Runs `run` on `world`. A panic counts as a violation.
+    pub fn of(mut world: World, run: impl FnOnce(&mut World) -> Result<T, Violation>) -> Run<T> {
+        let result = guarded(|| run(&mut world)).unwrap_or_else(|panic| {
+            // The driver finishes its turn after a violation, and may fail on that.
+            Err(world.violation.take().unwrap_or(panic.to_string()))
+        });
+        Run { result, dispute: world.dispute, trace: world.trace.into_lines() }
+    }
+
+    /// A heading, and the steps that concern the violation.
+    pub fn excerpt(&self) -> Vec<String> {
+        // The text of an entry comes from the core, which may be the cause of the violation.
+        guarded(|| excerpt::excerpt(&self.trace, self.dispute)).unwrap_or_default()
+    }
+}
