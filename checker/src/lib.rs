@@ -1,7 +1,7 @@
 //! Tests replicated stores from outside and checks the histories that their clients record. Of
 //! Quorate, it links only `quorate-client`, like any other program.
 //!
-//! This crate is mainly the program `checker`, which starts in `program.rs`. To check histories
+//! This crate is mainly the program `checker`, which starts in `commands/mod.rs`. To check histories
 //! from your own code, use the smaller library `quorate-consistency`.
 //!
 //! ```text
@@ -12,7 +12,7 @@
 //!              history ▶ linearizability ▶ explain, report        checker verify
 //! ```
 //!
-//! The code of `checker run` is private. To read it, start at `campaign/execute.rs`, and follow a
+//! The code of `checker run` is private. To read it, start at `campaign/execute`, and follow a
 //! run through the directories `plan`, `run`, `verdict` and `output`.
 //!
 //! Most public modules are re-exports of other crates, or adapters in `compat` that keep released

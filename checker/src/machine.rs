@@ -14,7 +14,7 @@ use quorate_lab::internal::check_time;
 use quorate_lab::sandbox;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{Machine, Plan, Test};
+use crate::plan::{Deployment, Machine, Plan, Test};
 use crate::run::start_host;
 
 /// With this variable, `checker doctor` only prints a [`Probe`] as JSON.
@@ -40,9 +40,7 @@ pub(crate) fn machine_for_test(test: &Test) -> Machine {
 
 /// The same for a plan whose faults are not selected yet.
 pub(crate) fn machine_for(plan: &Plan) -> Machine {
-    // A written schedule is refused with the line that needs disks.
-    let asks_for_disks = (plan.faults.is_all() || plan.faults.is_written()) && plan.has_disks();
-    machine(plan, plan.may_run_without_sandbox() || asks_for_disks)
+    machine(plan, plan.depends_on_sandbox())
 }
 
 /// `probes_sandbox`: whether the plan could do without it. If not, its run names the obstacle.
@@ -57,7 +55,7 @@ pub(crate) fn machine(plan: &Plan, probes_sandbox: bool) -> Machine {
         machine.lacks_clock_library = Library::find().is_none();
         machine.obstacle_to_time_of_day = check_time().err().map(String::from);
     }
-    if let (Some(system), None) = (plan.target.description(), plan.target.running()) {
+    if let Deployment::Described { source: system, .. } = &plan.target.deployment {
         let obstacles =
             plan.faults.kinds.iter().filter_map(|&kind| Some((kind, system.unmet_needs(kind)?)));
         machine.obstacles_to_faults = obstacles.collect();

@@ -114,7 +114,7 @@ impl Campaign {
         let Campaign { test, seed, .. } = self;
         let requested = test.requested(*seed);
         passwords::learn_from_plan(&requested);
-        let mut junit = file.add_suite(&requested);
+        let junit = file.add_suite(&requested);
         let first = Row::planned(*seed, requested.command.clone());
         junit.start(std::slice::from_ref(&first))?;
 
@@ -128,9 +128,7 @@ impl Campaign {
             // The first error matters more.
             let _ = junit.start(&[Row { state, ..first }]);
         })?;
-        if test.is_search() {
-            junit.rename(&outline);
-        }
+
         Ok(Prepared { campaign: self, machine, outline, remarks, junit })
     }
 }
@@ -139,26 +137,18 @@ impl Prepared<'_> {
     fn run(self, options: RunOptions) -> Result<u8, Error> {
         let Prepared { campaign, ref machine, ref outline, ref remarks, ref junit } = self;
         let Campaign { test, seed, .. } = campaign;
-        if !test.is_search() {
-            stdio::print_error(output::introduction(outline));
+        if let (Mode::Search(search), Some(seeds)) = (&test.mode, campaign.seeds) {
+            return search::run(self, seeds, search, options);
         }
+        stdio::print_error(output::introduction(outline));
         remarks.iter().for_each(stdio::print_error);
 
         let Some(seeds) = campaign.seeds else {
             let plan = plan::plan(test, machine, *seed)?.plan;
-            let is_written = plan.faults.is_written();
-            let options = RunOptions {
-                narrates: is_written,
-                captures: is_written || test.finding.is_some(),
-                ..options
-            };
-            return single::run(&plan, &options, junit);
+            let options = RunOptions { captures: test.finding.is_some(), ..options };
+            return single::run(&plan, options, junit);
         };
-        let setup = Setup::new(self, seeds, options);
-        match &test.mode {
-            Mode::Search(options) => search::run(setup, options),
-            Mode::Run | Mode::Maelstrom(_) => series::run(setup),
-        }
+        series::run(Setup::new(self, seeds, options))
     }
 }
 

@@ -54,10 +54,10 @@ impl ReplayRequest {
             stop_at: self.stop_at,
             trace: self.trace.clone(),
             captures: true,
-            narrates: plan.faults.is_written(),
+
             ..self.output.run_options()?
         };
-        run(&plan, &options, &junit)
+        run(&plan, options, &junit)
     }
 }
 
@@ -69,7 +69,9 @@ pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
 }
 
 /// Prints the results, and returns the exit code.
-pub(super) fn run(plan: &Plan, options: &RunOptions, junit: &Junit<'_>) -> Result<u8, Error> {
+pub(super) fn run(plan: &Plan, options: RunOptions, junit: &Junit<'_>) -> Result<u8, Error> {
+    let narrates = plan.faults.is_written();
+    let options = &RunOptions { narrates, captures: options.captures || narrates, ..options };
     print_start(plan);
     let started = Instant::now();
     let result = worker::run_here(plan, options);

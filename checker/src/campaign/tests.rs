@@ -60,7 +60,7 @@ impl Outcomes {
         let mut journal = Journal::create(store, header).expect("ours");
         let mut finished = BTreeSet::new();
         if !earlier.is_empty() {
-            let (merged, _) = resume::finished(earlier, seeds);
+            let merged = resume::finished(earlier, seeds, None);
             journal.results = merged.results;
             finished = merged.finished;
         }

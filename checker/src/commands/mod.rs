@@ -1,4 +1,7 @@
-//! The program `checker`: parses its arguments and runs the subcommand.
+//! The program `checker`: parses its arguments, runs the subcommand, and returns its exit code.
+//!
+//! `line` has the command lines. `run`, `search` and `maelstrom test` make a request for `campaign`; each other subcommand
+//! with code of its own has a module here. No other layer knows a subcommand or an option.
 
 use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe};

@@ -1,4 +1,4 @@
-//! Errors that prevent a verdict.
+//! Errors that prevent a verdict, each with its exit code and a message that names the remedy.
 
 use std::path::{Path, PathBuf};
 use std::{fmt, io};

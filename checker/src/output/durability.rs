@@ -14,9 +14,7 @@ impl Output<'_> {
     /// What a valid run has not shown, with the fault that would.
     pub(super) fn untested_durability(&self) -> Option<String> {
         let Output { plan, policy, record, outcome, .. } = self;
-        let claims_durability = plan.survives_restart_all() || plan.target.is_running();
-        if outcome.verdict != Verdict::Valid || !claims_durability || plan.load.is_maelstrom_test()
-        {
+        if outcome.verdict != Verdict::Valid || !plan.claims_durability() {
             return None;
         }
         let all = Vec::from_iter(plan.target.ids().iter().map(|id| id.0));

@@ -7,7 +7,7 @@ use quorate_harness::internal::faults::{Condition, Directive};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
-use crate::plan::Plan;
+use crate::plan::{Deployment, Plan};
 use crate::storage::Label;
 
 /// Names the system, the nodes, the faults and the duration.
@@ -15,7 +15,7 @@ pub(crate) fn introduction(plan: &Plan) -> String {
     let system = Label::of(plan).system;
     let mut text =
         format!("testing {system} · {} · {} · {}", nodes(plan), faults(plan), duration(plan));
-    let starts_quorate = plan.target.description().is_none() && !plan.target.is_running();
+    let starts_quorate = matches!(plan.target.deployment, Deployment::Quorate { .. });
     if starts_quorate && plan.is_new() && Path::new("cluster.json").is_file() {
         text += "\nthe nodes of ./cluster.json are not tested; to test those, add --cluster cluster.json";
     }
@@ -36,11 +36,8 @@ pub(crate) fn search_introduction(base: &Plan, first: u64, budget: Option<Durati
 fn nodes(plan: &Plan) -> String {
     let count = plan.target.nodes.into();
     let Some(cluster) = plan.target.running() else {
-        let roles = if plan.target.has_roles() {
-            format!(": {}", plan.target.roles())
-        } else {
-            String::new()
-        };
+        let roles = plan.target.roles();
+        let roles = if roles.is_empty() { String::new() } else { format!(": {roles}") };
         return format!("{} on this machine{roles}", counted(count, "new node"));
     };
     let nodes =
@@ -72,9 +69,6 @@ fn named_faults(plan: &Plan) -> String {
 }
 
 fn duration(plan: &Plan) -> String {
-    // A load continues until it has covered its faults.
-    let is_exact =
-        plan.load.is_maelstrom_test() || plan.faults.kinds.is_empty() || plan.faults.is_written();
     let open_waits = plan
         .faults
         .directives()
@@ -90,7 +84,7 @@ fn duration(plan: &Plan) -> String {
     format!(
         "{} s{}{}",
         duration_ms as f64 / 1000.0,
-        if is_exact && open_ms == 0 { "" } else { " or more" },
+        if plan.ends_on_time() && open_ms == 0 { "" } else { " or more" },
         if plan.time.is_virtual() { ", in virtual time" } else { "" }
     )
 }

@@ -37,7 +37,7 @@ impl Output<'_> {
         if outage.lost_nodes.is_empty() {
             return format!("{sentence}, although no node was lost: {error}");
         }
-        let remedy = if self.plan.target.has_roles() {
+        let remedy = if !self.policy.roles.is_empty() {
             "a node of this role, list only the other roles in `survives`"
         } else {
             "a minority of its nodes, add `survives = \"nothing\"` to its description"

@@ -335,8 +335,7 @@ impl Output<'_> {
 
     /// A command that never succeeds, even without faults, may only lack a variable of the user's shell.
     fn environment_hint(&self, name: &str) -> &'static str {
-        let mode = self.plan.time.determinism();
-        let is_clean = mode.is_some_and(|mode| mode.environment.is_some());
+        let is_clean = self.plan.time.stored_environment().is_some();
         let mut commands = self.record.commands.iter();
         let has_succeeded = commands.any(|command| command.name == name && command.succeeded > 0);
         if is_clean && !has_succeeded && self.record.load.faults.is_empty() {

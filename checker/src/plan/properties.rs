@@ -50,8 +50,25 @@ impl Plan {
         self.target.is_running() && !self.faults.kinds.is_empty()
     }
 
+    /// Whether the plan must know if the machine has a sandbox with disks. Otherwise, its run names the obstacle.
+    pub(crate) fn depends_on_sandbox(&self) -> bool {
+        // A written schedule is refused with the line that needs disks.
+        let asks_for_disks = (self.faults.is_all() || self.faults.is_written()) && self.has_disks();
+        asks_for_disks || self.may_run_without_sandbox()
+    }
+
+    /// Whether the system must keep its data when all nodes end, and the test can show that.
+    pub(crate) fn claims_durability(&self) -> bool {
+        (self.survives_restart_all() || self.target.is_running()) && !self.load.is_maelstrom_test()
+    }
+
+    /// Whether the run ends at its time limit. Any other load continues until it has covered its faults.
+    pub(crate) fn ends_on_time(&self) -> bool {
+        self.load.is_maelstrom_test() || self.faults.kinds.is_empty() || self.faults.is_written()
+    }
+
     /// Whether the only node could run directly on this machine.
-    pub(crate) fn may_run_without_sandbox(&self) -> bool {
+    pub(super) fn may_run_without_sandbox(&self) -> bool {
         let Deployment::Described { source, .. } = &self.target.deployment else { return false };
         self.target.nodes == 1 && !self.time.is_virtual() && source.can_run_without_sandbox()
     }

@@ -62,7 +62,7 @@ pub struct OriginalRun {
     /// tests another.
     pub namesake: Option<PathBuf>,
     /// If its results were kept: the causes of its findings, and the calls that its faults have hit.
-    pub causes: Vec<String>,
+    pub causes: Option<Vec<String>>,
     pub hits: Vec<CrashHit>,
     /// Start times of its operations, by client, in nanoseconds since its start.
     pub starts: Arc<[Vec<u64>]>,

@@ -13,7 +13,7 @@ use quorate_lab::internal::disk::Rules;
 use quorate_systems::described::Source;
 use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
-use quorate_systems::running::{RunningCluster, RunningSubject};
+use quorate_systems::running::{FaultFile, RunningCluster, RunningSubject};
 
 #[derive(Clone, Debug, Default)]
 pub struct Target {
@@ -25,6 +25,7 @@ pub struct Target {
 }
 
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "a plan has one, and is seldom copied")]
 pub enum Deployment {
     /// The checker starts nodes of Quorate.
     Quorate {
@@ -116,6 +117,11 @@ impl Target {
         self.running().is_some()
     }
 
+    /// The commands with which the user causes faults, if there is such a file.
+    pub fn fault_file(&self) -> Option<&FaultFile> {
+        Some(&self.running()?.faults)
+    }
+
     pub fn node_bin(&self) -> Option<&Path> {
         match &self.deployment {
             Deployment::Quorate { node_bin, .. } => node_bin.as_deref(),
@@ -204,7 +210,7 @@ impl Target {
 
     /// The built-in kind that a fault of a running cluster names as its alias; otherwise `kind` itself.
     pub fn acts_as(&self, kind: Kind) -> Kind {
-        let alias = self.running().and_then(|cluster| cluster.faults.alias_of(kind));
+        let alias = self.fault_file().and_then(|file| file.alias_of(kind));
         // The strength of any other command is unknown.
         alias.filter(|alias| alias.needs_failover || alias.is_orderly_stop()).unwrap_or(kind)
     }

@@ -8,7 +8,9 @@
 //! sockets and disks. So the same seed gives the same test, but not the same run, unless that
 //! is deterministic.
 
-// The code below only records facts. It never names a verdict; `tests/runs/borders.rs` checks that.
+// A plan goes in, and a record of facts comes out. Start with `local`, which calls the phases: `clients`, `nemesis` and
+// `watch` during the load, and then `final_checks` and `disks`. They share the `context`. `deterministic` runs the same
+// below the scheduler. No code here names a verdict; `tests/runs/borders.rs` checks that.
 
 use quorate_lab::sandbox::{self, Host};
 

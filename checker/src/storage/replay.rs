@@ -97,7 +97,7 @@ pub(crate) fn read_finding(dir: &Path) -> Result<Plan, storage::Error> {
 
 fn read_results(original: &mut OriginalRun, dir: &Path) {
     if let Ok(results) = storage::Results::read(dir) {
-        original.causes = results.causes_of_findings();
+        original.causes = Some(results.causes_of_findings());
         original.hits = Disks::read(dir).hits;
     }
 }

@@ -1,6 +1,7 @@
-//! The released types stay at the border: no source outside a module `compat` uses one. And a node's driver
-//! stays free of I/O.
+//! The borders of `docs/internals/architecture.md`: modules use only those below them, no source outside a module `compat`
+//! uses a released type, and a node's driver stays free of I/O.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -108,6 +109,82 @@ fn code_that_collects_facts_names_no_verdict_and_the_verdict_reads_only_facts() 
             let found = forbidden.iter().find(|word| code.contains(**word));
             assert_eq!(found, None, "{}", file.display());
         }
+    }
+}
+
+/// The modules in the table below a heading of the architecture, the lowest first.
+fn layers(heading: &str) -> Vec<String> {
+    let page = fs::read_to_string("../docs/internals/architecture.md").expect("it is there");
+    let (_, section) = page.split_once(&format!("## {heading}\n")).expect(heading);
+    let rows = section.lines().skip_while(|line| !line.starts_with("|-")).skip(1);
+    let cells = rows.map_while(|row| row.split('|').nth(1));
+    cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(String::from).collect()
+}
+
+/// Each statement of the module `name` in `dir` that uses one of `others`. `root`: the path of their parent.
+fn uses_of(dir: &Path, root: &str, name: &str, others: &[String]) -> Vec<String> {
+    let own = dir.join(name);
+    let files = if own.is_dir() { sources(&own) } else { vec![own.with_extension("rs")] };
+    let mut found = Vec::new();
+    for file in files {
+        // Tests may make their inputs with any layer.
+        let path = file.with_extension("");
+        if path.iter().any(|part| part == "tests" || part == "pinned") {
+            continue;
+        }
+        let module =
+            path.strip_prefix(dir).expect("it is inside").iter().filter(|part| *part != "mod");
+        let relative_root = vec!["super"; module.count()].join("::");
+        for statement in statements(&fs::read_to_string(&file).expect("a source")) {
+            // Only the released path of a compatible item may lead upwards.
+            let statement =
+                statement.replace("pub use crate::compat::", "").replace("pub use ", "use ");
+            let is_used = |other: &String| {
+                let without_longer_paths =
+                    statement.replace(&format!("super::{relative_root}"), "");
+                uses(&statement, root, other) || uses(&without_longer_paths, &relative_root, other)
+            };
+            if others.iter().any(is_used) {
+                found.push(format!("{}: {statement}", file.display()));
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn modules_use_only_those_below_them() {
+    for (heading, dir, root) in [
+        ("Layers of the checker", "src", "crate"),
+        ("Layers of the models", "../models/src", "crate"),
+        ("Layers of the simulator", "../models/src/simulation", "simulation"),
+    ] {
+        let layers = layers(heading);
+        let entries =
+            fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
+        let mut modules = BTreeSet::from_iter(
+            entries.map(|path| path.file_stem().expect("a name").display().to_string()),
+        );
+        modules.retain(|name| !["lib", "main", "mod"].contains(&name.as_str()));
+        assert_eq!(BTreeSet::from_iter(layers.clone()), modules, "{heading}");
+
+        for (position, name) in layers.iter().enumerate() {
+            assert_eq!(uses_of(Path::new(dir), root, name, &layers[position + 1..]), [""; 0]);
+        }
+    }
+}
+
+#[test]
+fn other_crates_are_used_by_their_own_names() {
+    let root = statements(&fs::read_to_string("src/lib.rs").expect("a source"));
+    let imports = root
+        .iter()
+        .filter_map(|statement| statement.split_once("use quorate_")?.1.rsplit("::").next());
+    let names = imports.flat_map(|list| list.split(['{', '}', ',', ' ']));
+    let aliases = Vec::from_iter(names.filter(|name| !name.is_empty()).map(String::from));
+    assert!(aliases.contains(&String::from("stdio")), "{aliases:?}");
+    for name in layers("Layers of the checker") {
+        assert_eq!(uses_of(Path::new("src"), "crate", &name, &aliases), [""; 0]);
     }
 }
 

@@ -1,4 +1,7 @@
 //! The way of one run: from its plan to its record, its verdict and its results.
+//!
+//! `execute` takes a plan, performs the run in a new directory of the store, and returns it with its text. `orders` and
+//! `moved_crashes` try a replay that passes again, and `worker` runs a seed beside others. None knows of other seeds.
 
 use std::time::SystemTime;
 
@@ -169,10 +172,8 @@ fn conclude(
         run.freeze();
     }
     let frozen = run.end_unless_frozen();
-    if !plan.time.is_virtual() {
-        // The nodes have written their logs until now.
-        mask_passwords(plan, dir);
-    }
+    // In real time, the nodes have written their logs until now.
+    mask_passwords(plan, dir);
 
     if let Some(file) = &plan.original.namesake {
         run.record.add_at_end(Fact::OtherCheckout { file: file.to_string_lossy().into_owned() });

@@ -34,18 +34,16 @@ pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<F
     if has_same_cause(plan, &replay) == Some(false) {
         replay.headline += &format!("  {NEW_FINDING}\n");
     }
-    let is_of_finding =
-        || plan.purpose == Purpose::Regression || change_since_finding(plan).is_some();
-    if replay.results.exit_code == 0
-        && is_of_finding()
-        && let Some(found) = moved_crashes::test(plan, &replay, options)?
-    {
-        return replace(plan, replay, found, "the crash is now at another call", options);
-    }
-    if replay.results.exit_code != 0 || plan.campaign.is_some() {
+    if replay.results.exit_code != 0 {
         return Ok(replay);
     }
     let Some((verdict, change)) = change_since_finding(plan) else { return Ok(replay) };
+    if let Some(found) = moved_crashes::test(plan, &replay, options)? {
+        return replace(plan, replay, found, "the crash is now at another call", options);
+    }
+    if plan.campaign.is_some() || !plan.time.is_virtual() {
+        return Ok(replay);
+    }
     stdio::print_error(format_args!(
         "the replay is {}, but the original run was {verdict}, and {change}; trying the same faults with {} of threads",
         if replay.results.is_accepted() { "accepted" } else { "valid" },
@@ -87,6 +85,9 @@ fn replace(
     let result = match has_same_cause(plan, &found) {
         Some(true) => "not repaired",
         Some(false) => NEW_FINDING,
+        None if plan.original.causes.is_some() => {
+            "not repaired, or a new finding (the original results name no cause)"
+        }
         None => {
             "not repaired, or a new finding (keep results.json beside test.json to compare the causes)"
         }
@@ -98,16 +99,15 @@ fn replace(
 /// `None` unless both a run and its original are known to have findings.
 fn has_same_cause(plan: &Plan, run: &FinishedRun) -> Option<bool> {
     let causes = run.results.causes_of_findings();
-    let original = &plan.original.causes;
+    let original = plan.original.causes.as_ref()?;
     (!causes.is_empty() && !original.is_empty())
         .then(|| causes.iter().any(|cause| original.contains(cause)))
 }
 
-/// Of a deterministic plan that comes from a finding: its verdict, and what differs now, in words.
+/// Of a plan that comes from a finding: its verdict, and what differs now, in words.
 fn change_since_finding(plan: &Plan) -> Option<(&'static str, String)> {
     let Some(original) = plan.original.repeats.as_deref() else {
-        let is_regression = plan.purpose == Purpose::Regression && plan.time.is_virtual();
-        return is_regression
+        return (plan.purpose == Purpose::Regression)
             .then(|| ("kept as a finding", String::from("the system is that of this checkout")));
     };
     let results = Results::read(original).ok()?;

@@ -26,7 +26,7 @@ use super::results::row::{Row, State};
 use super::single::{hold, print_start};
 use super::{Campaign, Prepared, Seeds};
 use crate::error::Error;
-use crate::plan::{self, Machine, Plan, Style, Time};
+use crate::plan::{self, Machine, Plan, Style};
 use crate::run::RunOptions;
 use crate::storage::Calls;
 use crate::verdict::many::{Decision, Requirements, RunResult};
@@ -97,7 +97,7 @@ pub(super) struct Setup<'a> {
     /// The identity of its test.
     pub id: String,
     pub seeds: Seeds,
-    pub options: RunOptions,
+    options: RunOptions,
     /// The order of the styles, if the seeds have such.
     pub rotation: Vec<Style>,
     /// What the seeds must cover in sum.
@@ -226,9 +226,10 @@ impl<'a> Setup<'a> {
         });
 
         // Runs in real time disturb each other, unless their load is as light as in a search.
-        let (usual_count, lists_seeds) = match test.time {
-            Time::Real => (1, true),
-            Time::Virtual(_) => (thread::available_parallelism().map_or(1, usize::from), false),
+        let (usual_count, lists_seeds) = if test.time.is_virtual() {
+            (thread::available_parallelism().map_or(1, usize::from), false)
+        } else {
+            (1, true)
         };
         let jobs = Jobs {
             base: Base::of(&outline),
@@ -262,14 +263,14 @@ impl Jobs<'_> {
         if earlier.is_empty() {
             return Ok(());
         }
-        let (merged, rows) = resume::finished(&earlier, self.seeds);
+        let merged = resume::finished(&earlier, self.seeds, shared.rows.as_mut());
         stdio::print_error(format_args!(
             "resuming after {}",
             counted(merged.finished.len() as u64, "finished seed")
         ));
         shared.journal.results = merged.results;
         shared.queue.resumed = merged.finished;
-        shared.rows = shared.rows.take().map(|_| rows);
+
         Ok(())
     }
 

@@ -86,18 +86,22 @@ pub(super) fn of_build(
     journals
 }
 
-/// The results that count for `seeds`, and their rows, except in a search. `journals`: at least one.
-pub(crate) fn finished(journals: &[StoredJournal], seeds: Seeds) -> (Merged, BTreeMap<u64, Row>) {
-    let is_search = journals[0].header.requirements.is_some();
-    let mut rows = BTreeMap::new();
+/// The results that count for `seeds`. Adds their rows to `rows`. `journals`: at least one.
+pub(crate) fn finished(
+    journals: &[StoredJournal],
+    seeds: Seeds,
+    mut rows: Option<&mut BTreeMap<u64, Row>>,
+) -> Merged {
     // A seed without a verdict gets another try.
     let is_wanted = |seed, result| seeds.contains(seed) && result != RunResult::Failed;
     let mut merged = merge(journals, is_wanted, |row, role| {
-        if role == Role::Seed && !is_search {
+        if role == Role::Seed
+            && let Some(rows) = &mut rows
+        {
             rows.insert(row.seed, row.clone());
         }
     });
     merged.results.obstacle = None;
     merged.results.changed_file = None;
-    (merged, rows)
+    merged
 }

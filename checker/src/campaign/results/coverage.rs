@@ -206,7 +206,7 @@ impl SeedCoverage {
             elections,
             lacks_leader: asks_for_leader && elections.is_none(),
             restarts: run.starts.saturating_sub(plan.target.nodes.into()),
-            style: plan.faults.search().and_then(|search| search.style.clone()),
+            style: plan.faults.style().map(String::from),
             workload: Some(plan.load.workload.name.to_string()),
             settings: plan
                 .target

@@ -1,5 +1,7 @@
-//! The results of the seeds of one test, in one process or in many. Their size does not grow with the number
-//! of seeds.
+//! The results of the seeds of one test, in one process or in many.
+//!
+//! Each seed adds a `row` and its `coverage`; out come the `findings` by cause, the decision, and `junit` suites. Their size
+//! does not grow with the number of seeds. They do not know whether a seed has just run, or comes from a journal.
 
 use std::fmt::Write;
 

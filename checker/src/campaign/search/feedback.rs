@@ -38,7 +38,7 @@ impl Feedback {
         let Ok(results) = Results::read(run.dir.path()) else { return };
         let faults = results.faults.iter().filter(|fault| fault.started <= passed_ns).count();
         // Every seed has the moments before its first fault.
-        if faults == 0 || !plan.time.is_virtual() {
+        if faults == 0 {
             return;
         }
 

@@ -16,7 +16,7 @@ use super::jobs::{Jobs, Review, Setup, Strategy, Taken};
 use super::results::coverage::{Coverage, SeedCoverage};
 use super::results::row::{Finished, Row, State};
 use super::shrink::shrink_finding;
-use super::{Prepared, plan_replay, print_pages};
+use super::{Prepared, Seeds, plan_replay, print_pages};
 use crate::error::Error;
 use crate::exit_code::Verdict;
 use crate::plan::{Machine, Plan, Replay, SearchOptions, SearchPlanner, Technique};
@@ -54,7 +54,15 @@ struct Search<'a> {
 }
 
 /// Performs a search, prints its results, and returns the exit code.
-pub(super) fn run(mut setup: Setup<'_>, options: &SearchOptions) -> Result<u8, Error> {
+pub(super) fn run(
+    mut prepared: Prepared<'_>,
+    seeds: Seeds,
+    options: &SearchOptions,
+    of_runs: RunOptions,
+) -> Result<u8, Error> {
+    prepared.remarks.iter().for_each(stdio::print_error);
+    prepared.junit.rename(&prepared.outline);
+    let mut setup = Setup::new(prepared, seeds, RunOptions { is_latest: false, ..of_runs });
     let Prepared { campaign, machine, outline, .. } = &setup.prepared;
     let planner = SearchPlanner::new(&campaign.test, options, machine, outline.clone());
     let search = Search {
@@ -72,7 +80,7 @@ pub(super) fn run(mut setup: Setup<'_>, options: &SearchOptions) -> Result<u8, E
     setup.requirements = Some(requirements(&planner, outline));
     setup.keeps_rows = false;
     setup.failures_max = FAILURES_MAX;
-    setup.options.is_latest = false;
+
     setup.run(&search, |jobs| run_jobs(jobs, &search))
 }
 

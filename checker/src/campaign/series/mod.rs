@@ -48,7 +48,7 @@ fn run_jobs(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
 
     let is_interrupted = jobs.options.interrupts.received();
     let mut rows = jobs.rows();
-    if !jobs.lists_seeds || campaign.budget.is_some() {
+    if campaign.budget.is_some() {
         rows.retain(Row::has_run);
     }
     if rows.is_empty() && campaign.budget.is_some() && !is_interrupted {
@@ -58,18 +58,17 @@ fn run_jobs(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     }
     print_pages(&campaign.output.store, jobs.seeds);
 
-    let table = Table { label: &Label::of(&jobs.outline), rows: &rows };
-    let lists_seeds = jobs.lists_seeds;
-    let results = &jobs.journal().results;
-    let mut text = if !lists_seeds {
-        causes::describe(&table, results.findings.deciding_survey())
+    let label = &Label::of(&jobs.outline);
+    let survey = jobs.journal().results.findings.deciding_survey().cloned();
+    let mut text = if jobs.lists_seeds {
+        let run = survey.as_ref().and_then(Row::finished);
+        let of_survey = run.map(|run| format!("the survey before the first seed:\n{}", run.text));
+        of_survey.unwrap_or_default() + &Table { label, rows: &rows }.to_string()
     } else {
-        let survey = results.findings.deciding_survey().and_then(Row::finished);
-        survey
-            .map_or(String::new(), |run| format!("the survey before the first seed:\n{}", run.text))
-            + &table.to_string()
+        rows.retain(Row::has_run);
+        causes::describe(&Table { label, rows: &rows }, survey.as_ref())
     };
-    text += &results.untested();
+    text += &jobs.journal().results.untested();
     if !is_interrupted {
         text += &describe_gaps(&decision);
     }

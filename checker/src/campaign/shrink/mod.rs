@@ -20,7 +20,7 @@ use super::execute::{FinishedRun, execute};
 use super::results::row::Finished;
 use crate::error::Error;
 use crate::exit_code::Verdict;
-use crate::plan::{Derived, Plan, Time, smaller};
+use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
 use crate::storage::{Calls, Results};
 
@@ -78,8 +78,8 @@ struct Method {
     tries_max: u32,
     /// Whether a plan without its last faults needs to be aimed at the crash points of the earlier run.
     aims_prefixes: bool,
-    /// The ways to shorten a load, in their order.
-    trims: &'static [fn(&mut Plan)],
+    /// Whether the load before the first fault can be left out.
+    trims_start: bool,
     /// The ends of causes that count as one cause.
     alike_causes: &'static [&'static str],
     /// Whether the tries print nothing of their own.
@@ -96,7 +96,7 @@ const IN_REAL_TIME: Method = Method {
     replay: Shrinker::shows,
     tries_max: TRIES,
     aims_prefixes: true,
-    trims: &[smaller::trim_end, |_| {}],
+    trims_start: false,
     // Chance decides which of these violations a missed write causes first.
     alike_causes: &[" lost-data", " stale-read", " went-back", " double-cas", " interleaved"],
     has_quiet_tries: false,
@@ -108,7 +108,7 @@ const IN_VIRTUAL_TIME: Method = Method {
     replay: Shrinker::repeat_original,
     tries_max: TRIES_MAX,
     aims_prefixes: false,
-    trims: &[smaller::trim_end, |_| {}, smaller::trim_start],
+    trims_start: true,
     alike_causes: &[],
     has_quiet_tries: true,
     after_load: &[Shrinker::remove_clients],
@@ -186,10 +186,7 @@ impl Shrinker {
     fn new(dir: &Path, original: Plan, options: &RunOptions) -> Shrinker {
         let stored = Results::read(dir).ok().filter(|results| results.verdict.is_accusation());
         Shrinker {
-            method: match original.time {
-                Time::Real => IN_REAL_TIME,
-                Time::Virtual(_) => IN_VIRTUAL_TIME,
-            },
+            method: if original.time.is_virtual() { IN_VIRTUAL_TIME } else { IN_REAL_TIME },
             original,
             verdict: stored.as_ref().map_or(Verdict::Invalid, |results| results.verdict),
             rule: stored.as_ref().and_then(|results| Some(results.findings.first()?.rule.clone())),
@@ -258,7 +255,8 @@ impl Shrinker {
 
     /// Replays a deterministic run exactly, and then with other orders. Returns whether the violation has shown again.
     fn repeat_original(&mut self, plan: &Plan, tries: u32) -> Result<bool, Error> {
-        let run = self.execute(plan.clone(), 1, tries)?;
+        // This replay may stay the smallest run, so it has a capture.
+        let run = self.execute(plan.clone(), 1, tries, true)?;
         if self.keep_if_smaller(plan.clone(), run, 1)? {
             return Ok(true);
         }
@@ -307,7 +305,7 @@ impl Shrinker {
         let records = &smallest.run.results.faults;
         let idle = (0..records.len()).filter(|number| records[*number].affected == 0).collect();
         let plan = smallest.with_crash_points(smallest.until_violation());
-        let mut removals = removals::of(&plan, idle);
+        let mut removals = removals::of(&plan, idle, self.method.trims_start);
 
         let fruitless_from = self.runs + FRUITLESS_RUNS_MAX;
         while self.may_start_run() {
@@ -351,7 +349,11 @@ impl Shrinker {
 
     /// Leaves out the load after the last fault, or else that after the violation, and the load before the first fault.
     fn shorten(&mut self) -> Result<(), Error> {
-        for trim in self.method.trims {
+        let mut trims: Vec<fn(&mut Plan)> = vec![smaller::trim_end, |_| {}];
+        if self.method.trims_start {
+            trims.push(smaller::trim_start);
+        }
+        for trim in trims {
             let smallest = self.smallest();
             let mut plan = smallest.with_crash_points(smallest.until_violation());
             trim(&mut plan);
@@ -439,7 +441,7 @@ impl Shrinker {
         let tries = self.stated_tries.unwrap_or(TRIES);
         while self.smallest().tries < tries && self.may_start_run() {
             let Reproduction { plan, tries: number, .. } = self.smallest();
-            let run = self.execute(plan.clone(), number + 1, tries)?;
+            let run = self.execute(plan.clone(), number + 1, tries, false)?;
             let has_cause = self.has_cause(&run);
             if let Some(smallest) = &mut self.smallest
                 && !run.was_cut_short

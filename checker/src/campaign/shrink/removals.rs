@@ -35,7 +35,7 @@ impl Removal {
 }
 
 /// The removals for a plan, including that of each single fault. `idle`: the faults that had no effect.
-pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
+pub(super) fn of(plan: &Plan, idle: Vec<usize>, trims_start: bool) -> Vec<Removal> {
     let faults = Vec::from_iter(plan.faults.schedule.faults());
     let all = Vec::from_iter(0..faults.len());
     let (background, main): (Vec<usize>, Vec<usize>) =
@@ -67,9 +67,8 @@ pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
         let mut worth = factor * kept * ((all.len() + 1) as f64 / kept).ln();
         let with_waits = smaller::without(plan, &removed);
 
-        // The bug may need the data that the load has written meanwhile, so both plans are tried. A replay in
-        // real time keeps the times of its operations, and so its faults must keep theirs.
-        if plan.time.is_virtual() {
+        // The bug may need the data that the load has written meanwhile, so both plans are tried.
+        if trims_start {
             let mut shorter = with_waits.clone();
             smaller::trim_start(&mut shorter);
             if 4 * smaller::duration_ms(&shorter) < 3 * smaller::duration_ms(&with_waits) {
@@ -114,7 +113,7 @@ mod tests {
         let search = serde_json::json!({"failover_ms": 500, "calms_ms": [21_000]});
         let plan = storm(30)
             .with(serde_json::json!({"deterministic": Determinism::usual(), "search": search}));
-        let mut removals = of(&plan, Vec::new());
+        let mut removals = of(&plan, Vec::new(), true);
         removals.sort_by(|one, other| one.cost().total_cmp(&other.cost()));
 
         assert_eq!(removals[0].removed, Vec::from_iter(0..28));

@@ -24,7 +24,7 @@ impl Shrinker {
 
     pub(super) fn try_once(&mut self, plan: &Plan, number: u32, tries: u32) -> Result<bool, Error> {
         let plan = plan.derive(Derived::Try { order: u64::from(number - 1) });
-        let run = self.execute(plan.clone(), number, tries)?;
+        let run = self.execute(plan.clone(), number, tries, false)?;
         self.keep_if_smaller(plan, run, number)
     }
 
@@ -40,11 +40,11 @@ impl Shrinker {
         plan: Plan,
         number: u32,
         tries: u32,
+        captures: bool,
     ) -> Result<FinishedRun, Error> {
         self.runs += 1;
         let size = text::of_plan(self, &plan);
-        // The first replay may stay the smallest run.
-        let captures = plan.original.repeats.is_some();
+
         let is_quiet = self.smallest.is_some() && self.method.has_quiet_tries;
         let mut run = execute(plan, &RunOptions { captures, is_quiet, ..self.options.clone() })?;
         run.frozen = None;

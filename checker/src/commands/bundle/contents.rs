@@ -197,7 +197,7 @@ impl Contents {
         if !self.description.files.is_empty() {
             text += "\nrun/test.json has a second copy of the description and its files.\n";
         }
-        if let Some(values) = plan.time.determinism().and_then(|mode| mode.environment.as_ref()) {
+        if let Some(values) = plan.time.stored_environment() {
             let names = Vec::from_iter(values.keys().map(String::as_str)).join(", ");
             text += &format!(
                 "\nrun/test.json has the values of these variables: {}.\n",

@@ -145,7 +145,6 @@ pub struct RunLine {
 }
 
 /// Headings of `--help`. The common options have none, and so come first.
-
 const OF_QUORATE: &str = "Nodes of Quorate";
 const FINDINGS: &str = "Findings";
 

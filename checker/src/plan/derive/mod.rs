@@ -1,4 +1,6 @@
-//! Derives the plan of one run from that of another. No code outside `plan/` can change a plan.
+//! Derives the plan of one run from that of another: replays, surveys, and the tries of the shrinker.
+//!
+//! No code outside `plan/` can change a plan, so each change that a campaign needs is a function here. None reads a file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

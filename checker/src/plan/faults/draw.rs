@@ -127,7 +127,7 @@ impl Plan {
     pub(crate) fn script(&self) -> Script {
         let failover_ms = self.target.profile().failover.as_millis() as u64;
         let durations_ms =
-            self.target.running().map(|cluster| cluster.faults.durations_ms()).unwrap_or_default();
+            self.target.fault_file().map(|file| file.durations_ms()).unwrap_or_default();
         Script {
             options: self.options(&self.target.ids()),
             seed: self.seed,

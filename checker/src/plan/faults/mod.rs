@@ -160,9 +160,13 @@ impl Faults {
         self.search()?.final_crash.as_ref()
     }
 
+    pub fn style(&self) -> Option<&str> {
+        self.search()?.style.as_deref()
+    }
+
     /// Whether the nodes' data is read and compared between the storms.
     pub fn has_audits(&self) -> bool {
-        self.search().is_some_and(|search| search.style.is_some())
+        self.style().is_some()
     }
 
     /// What the slow links and disks of a written schedule may add to one operation.

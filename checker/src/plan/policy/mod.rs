@@ -1,5 +1,7 @@
-//! The policy of a run: what the system claims, and what the run must do and show. The differences
-//! between Quorate, described systems and Maelstrom's nodes end here.
+//! The policy of a run: what the system claims, and what the run must do and show.
+//!
+//! It follows from the plan alone. Several phases and the verdict read it, and `record.json` stores it. What only one phase
+//! needs is in `parts.rs`.
 
 use std::time::Duration;
 

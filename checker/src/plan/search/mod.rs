@@ -196,7 +196,9 @@ impl<'a> SearchPlanner<'a> {
     }
 
     pub fn uses(&self, technique: Technique) -> bool {
-        !self.omitted.contains(&technique)
+        // Only a deterministic run repeats up to the moment from which a seed continues.
+        let is_possible = technique != Technique::Feedback || self.base.time.is_virtual();
+        is_possible && !self.omitted.contains(&technique)
     }
 
     /// The planner for the variant of the description that a seed uses.

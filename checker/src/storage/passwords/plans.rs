@@ -38,8 +38,8 @@ pub(crate) fn learn_from_plan(plan: &Plan) {
     if let Some(system) = plan.target.description() {
         learn_from_description(system);
     }
-    if let Some(cluster) = plan.target.running() {
-        learn_from_faults(&cluster.faults);
+    if let Some(faults) = plan.target.fault_file() {
+        learn_from_faults(faults);
     }
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn restore_plan(plan: &mut Plan) -> bool {
             learn_from_description(&original);
         }
     }
-    if let Some(original) = plan.target.running().and_then(|cluster| cluster.faults.read_again()) {
+    if let Some(original) = plan.target.fault_file().and_then(FaultFile::read_again) {
         learn_from_faults(&original);
         // The file may no longer be private.
         original
