@@ -5,7 +5,10 @@ use std::time::Duration;
 
 use quorate_consistency::transactions::Level;
 use quorate_harness::internal::workloads::{Phases, Workload};
+use quorate_systems::described::VALUE_BYTES_MAX;
 use serde::{Deserialize, Serialize};
+
+use super::derive::bounds::check_range;
 
 #[derive(Clone, Debug, Default)]
 pub struct Load {
@@ -77,6 +80,22 @@ impl Load {
     /// Whether the run follows the rules of `maelstrom test`.
     pub fn is_maelstrom_test(&self) -> bool {
         matches!(self.kind, LoadKind::Maelstrom(_))
+    }
+
+    /// Fails if a stored load has a value that the command line would refuse.
+    pub(super) fn check_bounds(&self) -> Result<(), String> {
+        check_range("time_limit_ms", self.time_limit_ms, 86_400_000)?;
+        check_range("concurrency", self.concurrency as u64, 32_000)?;
+        check_range("keys", self.keys as u64, 100_000)?;
+        let fits = |size: &usize| *size <= VALUE_BYTES_MAX as usize;
+        let are_sizes_valid =
+            self.value_bytes.iter().all(|sizes| !sizes.is_empty() && fits(sizes.end()));
+        if !are_sizes_valid || !self.background_bytes_max.iter().all(fits) {
+            return Err(format!(
+                "expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"
+            ));
+        }
+        self.phases().check(self.keys)
     }
 
     /// Leaves out the phases, and with them the background client.

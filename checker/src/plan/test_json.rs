@@ -14,7 +14,8 @@
 //! | `search.awaits_writers` | 0.7 | the first fault waits for one write |
 //! | `has_probes` | 0.8 | the same for drawn faults; no probes; the faults of a running cluster lack their aliases |
 //!
-//! To store a new option, add its field to [`Stored`] with a default, and to both conversions.
+//! To store a new option, add its field to [`Stored`] with a default, and to both conversions. An earlier program ignores
+//! a key that it does not know. So if the option changes a run, also add a row to [`Stored::format`].
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
@@ -42,6 +43,7 @@ use super::{
 
 /// The latest format. Raise it only if an earlier program would misread a run, and keep reading the earlier formats.
 /// [`Stored::format`] chooses the lowest one that a run allows. A file without the number has format 1.
+/// Format 9 is first written by release 0.8.
 const FORMAT: u64 = 9;
 
 /// The version of this program, which the file contains for information.

@@ -1,6 +1,7 @@
 //! The threads of the clients: those of the load, the background client, and the reserved clients of the probes.
 //!
-//! They take their operations from a [`ClientsPlan`], and write them to the recorder. They know nothing of the faults.
+//! They take their operations from a [`ClientsPlan`], and write them to the recorder. Their timeouts are those of the
+//! system, or else the constants below. They know nothing of the faults.
 
 use std::io;
 use std::thread::{self, Scope, ScopedJoinHandle};

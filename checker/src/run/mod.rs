@@ -1,16 +1,15 @@
-//! `checker run`: one test of a real cluster, from start to verdict.
+//! One test of a real cluster. The public items are those of `checker run` as a whole, with its verdict.
 //!
 //! ```text
-//!   start ─► load with faults ─► heal ─► read every key ─► compare replicas ─► check history
+//!   start ─► load with faults ─► heal ─► read every key ─► compare replicas
 //!            └──── history.jsonl ◄───────────────┘
 //! ```
-//! The seed determines the operations and the planned faults, but not the timing of threads,
-//! sockets and disks. So the same seed gives the same test, but not the same run, unless that
-//! is deterministic.
-
-// A plan goes in, and a record of facts comes out. Start with `local`, which calls the phases: `clients`, `nemesis` and
-// `watch` during the load, and then `final_checks` and `disks`. They share the `context`. `deterministic` runs the same
-// below the scheduler. No code here names a verdict; `tests/runs/borders.rs` checks that.
+//! The seed determines the operations and the planned faults, but not the timing of threads, sockets and disks. So the
+//! same seed gives the same test, but not the same run, unless that is deterministic.
+//!
+//! The private code takes a plan, and returns a record of facts; it names no verdict. Start with `local`, which calls the
+//! phases: `clients`, `nemesis` and `watch` during the load, and then `final_checks` and `disks`. `deterministic` runs the
+//! same below the scheduler.
 
 use quorate_lab::sandbox::{self, Host};
 

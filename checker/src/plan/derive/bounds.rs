@@ -2,7 +2,6 @@
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::faults::{Clock, FaultRequest, Needs, Step};
-use quorate_systems::described::VALUE_BYTES_MAX;
 
 use crate::plan::faults::roles::NODES_MAX;
 use crate::plan::{LoadKind, Plan};
@@ -12,19 +11,10 @@ const STEP_MS_MAX: u64 = 1_000_000_000;
 
 /// Fails with a reason if `plan` contains a value that `checker run` would not write.
 pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
-    let fields = [
-        ("nodes", u64::from(plan.target.nodes), NODES_MAX.into()),
-        ("time_limit_ms", plan.load.time_limit_ms, 86_400_000),
-        ("concurrency", plan.load.concurrency as u64, 32_000),
-        ("keys", plan.load.keys as u64, 100_000),
-        ("nemesis_interval_ms", plan.faults.interval_ms, 3_600_000),
-        ("partitions", plan.target.partitions.into(), 64),
-    ];
-    for (field, value, most) in fields {
-        if !(1..=most).contains(&value) {
-            return Err(format!("{field} is {value}; expected a number from 1 to {most}"));
-        }
-    }
+    check_range("nodes", plan.target.nodes.into(), NODES_MAX.into())?;
+    check_range("partitions", plan.target.partitions.into(), 64)?;
+    check_range("nemesis_interval_ms", plan.faults.interval_ms, 3_600_000)?;
+    plan.load.check_bounds()?;
     if plan.target.ids().len() != usize::from(plan.target.nodes) {
         return Err(format!(
             "nodes is {}; expected the number of the running nodes",
@@ -42,15 +32,7 @@ pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
     if plan.faults.search().is_some_and(|search| !(1..=STEP_MS_MAX).contains(&search.failover_ms)) {
         return Err(format!("expected a failover_ms from 1 to {STEP_MS_MAX}"));
     }
-    let is_too_large = |size: &usize| *size > VALUE_BYTES_MAX as usize;
-    let has_wrong_sizes = plan
-        .load
-        .value_bytes
-        .as_ref()
-        .is_some_and(|sizes| sizes.is_empty() || is_too_large(sizes.end()));
-    if has_wrong_sizes || plan.load.background_bytes_max.as_ref().is_some_and(is_too_large) {
-        return Err(format!("expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"));
-    }
+
     if plan.faults.final_crash().is_some_and(|last| {
         !plan.has_disks() || !plan.faults.copied_crashes().contains(&last.crash)
     }) {
@@ -64,7 +46,15 @@ pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
             .map_err(|why| format!("schedule.steps[{number}]: {why}"))?;
         last_ms = step.at_ms;
     }
-    plan.load.phases().check(plan.load.keys)
+    Ok(())
+}
+
+/// `key`: the name of the value in the stored plan.
+pub(in crate::plan) fn check_range(key: &str, value: u64, most: u64) -> Result<(), String> {
+    if (1..=most).contains(&value) {
+        return Ok(());
+    }
+    Err(format!("{key} is {value}; expected a number from 1 to {most}"))
 }
 
 fn check_step(plan: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {

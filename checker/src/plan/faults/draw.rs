@@ -1,4 +1,4 @@
-//! The schedule of a run, which has a fault for every request.
+//! Draws the schedule of a new run, so that it has a fault for every request.
 
 use std::ops::Range;
 
