@@ -9,6 +9,7 @@ use node::backup::{self, Reader};
 use node::client::{Outcome, Request};
 use serde_json::json;
 
+use crate::harness::shared::{Output, Run, Text};
 use crate::harness::{Cluster, TIMEOUT, program, size};
 use crate::load::Load;
 
@@ -56,13 +57,11 @@ fn backup_is_restored_into_a_cluster_of_another_shape() {
     let name = file.to_str().expect("text");
     let load = Load::start(&cluster);
     load.wait_for(10);
-    let (code, text, error) = cluster.kv(&["backup", name]);
-    assert!(code == Some(0) && text.contains("acknowledged before"), "{text}{error}");
+    cluster.kv(&["backup", name]).expect(0, &[]).out.has(&["acknowledged before"]);
     load.finish();
     assert!(pairs(&file) == written);
     let refused = |cluster: &Cluster, words: &[&str], why: &str| {
-        let (code, _, error) = cluster.kv(words);
-        assert!(code == Some(1) && error.contains(why), "{error}");
+        cluster.kv(words).expect(1, &[]).err.has(&[why]);
     };
     refused(&cluster, &["restore", name], "into an empty cluster");
     refused(&cluster, &["backup", name], "exists; choose another name");
@@ -76,10 +75,9 @@ fn backup_is_restored_into_a_cluster_of_another_shape() {
     refused(&other, &["restore", damaged.to_str().expect("text")], "use another backup");
     let small = Cluster::with_limits(1, 1, json!({"value_bytes": 50_000}));
     refused(&small, &["restore", name], "of more than 50000 bytes");
-    let (code, _, error) = other.kv(&["restore", name]);
-    assert_eq!(code, Some(0), "{error}");
+    other.kv(&["restore", name]).expect(0, &[]);
     let again = other.dir.path().join("b.backup");
-    assert_eq!(other.kv(&["backup", again.to_str().expect("text")]).0, Some(0));
+    other.kv(&["backup", again.to_str().expect("text")]).expect(0, &[]);
     assert!(pairs(&again) == written);
 }
 
@@ -97,7 +95,7 @@ fn backups_restored_at_the_same_time_are_not_mixed() {
             assert!(matches!(completion.outcome, Outcome::Ok(_)));
         }
         let file = cluster.dir.path().join(format!("{}.backup", char::from(value[0])));
-        assert_eq!(cluster.kv(&["backup", file.to_str().expect("text")]).0, Some(0));
+        cluster.kv(&["backup", file.to_str().expect("text")]).expect(0, &[]);
         file
     });
     let other = Cluster::start(1, 1);
@@ -121,13 +119,10 @@ fn remaining_directories_are_salvaged() {
         for id in &cluster.nodes.ids()[..2] {
             command.arg("--data").arg(cluster.file(*id, "data"));
         }
-        let output = command.output().expect("it runs");
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+        Output::of(command.start())
     };
-    let (code, report) = salvage("other\n");
-    assert!(code == Some(1) && !file.exists(), "{report}");
-    let (code, report) = salvage(&cluster.config.name);
-    assert_eq!(code, Some(0), "{report}");
-    assert!(report.contains("(used)") && report.contains("POSSIBLY LOST"), "{report}");
+    salvage("other\n").expect(1, &[]);
+    assert!(!file.exists());
+    salvage(&cluster.config.name).expect(0, &[]).err.has(&["(used)", "POSSIBLY LOST"]);
     assert!(pairs(&file) == written);
 }

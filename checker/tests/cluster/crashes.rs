@@ -9,6 +9,7 @@ use node::client::{Client, Completion, Done, Failure, Outcome, Request};
 use node::wire::NodeId;
 use serde_json::json;
 
+use crate::harness::shared::Text;
 use crate::harness::{Cluster, TIMEOUT, UntilDropped, eventually, random, size};
 use crate::load::Load;
 
@@ -112,16 +113,15 @@ fn leader_is_moved_and_drained() {
     let kv = |words: &[&str]| cluster.kv(words);
     for node in ["n2", "n3", "n1"] {
         let leads = format!("{node} leads 1 of 1 group\n");
-        assert_eq!(kv(&["leader", "move", node]), (Some(0), leads, String::new()));
+        let moved = kv(&["leader", "move", node]).expect(0, &[]);
+        assert_eq!((moved.out, moved.err), (leads, String::new()));
     }
-    let (code, text, _) = kv(&["--json", "leader", "drain", "1"]);
-    assert_eq!((code, text.as_str()), (Some(0), "{\"leads\":0,\"node\":1,\"outcome\":\"ok\"}\n"));
+    let text = kv(&["--json", "leader", "drain", "1"]).expect(0, &[]).out;
+    assert_eq!(text, "{\"leads\":0,\"node\":1,\"outcome\":\"ok\"}\n");
     assert!(!leads(&cluster, NodeId(1)));
-    let (code, _, error) = kv(&["leader", "move", "2", "--group", "7"]);
-    assert_eq!(code, Some(1));
+    let error = kv(&["leader", "move", "2", "--group", "7"]).expect(1, &[]).err;
     assert_eq!(error, "kv: refused: n2 is not a member of group 7; see kv route\n");
-    let (code, _, error) = kv(&["leader", "drain", "9"]);
-    assert!(code == Some(254) && error.contains("no node has the id 9"), "{error}");
+    kv(&["leader", "drain", "9"]).expect(254, &[]).err.has(&["no node has the id 9"]);
 }
 
 /// A follower that missed entries must fetch them before another quorum contains it. With large

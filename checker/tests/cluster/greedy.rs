@@ -166,12 +166,11 @@ fn health_shows_an_overload_until_it_has_ended() {
             }
         });
         eventually("kv health shows the overload", || {
-            let (code, text, _) = cluster.kv(&["health"]);
-            (code == Some(0) && text.contains("overloaded: group 0 refuses some writes"))
-                .then_some(())
+            let health = cluster.kv(&["health"]);
+            health.code == Some(0) && health.out.contains("overloaded: group 0 refuses some writes")
         });
     });
     eventually("the overload has ended", || {
-        (cluster.kv(&["health"]).1 == "serving: 1 of 1 group\n").then_some(())
+        (cluster.kv(&["health"]).out == "serving: 1 of 1 group\n").then_some(())
     });
 }

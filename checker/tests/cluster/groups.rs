@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use node::client::{Outcome, Table};
 use node::wire::{GroupId, NodeId, RequestBody};
 
-use crate::datagrams::Caller;
+use crate::caller::Caller;
 use crate::harness::{Cluster, eventually};
 
 /// Waits until the leaders are spread as evenly as eight groups can be over five nodes. Returns the leader

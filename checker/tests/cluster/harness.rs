@@ -22,6 +22,7 @@ use tempfile::TempDir;
 #[path = "../shared/mod.rs"]
 pub mod shared;
 
+use shared::{Output, Run};
 pub use shared::{eventually, program};
 
 /// The timeout for everything that takes milliseconds on an idle machine.
@@ -177,11 +178,8 @@ impl Cluster {
         eventually(&format!("{id} logs: {text}"), || self.log(id).contains(text).then_some(()));
     }
 
-    /// Runs `kv`; returns its exit code, standard output and standard error.
-    pub fn kv(&self, words: &[&str]) -> (Option<i32>, String, String) {
-        let output = self.kv_command(words).output().expect("it runs");
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("it prints text");
-        (output.status.code(), text(output.stdout), text(output.stderr))
+    pub fn kv(&self, words: &[&str]) -> Output {
+        self.kv_command(words).finish()
     }
 
     pub fn kv_command(&self, words: &[&str]) -> Command {

@@ -16,7 +16,7 @@ use checker::workload::{
     Action, Completion, Generator, Operation, RateLimit, SeenValues, Workload,
 };
 
-use crate::harness::shared::checker;
+use crate::harness::shared::{Run, checker};
 use crate::harness::{CLIENTS, Cluster, TIMEOUT, eventually};
 
 /// Enough that a lost entry is probably the latest write of its key.
@@ -88,11 +88,8 @@ impl<'a> Load<'a> {
         }
         recorder.finish().expect("the history is written");
         assert_eq!(recorder.last_error(), None, "an operation without a result");
-        let mut verify = checker();
-        let checked = verify.arg("verify").arg(cluster.dir.path().join("history.jsonl")).output();
-        let checked = checked.expect("it runs");
-        print!("{}", String::from_utf8_lossy(&checked.stdout));
-        assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+        let history = cluster.dir.path().join("history.jsonl");
+        print!("{}", checker().arg("verify").arg(history).expect(0, &[]));
         assert_eq!(cluster.nodes.ended(), [], "nodes have ended");
         eventually("the replicas of each group are equal", || {
             let ids = cluster.nodes.ids().into_iter();

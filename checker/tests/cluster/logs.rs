@@ -10,7 +10,8 @@ use node::client::Outcome;
 use node::wire::NodeId;
 use serde_json::{Value, json};
 
-use crate::datagrams::Caller;
+use crate::caller::Caller;
+use crate::harness::shared::{Run, Text};
 use crate::harness::{Cluster, eventually};
 
 /// Returns every file below a directory with its content.
@@ -30,10 +31,7 @@ fn tree(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 /// change on the disk.
 fn refused(cluster: &Cluster, flags: &[&str], words: &[&str]) {
     let before = tree(cluster.dir.path());
-    let output = cluster.command(NodeId(1)).args(flags).output().expect("it runs");
-    let line = String::from_utf8(output.stderr).expect("it writes text");
-    assert_eq!((output.status.code(), line.lines().count()), (Some(1), 1), "{line}");
-    assert!(words.iter().all(|word| line.contains(word)), "{words:?} are not all in: {line}");
+    cluster.command(NodeId(1)).args(flags).expect(1, &[]).err.has(words).has_one_line();
     assert!(tree(cluster.dir.path()) == before, "{words:?}");
 }
 

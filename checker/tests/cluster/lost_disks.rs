@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, symlink};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Command;
 use std::time::Duration;
 
 use checker::proxy::{Link, LinkFaults};
@@ -12,6 +12,7 @@ use node::client::{Failure, Outcome};
 use node::wire::NodeId;
 use serde_json::json;
 
+use crate::harness::shared::{Output, Run, Text};
 use crate::harness::{Cluster, eventually, program};
 
 /// Long enough for an election, and for nodes that would accept an unknown disk after a while.
@@ -21,13 +22,13 @@ const WHILE: Duration = Duration::from_secs(5);
 fn format(cluster: &Cluster, id: NodeId, file: &Path) -> Output {
     let mut format = Command::new(program("quorate-node"));
     format.args(["format", "--id", &id.0.to_string(), "--cluster"]).arg(file);
-    format.arg("--data").arg(cluster.file(id, "data")).output().expect("it runs")
+    format.arg("--data").arg(cluster.file(id, "data")).finish()
 }
 
 /// Removes the data of a node, and formats it while it does not reach other members.
 fn format_again(cluster: &Cluster, id: NodeId) {
     fs::remove_dir_all(cluster.file(id, "data")).expect("it is ours");
-    assert!(format(cluster, id, &cluster.file(id, "cluster.json")).status.success());
+    format(cluster, id, &cluster.file(id, "cluster.json")).expect(0, &[]);
 }
 
 /// Waits until a node knows that these nodes refuse its disk.
@@ -49,14 +50,12 @@ fn node_without_its_disk_is_refused_and_then_ignored() {
     // Node 3 loses its disk. Now only node 1 has the acknowledged write.
     cluster.nodes.kill(three);
     fs::remove_dir_all(cluster.file(three, "data")).expect("it is ours");
-    let refused = format(&cluster, three, &cluster.config_file());
-    let message = String::from_utf8_lossy(&refused.stderr);
-    assert_eq!(refused.status.code(), Some(1), "{message}");
-    assert!(message.contains("n1 knows n3 by another disk") && message.lines().count() == 1);
+    let message = format(&cluster, three, &cluster.config_file()).expect(1, &[]).err;
+    message.has(&["n1 knows n3 by another disk"]).has_one_line();
     assert!(!cluster.file(three, "data").exists());
 
     // The operator formats it anyway, as is possible while node 1 is unreachable.
-    assert!(format(&cluster, three, &cluster.file(three, "cluster.json")).status.success());
+    format(&cluster, three, &cluster.file(three, "cluster.json")).expect(0, &[]);
     cluster.launch(&[three]);
     wait_until_rejected(&cluster, three, &[1]);
     cluster.wait_for_log(three, "this node does not vote: n1 knows it by another disk");
@@ -201,8 +200,7 @@ fn node_that_is_formatted_again_before_the_cluster_served_is_reported_with_the_r
     cluster.launch(&[two, three]);
     let remedy = "format each again: quorate-node format --id ID --cluster FILE --data DIR";
     cluster.wait_for_log(three, remedy);
-    let (_, status, _) = cluster.kv(&["status"]);
-    assert!(status.contains("n3 does not vote") && status.contains(remedy), "{status}");
+    cluster.kv(&["status"]).out.has(&["n3 does not vote", remedy]);
     // The remedy works.
     cluster.kill_all();
     cluster.nodes.ids().into_iter().for_each(|id| format_again(&cluster, id));

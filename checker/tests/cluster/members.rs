@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::net::SocketAddr;
-use std::process::{Child, ChildStderr, Stdio};
+use std::process::{Child, ChildStderr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,30 +13,22 @@ use node::protocol::{DiskId, Member, Members, Roster};
 use node::wire::{GroupId, NodeId};
 use serde_json::Value;
 
+use crate::harness::shared::{Output, Run, Text};
 use crate::harness::{Cluster, TIMEOUT, UntilDropped, eventually, size};
 
-/// Runs `kv member` to its end. Returns its exit code, and what it printed and logged.
-fn member(cluster: &Cluster, arguments: &[&str]) -> (Option<i32>, String) {
-    end(start_member(cluster, arguments))
+/// Runs `kv member` to its end.
+fn member(cluster: &Cluster, arguments: &[&str]) -> Output {
+    Output::of(start_member(cluster, arguments))
 }
 
 fn start_member(cluster: &Cluster, arguments: &[&str]) -> Child {
-    let mut command = cluster.kv_command(&["--timeout-ms", "30000", "member"]);
-    command.args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command.spawn().expect("kv runs")
+    cluster.kv_command(&["--timeout-ms", "30000", "member"]).args(arguments).start()
 }
 
-fn end(child: Child) -> (Option<i32>, String) {
-    let output = child.wait_with_output().expect("it is our child");
-    let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
-    (output.status.code(), text)
-}
-
-/// As [`member`], which must succeed.
+/// As [`member`], which must succeed. Returns what it has logged, and then what it has printed.
 fn change(cluster: &Cluster, arguments: &[&str]) -> String {
-    let (code, text) = member(cluster, arguments);
-    assert_eq!(code, Some(0), "{arguments:?}: {text}");
-    text
+    let output = member(cluster, arguments).expect(0, &[]);
+    output.err + &output.out
 }
 
 /// An address for a node that joins.
@@ -120,9 +112,9 @@ fn replaced_disk_votes_and_the_old_one_does_not() {
         thread::sleep(Duration::from_millis(200));
         let started = Instant::now();
         cluster.start_as(three, cluster.command(three));
-        let (code, text) = end(replace);
+        let replaced = Output::of(replace);
         println!("{megabytes} MB: node 3 votes after {:.1?}", started.elapsed());
-        assert!(code == Some(0) && text.contains("n3 has all entries and votes again"), "{text}");
+        replaced.expect(0, &["n3 has all entries and votes again"]);
     });
     // It votes also after a restart. Until it has read its data, writes wait.
     while_writing(&cluster, || {
@@ -167,8 +159,8 @@ fn cluster_grows_to_five_and_shrinks_to_three_while_clients_write() {
         while_writing(&cluster, || {
             grow(&cluster, 2);
             // `kv` finds members that the cluster file does not name. The leader can be removed.
-            assert_eq!(cluster.kv(&["leader", "move", "4"]).0, Some(0));
-            let listed = || cluster.kv(&["--json", "status"]).1.lines().count();
+            cluster.kv(&["leader", "move", "4"]).expect(0, &[]);
+            let listed = || cluster.kv(&["--json", "status"]).out.lines().count();
             assert_eq!(listed(), 5);
             change(&cluster, &["remove", "4", "5"]);
             cluster.wait_for_log(NodeId(4), "this node has no vote");
@@ -188,8 +180,7 @@ fn removed_nodes_log_the_remedy() {
     cluster.nodes.kill(three);
     change(&cluster, &["remove", "2", "3"]);
     cluster.wait_for_log(two, "start it with an empty directory and run: kv member add");
-    let (code, _, error) = cluster.kv(&["leader", "move", "2"]);
-    assert!(code == Some(1) && error.contains("n2 is not a member"), "{error}");
+    cluster.kv(&["leader", "move", "2"]).expect(1, &[]).err.has(&["n2 is not a member"]);
     // After a restart, node 1 no longer knows node 3.
     cluster.nodes.kill(one);
     cluster.nodes.kill(two);
@@ -257,9 +248,7 @@ fn change_that_would_stop_the_cluster_is_refused() {
         (["remove", "9"], "n9 is not a member"),
         (["replace", "2"], "n2 runs on its listed disk"),
     ] {
-        let (code, text) = member(&cluster, &arguments);
-        assert!(text.contains(why) && text.lines().count() == 1, "{text}");
-        assert_eq!(code, Some(1), "{text}");
+        member(&cluster, &arguments).expect(1, &[why]).has_one_line();
     }
     let listed = change(&cluster, &["list"]);
     assert!(listed.starts_with("roster 0: 3 voters, 2 needed, 2 up\n"), "{listed}");
@@ -270,8 +259,7 @@ fn change_that_would_stop_the_cluster_is_refused() {
 fn only_replacements_are_possible_if_nodes_hold_different_groups() {
     let cluster = Cluster::start(4, 4);
     for arguments in [["add", "127.0.0.1:7001"], ["remove", "4"]] {
-        let (code, text) = member(&cluster, &arguments);
-        assert!(code == Some(1) && text.contains("members can only be replaced"), "{text}");
+        member(&cluster, &arguments).expect(1, &["members can only be replaced"]);
     }
 }
 
@@ -339,7 +327,7 @@ fn voters(cluster: &Cluster, group: u32) -> Vec<Member> {
 #[ignore = "slow"]
 fn members_are_removed_only_if_no_other_removal_is_half_done() {
     let cluster = Cluster::start(3, 2);
-    assert_eq!(cluster.kv(&["leader", "move", "1"]).0, Some(0));
+    cluster.kv(&["leader", "move", "1"]).expect(0, &[]);
     let mut members = voters(&cluster, 0);
     members.retain(|member| member.node != NodeId(2));
     let members = Members::of(members).expect("sorted");
@@ -348,8 +336,7 @@ fn members_are_removed_only_if_no_other_removal_is_half_done() {
         assert!(matches!(request_members(&cluster, 0, &change_of_one), Outcome::Ok(_)));
         (voters(&cluster, 0).len() == 2).then_some(())
     });
-    let (code, text) = member(&cluster, &["remove", "3"]);
-    assert!(code == Some(1) && text.contains("or was interrupted"), "{text}");
+    member(&cluster, &["remove", "3"]).expect(1, &["or was interrupted"]);
     assert_eq!((voters(&cluster, 0).len(), voters(&cluster, 1).len()), (2, 3));
     change(&cluster, &["remove", "2"]);
     change(&cluster, &["remove", "3"]);

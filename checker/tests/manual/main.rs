@@ -18,15 +18,14 @@
 //! A page runs up to the first step that needs something that this machine lacks; see `needs.rs`.
 //! `PAGE=tutorial cargo test --workspace --test manual -- --ignored` runs one page.
 
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{env, fs, thread};
 
+mod cases;
 mod links;
-#[path = "../shared/machine.rs"]
-mod machine;
 mod matching;
 mod needs;
 mod network;
@@ -35,7 +34,7 @@ mod page;
 mod shared;
 mod shell;
 
-use page::{Action, Step};
+use shared::{Project, programs};
 
 /// How long a page may take on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(400);
@@ -82,11 +81,6 @@ fn no_installation_from_git_keeps_its_target_directory() {
     }
 }
 
-/// The directory of the four programs.
-fn programs() -> &'static Path {
-    shared::checker_path().parent().expect("a program is in a directory")
-}
-
 /// The paths of the selected pages, relative to `root`.
 fn pages(root: &Path) -> Vec<PathBuf> {
     let mut pages = vec![PathBuf::from("README.md")];
@@ -107,38 +101,25 @@ fn pages(root: &Path) -> Vec<PathBuf> {
 
 /// Runs the page `name`. Fails with the place and the difference of each command that differs.
 fn check(name: &str, text: &str, deadline: Duration) -> Result<(), String> {
-    let mut steps = page::steps(text).map_err(|(line, why)| format!("{name}:{line}: {why}\n"))?;
+    let mut steps =
+        shared::page::steps(text).map_err(|(line, why)| format!("{name}:{line}: {why}\n"))?;
     let lacking = steps.iter().enumerate().find_map(|(at, step)| Some((at, needs::lacked(step)?)));
     if let Some((at, need)) = lacking {
-        // The test harness would hide the output of `eprintln!`.
-        writeln!(io::stderr(), "skipped: {name} from line {}, which needs {need}", steps[at].line)
-            .expect("standard error is open");
+        shared::machine::skip(&format!("{name} from line {}, which needs {need}", steps[at].line));
         steps.truncate(at);
     }
-    let started = Instant::now();
-    let outputs = shell::run(&steps, deadline).map_err(|error| format!("{name}: {error}\n"))?;
-    let mut failures = String::new();
-    for (Step { line, action }, output) in steps.iter().zip(outputs) {
-        let Action::Run { command, expected } = action else { continue };
-        let mut printed = output.lines;
-        match output.code {
-            Some(0) => {}
-            Some(code) => printed.push(format!("[exit {code}]")),
-            None => {
-                let why = if started.elapsed() >= deadline {
-                    format!("reached the page's time limit of {} s", deadline.as_secs())
-                } else {
-                    "ended the shell".to_string()
-                };
-                let printed = printed.join("\n");
-                return Err(format!("{failures}{name}:{line}: `{command}` {why}\n{printed}\n"));
-            }
-        }
-        if let Some(difference) = matching::difference(expected, &printed) {
-            failures += &format!("{name}:{line}: $ {command}\n{difference}");
-        }
+    let project = Project::empty("page");
+    shared::shell::check(name, &steps, isolated_bash(&project), deadline)
+}
+
+/// A shell in a network of its own, where that is permitted. It has only the variables of a reader.
+fn isolated_bash(project: &Project) -> Command {
+    let mut bash = project.bash();
+    bash.env_remove("BIN").env_remove("SCRIPTS").env_remove("TMPDIR");
+    if network::is_available() {
+        network::isolate(&mut bash);
     }
-    if failures.is_empty() { Ok(()) } else { Err(failures) }
+    bash
 }
 
 mod tests {

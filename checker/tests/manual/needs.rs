@@ -3,9 +3,9 @@
 
 use std::process::{Command, Stdio};
 
-use crate::machine::{self, Feature};
 use crate::network;
-use crate::page::{Action, Step};
+use crate::shared::machine::{self, Feature};
+use crate::shared::page::{Action, Step};
 
 /// Programs that pages use, and that a machine may lack.
 const PROGRAMS: [&str; 4] = ["python3", "jq", "curl", "redis-server"];

@@ -1,8 +1,7 @@
 //! Short runs of `checker bench` with real nodes, and their output.
 
-use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 
 use checker::cluster::Nodes;
@@ -11,27 +10,20 @@ use node::wire::NodeId;
 use quorate_systems::quorate::LocalCluster;
 use serde_json::Value as Json;
 
-use super::{eventually, interrupt, node, shared, text};
-
-fn bench(flags: &[&str]) -> Command {
-    let mut command = shared::checker();
-    command.arg("bench").args(flags);
-    command
-}
+use crate::shared::{Output, Project, Run, Text, eventually, interrupt, node};
 
 /// A benchmark of half a second with new nodes.
-fn own(flags: &[&str]) -> Command {
-    let mut command = bench(&["--duration", "0.5", "--warm-up", "0.2", "--keys", "100"]);
-    command.arg("--node-bin").arg(node()).args(flags);
+fn own(project: &Project, flags: &str) -> Command {
+    let mut command = project.checker("bench --duration 0.5 --warm-up 0.2 --keys 100 --node-bin");
+    command.arg(node()).words(flags);
     command
 }
 
 /// The results of a successful benchmark.
 fn result(mut command: Command) -> Json {
-    let output = command.arg("--json").output().expect("it runs");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
-    assert!(output.stderr.is_empty(), "quiet in a pipe: {}", text(&output));
-    serde_json::from_slice(&output.stdout).expect("one object")
+    let output = command.arg("--json").expect(0, &[]);
+    assert_eq!(output.err, "", "quiet in a pipe");
+    output.json()
 }
 
 fn number(json: &Json, path: &str) -> u64 {
@@ -42,15 +34,11 @@ fn number(json: &Json, path: &str) -> u64 {
 #[test]
 #[ignore = "slow"]
 fn counters_of_clients_and_nodes_agree() {
-    let result = result(own(&["--clients", "2", "--in-flight", "4", "--reads", "25"]));
+    let result = result(own(&Project::new(), "--clients 2 --in-flight 4 --reads 25"));
     let [puts, gets] =
         ["put", "get"].map(|kind| number(&result, &format!("/operations/{kind}/ok")));
     assert_eq!(number(&result, "/ok"), puts + gets);
-    assert_eq!(
-        number(&result, "/sent"),
-        puts + gets,
-        "every operation succeeds without faults: {result}"
-    );
+    assert_eq!(number(&result, "/sent"), puts + gets, "all succeed without faults: {result}");
     assert!(puts > gets && gets > 0, "three puts for each get");
     for field in ["/failed", "/indeterminate"] {
         assert_eq!(result.pointer(field), Some(&serde_json::json!({})), "{field}");
@@ -82,7 +70,7 @@ fn counters_of_clients_and_nodes_agree() {
 #[test]
 #[ignore = "slow"]
 fn open_loop_sends_on_schedule() {
-    let result = result(own(&["--rate", "200", "--clients", "2", "--sync", "os"]));
+    let result = result(own(&Project::new(), "--rate 200 --clients 2 --sync os"));
     let (sent, overdue) = (number(&result, "/sent"), number(&result, "/overdue"));
     // Operations of half a second, and of the time until the end was noticed.
     let due = 200.0 * result["time_s"].as_f64().expect("a number");
@@ -95,34 +83,26 @@ fn open_loop_sends_on_schedule() {
 #[test]
 #[ignore = "slow"]
 fn table_is_complete_and_results_are_stored() {
-    let store = tempfile::tempdir().expect("a directory");
-    let flags = ["--baseline", "--store", store.path().to_str().expect("a plain path")];
-    let output = own(&flags).output().expect("it runs");
-    let text = text(&output);
-    assert_eq!(output.status.code(), Some(0), "{text}");
+    let project = Project::new();
+    let text = own(&project, "--baseline --store store").expect(0, &[", leading"]);
     let rows = ["put ", "get ", "both ", "0 failed, 0 indeterminate", "node 3", "clients "];
     for row in rows.into_iter().chain(["quorum round trip", "one append and fdatasync", "results"])
     {
         assert!(text.lines().any(|line| line.starts_with(row)), "no {row:?} in\n{text}");
     }
-    assert!(text.contains(", leading"), "{text}");
-    let results = fs::read(store.path().join("latest/results.json")).expect("it was kept");
-    let results: Json = serde_json::from_slice(&results).expect("JSON");
-    assert!(results["baseline"]["sync_us"].as_f64() > Some(0.0));
-    assert!(store.path().join("latest/nodes/3/node.log").is_file());
+    assert!(project.results()["baseline"]["sync_us"].as_f64() > Some(0.0));
+    assert!(project.path("store/latest/nodes/3/node.log").is_file());
 }
 
 #[test]
 #[ignore = "slow"]
 fn running_cluster_is_measured_and_left_running() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("cluster.json");
-    let local = LocalCluster::under_test(Some(node().to_path_buf()), 1);
-    let quorate = local.without_proxy(dir.path(), 1).expect("a new cluster");
-    let nodes = Nodes::new(Box::new(quorate), dir.path().to_path_buf(), None);
+    let project = Project::new();
+    let local = LocalCluster::under_test(Some(node()), 1);
+    let quorate = local.without_proxy(&project.dir, 1).expect("a new cluster");
+    let nodes = Nodes::new(Box::new(quorate), project.dir.clone(), None);
     nodes.start_all().expect("it starts");
-    let file = file.to_str().expect("a plain path");
-    let result = result(bench(&["--cluster", file, "--duration", "0.5", "--keys", "10"]));
+    let result = result(project.checker("bench --cluster cluster.json --duration 0.5 --keys 10"));
     assert!(number(&result, "/ok") > 0);
     assert!(result["nodes"][0]["cpu"].is_null(), "the process id is unknown");
     assert!(number(&result["nodes"][0], "/entries") > 0);
@@ -140,18 +120,15 @@ fn applied(cluster: &Path) -> Option<u64> {
 #[test]
 #[ignore = "slow"]
 fn interrupted_benchmark_prints_its_results() {
-    let store = tempfile::tempdir().expect("a directory");
-    let mut long = bench(&["--duration", "600", "--warm-up", "0", "--keys", "10", "--json"]);
-    long.arg("--node-bin").arg(node()).arg("--store").arg(store.path());
-    let bench = long.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
+    let project = Project::new();
+    let line = "bench --duration 600 --warm-up 0 --keys 10 --json --store store --node-bin";
+    let bench = project.checker(line).arg(node()).start();
     // More entries than the initial values.
     eventually("the measurement has started", || {
-        applied(&store.path().join("latest/nodes/cluster.json")) >= Some(500)
+        applied(&project.path("store/latest/nodes/cluster.json")) >= Some(500)
     });
     interrupt(&bench);
-    let output = bench.wait_with_output().expect("it ends");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
-    let result: Json = serde_json::from_slice(&output.stdout).expect("one object");
+    let result = Output::of(bench).expect(0, &[]).json();
     assert_eq!(result["ended_early"], true);
     assert!(number(&result, "/ok") > 0);
 }
@@ -159,23 +136,17 @@ fn interrupted_benchmark_prints_its_results() {
 #[test]
 #[ignore = "slow"]
 fn benchmark_that_cannot_start_prints_one_line() {
-    let store = tempfile::tempdir().expect("a directory");
-    let missing = store.path().join("none.json");
-    let refused = |flags: &[&str]| {
-        let output = bench(flags).output().expect("it runs");
-        assert!(output.stdout.is_empty(), "{}", text(&output));
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-    };
-    let (code, error) = refused(&["--cluster", missing.to_str().expect("a plain path")]);
-    assert_eq!((code, error.lines().count()), (Some(254), 1), "{error}");
-    assert!(error.contains("none.json"), "{error}");
-    let (code, error) = refused(&["--node-bin", "no/such/program"]);
-    assert_eq!((code, error.lines().count()), (Some(254), 1), "{error}");
+    let project = Project::new();
     // No node replies at this address.
-    let text = r#"{"cluster": "c", "nodes": [{"id": 1, "address": "127.0.0.1:1"}]}"#;
-    let silent = store.path().join("silent.json");
-    fs::write(&silent, text).expect("it can be written");
-    let (code, error) = refused(&["--cluster", silent.to_str().expect("a plain path")]);
-    assert_eq!((code, error.lines().count()), (Some(255), 1), "{error}");
-    assert!(error.contains("check that a quorum runs"), "{error}");
+    let silent = r#"{"cluster": "c", "nodes": [{"id": 1, "address": "127.0.0.1:1"}]}"#;
+    project.write("silent.json", silent);
+    for (line, code, part) in [
+        ("bench --cluster none.json", 254, "none.json"),
+        ("bench --node-bin no/such/program", 254, ""),
+        ("bench --cluster silent.json", 255, "check that a quorum runs"),
+    ] {
+        let output = project.expect(line, code, &[part]);
+        output.has_one_line();
+        assert_eq!(output.out, "");
+    }
 }

@@ -1,10 +1,7 @@
 //! A program that uses a resource without end gets the verdict unknown, with one sentence.
 
-use std::process::{Command, Stdio};
-
-use super::descriptions::Project;
-use super::machine::{self, Feature};
-use super::{eventually, interrupt, read_json, shared, text};
+use crate::shared::machine::Feature;
+use crate::shared::{Output, Project, Run, Text, eventually, interrupt, tests};
 
 const RUN: &str = "run db.toml --nemesis none --time-limit 60 --rate 20 --concurrency 2 --seed 1";
 const SMALL: &str = "--budget disk=2m,log=2m,line=1m,messages=500";
@@ -23,10 +20,7 @@ const DISK: &str = "n1 has stored more than 2 MiB";
 const LOG: &str = "n1 has printed more than 2 MiB";
 
 fn project(description: &str, habit: &str) -> Option<Project> {
-    if !machine::has(Feature::Disk) || !machine::has(Feature::Scheduler) {
-        return None;
-    }
-    let project = Project::new()?;
+    let project = Project::with_python(&[Feature::Disk, Feature::Scheduler])?;
     project.write("runaway.py", include_str!("descriptions/runaway.py"));
     let description = description.replace("HABIT", habit);
     project.describe(&[&description, "nodes = 1", "operations = ['read', 'write']"]);
@@ -34,9 +28,9 @@ fn project(description: &str, habit: &str) -> Option<Project> {
 }
 
 /// Asserts that the latest run is unknown, and that its only reason contains `cause`.
-fn assert_unknown(project: &Project, (code, output): (i32, String), cause: &str) {
-    assert!(code == 2 && output.contains(cause), "{cause}: {code}\n{output}");
-    let results = read_json(&project.dir.join("store/latest/results.json"));
+fn assert_unknown(project: &Project, output: Output, cause: &str) {
+    let output = output.expect(2, &[cause]);
+    let results = project.results();
     assert_eq!(results["verdict"], "unknown", "{output}");
     let reasons = results["reasons"].as_array().expect("a list");
     assert!(reasons.len() == 1 && reasons[0].to_string().contains(cause), "{reasons:?}");
@@ -47,28 +41,21 @@ fn assert_ended(description: &str, cases: &[(&str, &str)]) {
     for (habit, cause) in cases {
         let Some(project) = project(description, habit) else { return };
         for mode in MODES {
-            println!("{habit}{mode}");
-            assert_unknown(&project, project.checker(&format!("{RUN} {SMALL}{mode}")), cause);
+            println!("{habit}");
+            let ended = project.checker(&format!("{RUN} {SMALL}{mode}")).finish();
+            assert_unknown(&project, ended, cause);
         }
     }
 }
 
-#[test]
-#[ignore = "slow"]
-fn simulated_disk_has_a_budget() {
-    assert_ended(STORE, &[("sparse", DISK), ("mapped", DISK), ("files", DISK)]);
-}
-
-#[test]
-#[ignore = "slow"]
-fn real_data_directory_has_a_budget() {
-    assert_ended(SERVER, &[("append", DISK), ("files", DISK)]);
-}
-
-#[test]
-#[ignore = "slow"]
-fn output_of_a_node_has_budgets() {
-    assert_ended(STORE, &[("log", LOG), ("log-line", LOG), ("line", "a line of more than 1 MiB")]);
+tests! {
+    slow simulated_disk_has_a_budget:
+        assert_ended(STORE, &[("sparse", DISK), ("mapped", DISK), ("files", DISK)]),
+    slow real_data_directory_has_a_budget:
+        assert_ended(SERVER, &[("append", DISK), ("files", DISK)]),
+    slow output_of_a_node_has_budgets:
+        assert_ended(STORE, &[("log", LOG), ("log-line", LOG), ("line", "a line of more than 1 MiB")]),
+    slow datagrams_have_a_budget: assert_ended(STORE, &[("udp", "over 500 messages")]),
 }
 
 #[test]
@@ -80,18 +67,9 @@ fn commands_and_clients_have_budgets() {
 
 #[test]
 #[ignore = "slow"]
-fn datagrams_have_a_budget() {
-    assert_ended(STORE, &[("udp", "over 500 messages")]);
-}
-
-#[test]
-#[ignore = "slow"]
 fn maelstrom_nodes_have_budgets() {
     let Some(project) = project(STORE, "") else { return };
-    super::write_script(
-        &project.dir.join("node"),
-        r#"exec python3 -S "${0%/*}/runaway.py" "$1" write"#,
-    );
+    project.write_script("node", r#"exec python3 -S "${0%/*}/runaway.py" "$1" write"#);
     for (options, cause) in [
         ("--budget messages=500 messages", "over 500 messages"),
         ("--budget queue=100k --latency 5000 messages", "more than 100 KiB of messages"),
@@ -101,7 +79,7 @@ fn maelstrom_nodes_have_budgets() {
             let line = format!(
                 "maelstrom test -w echo --node-count 2 --seed 1 --bin node{mode} {options}"
             );
-            assert_unknown(&project, project.checker(&line), cause);
+            assert_unknown(&project, project.checker(&line).finish(), cause);
         }
     }
 }
@@ -110,41 +88,35 @@ fn maelstrom_nodes_have_budgets() {
 #[ignore = "slow"]
 fn default_budget_fits_under_a_cap_on_memory_and_is_stored() {
     let Some(project) = project(STORE, "append") else { return };
-    let mut capped = Command::new("sh");
-    capped.args(["-c", r#"ulimit -v 307200 && exec "$0" "$@""#]).arg(shared::checker_path());
-    let output = capped.args(RUN.split(' ')).current_dir(&project.dir).output().expect("it runs");
-    let ended = (output.status.code().unwrap_or(-1), text(&output));
-    assert_unknown(&project, ended, "more than 100 MiB");
+    let capped = project.shell(&format!("ulimit -v 307200 && exec checker {RUN}"), 2, &[]);
+    assert_unknown(&project, capped, "more than 100 MiB");
 
-    let test = read_json(&project.dir.join("store/latest/test.json"));
-    assert_eq!(test["budgets"]["disk_bytes"], 100 << 20);
-    assert_unknown(&project, project.checker("run --replay store/latest --budget disk=2m"), DISK);
+    assert_eq!(project.plan()["budgets"]["disk_bytes"], 100 << 20);
+    let replay = project.checker("run --replay store/latest --budget disk=2m").finish();
+    assert_unknown(&project, replay, DISK);
 }
 
 #[test]
 #[ignore = "slow"]
 fn busy_deterministic_run_ends_by_its_budget_or_one_interrupt() {
     let Some(project) = project(STORE, "busy") else { return };
-    let ended = project.checker(&format!("{RUN} --deterministic --budget stall=1"));
+    let ended = project.checker(&format!("{RUN} --deterministic --budget stall=1")).finish();
     assert_unknown(&project, ended, "one virtual second took over 1 s");
-    assert!(project.read("store/latest/results.json").contains("The busiest threads: n1, thread "));
+    project.read("store/latest/results.json").has(&["The busiest threads: n1, thread "]);
 
-    let marker = project.dir.join("runaway.py.started");
+    let marker = project.path("runaway.py.started");
     // On a busy machine, the first run has ended before it has created the file.
     let _ = std::fs::remove_file(&marker);
-    let mut command = shared::checker();
-    command.args(RUN.split(' ')).arg("--deterministic").current_dir(&project.dir);
-    let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
+    let checker = project.checker(RUN).arg("--deterministic").start();
     eventually("the store is busy", || marker.exists());
     interrupt(&checker);
-    let output = checker.wait_with_output().expect("it ends");
-    let ended = (output.status.code().unwrap_or(-1), text(&output));
-    assert_unknown(&project, ended, "too busy for the final checks");
+    assert_unknown(&project, Output::of(checker), "too busy for the final checks");
 }
 
 #[test]
 #[ignore = "slow"]
 fn seeds_that_run_side_by_side_have_the_budgets() {
     let Some(project) = project(STORE, "files") else { return };
-    assert_unknown(&project, project.checker(&format!("{RUN} {SMALL} --seeds 2 --jobs 2")), DISK);
+    let ended = project.checker(&format!("{RUN} {SMALL} --seeds 2 --jobs 2")).finish();
+    assert_unknown(&project, ended, DISK);
 }

@@ -3,12 +3,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::Value as Json;
 
-use super::machine::{self, Feature};
-use super::{read_json, shared, text};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{self, Project, Run, Text};
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/runs/conformance");
 
@@ -33,46 +32,28 @@ fn sources() -> Vec<PathBuf> {
     sources
 }
 
-/// A directory with the description, and with the program `cases` from these sources.
-fn project(sources: &[PathBuf]) -> Option<tempfile::TempDir> {
-    if !machine::has(Feature::Scheduler) {
-        return None;
-    }
+/// A project with this description, and with the program `cases` from these sources.
+fn project(description: &str, sources: &[PathBuf]) -> Option<Project> {
+    let project = Project::with(&[Feature::Scheduler])?;
     let store = shared::program("quorate-etcd");
-    super::turns::wait_for_turn();
-    let dir = tempfile::tempdir().expect("a directory");
-    let description = DESCRIPTION.replace("STORE", store.to_str().expect("a plain path"));
-    fs::write(dir.path().join("db.toml"), description).expect("ours");
+    project.write("db.toml", description.replace("STORE", store.to_str().expect("a plain path")));
 
-    let mut compiler = Command::new("cc");
-    compiler.args(["-O1", "-pthread", "-Wall", "-Wno-unused-result", "-o", "cases"]).args(sources);
-    let compiled =
-        compiler.arg("-lrt").current_dir(&dir).output().expect("cc has linked this test");
-    assert!(compiled.status.success(), "{}", text(&compiled));
-    Some(dir)
-}
-
-/// Runs the checker, expects a valid run, and returns its output.
-fn checker(dir: &Path, line: &str, setup: Option<&str>) -> String {
-    let mut command = shared::checker();
-    command.args(line.split(' ')).args(setup.map(|setup| format!("--set=setup={setup}")));
-    let output = command.current_dir(dir).output().expect("it runs");
-    assert!(output.status.success(), "{line}: {}", text(&output));
-    text(&output)
+    let options = "-O1 -pthread -Wall -Wno-unused-result -o cases";
+    project.command("cc").words(options).args(sources).arg("-lrt").expect(0, &[]);
+    Some(project)
 }
 
 /// Runs all cases in both modes, and compares them. Returns the record of the deterministic run.
-fn compare(dir: &Path, options: &str) -> Json {
+fn compare(project: &Project, options: &str) -> Json {
     let seed = shared::seed();
     println!("SEED={seed}");
     let cases = std::env::var("CASES").unwrap_or_default();
     let run = |variables: &str, mode: &str| {
-        let output = dir.join("output");
-        let setup =
-            format!("{variables} '{}/cases' {cases} >'{}'", dir.display(), output.display());
-        let said = checker(dir, &format!("{RUN} {seed}{options}{mode}"), Some(&setup));
-        assert!(!said.contains("may not repeat"), "{said}");
-        fs::read_to_string(output).expect("the cases have run")
+        let dir = project.dir.display();
+        let setup = format!("--set=setup={variables} '{dir}/cases' {cases} >'{dir}/output'");
+        let mut checker = project.checker(&format!("{RUN} {seed}{options}{mode}"));
+        checker.arg(setup).expect(0, &[]).lacks(&["may not repeat"]);
+        project.read("output")
     };
     let real = run("", "");
     let scheduled = run("IS_VIRTUAL=1", " --deterministic");
@@ -85,17 +66,16 @@ fn compare(dir: &Path, options: &str) -> Json {
     let different = String::from_iter(different);
     assert!(real == scheduled, "{different}");
 
-    let record = read_json(&dir.join("store/latest/results.json"))["deterministic"].take();
-    let said = checker(dir, "run --replay store/latest", None);
-    assert!(said.contains("repeated exactly"), "{said}");
+    let record = project.results()["deterministic"].take();
+    project.expect("run --replay store/latest", 0, &["repeated exactly"]);
     record
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_handled_call_has_the_results_of_linux_and_repeats() {
-    let Some(dir) = project(&sources()) else { return };
-    let record = compare(dir.path(), "");
+    let Some(project) = project(DESCRIPTION, &sources()) else { return };
+    let record = compare(&project, "");
     if std::env::var_os("CASES").is_some() {
         return;
     }
@@ -118,9 +98,9 @@ fn calls_have_the_results_of_linux_on_a_simulated_disk() {
     if !machine::has(Feature::Disk) {
         return;
     }
-    let names = ["main.c", "files.c", "locks.c"];
-    let Some(dir) = project(&names.map(|name| Path::new(SOURCES).join(name))) else { return };
-    compare(dir.path(), " --disk ext4");
+    let sources = ["main.c", "files.c", "locks.c"].map(|name| Path::new(SOURCES).join(name));
+    let Some(project) = project(DESCRIPTION, &sources) else { return };
+    compare(&project, " --disk ext4");
 }
 
 /// The node n2 serves clients, and is ready when all connections of `dead_peer.c` are open.
@@ -144,37 +124,27 @@ fn compare_dead_peer(fault: &str, reset: &[&str]) {
         ("keepalive-user-timeout", 3),
         ("user-timeout-writing", 2),
     ];
-    let Some(dir) = project(&[Path::new(SOURCES).join("peers/dead_peer.c")]) else { return };
-    let dir = dir.path();
-    let store = shared::program("quorate-etcd");
-    fs::write(dir.join("db.toml"), TWO_HOSTS.replace("STORE", store.to_str().unwrap())).unwrap();
-    fs::write(dir.join("faults"), format!("{fault} peer for 7s\nwait 10s")).unwrap();
+    let source = Path::new(SOURCES).join("peers/dead_peer.c");
+    let Some(project) = project(TWO_HOSTS, &[source]) else { return };
+    project.write("faults", format!("{fault} peer for 7s\nwait 10s"));
     let mut expected =
         Vec::from_iter(TIMED_OUT.map(|(name, _)| format!("{name}: Connection timed out")));
     expected.extend(reset.iter().map(|name| format!("{name}: Connection reset by peer")));
     expected.sort();
 
     for mode in ["", " --deterministic"] {
-        checker(
-            dir,
-            &format!(
-                "run db.toml --schedule faults --rate 20 --keys 1 --concurrency 1 --seed 1{mode}"
-            ),
-            None,
-        );
-        let log = fs::read_to_string(dir.join("store/latest/nodes/2/node.log")).unwrap();
+        let line = "run db.toml --schedule faults --rate 20 --keys 1 --concurrency 1 --seed 1";
+        project.expect(&format!("{line}{mode}"), 0, &[]);
+        let log = project.read("store/latest/nodes/2/node.log");
         let ends = log.lines().filter_map(|line| line.split_once("ended: ")?.1.split_once("; "));
         let ends = std::collections::BTreeMap::from_iter(ends);
         assert_eq!(Vec::from_iter(ends.keys().copied()), expected, "{fault}{mode}");
         for (name, expected_s) in TIMED_OUT.iter().filter(|_| !mode.is_empty()) {
-            assert_eq!(
-                ends[&*format!("{name}: Connection timed out")],
-                expected_s.to_string(),
-                "{name}"
-            );
+            let found_s = ends[&*format!("{name}: Connection timed out")];
+            assert_eq!(found_s, expected_s.to_string(), "{name}");
         }
     }
-    assert!(checker(dir, "run --replay store/latest", None).contains("repeated exactly"));
+    project.expect("run --replay store/latest", 0, &["repeated exactly"]);
 }
 
 #[test]

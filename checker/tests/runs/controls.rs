@@ -1,59 +1,49 @@
 //! Negative controls of `checker run`: runs that must not be valid, because they prove nothing.
 
-use std::fs;
-use std::process::Command;
-
 use serde_json::json;
 
-use super::{pretender, recorded_run, recorded_test, run, run_with, text};
+use crate::shared::{Project, Run, recorded_test, step};
 
-/// The verdict of a finished run and its reasons.
-fn reasons(store: &tempfile::TempDir) -> (String, Vec<String>) {
-    let results = super::read_json(&store.path().join("latest/results.json"));
-    let reasons = results["reasons"].as_array().expect("a list").iter();
-    let text = |value: &serde_json::Value| value.as_str().expect("a string").to_string();
-    (text(&results["verdict"]), reasons.map(text).collect())
+/// Asserts the verdict of the latest run and the start of its first reason. Returns the number of reasons.
+#[track_caller]
+fn assert_reason(project: &Project, verdict: &str, start: &str) -> usize {
+    let results = project.results();
+    assert_eq!(results["verdict"], verdict);
+    let reasons = results["reasons"].as_array().expect("a list");
+    assert!(reasons[0].as_str().expect("a string").starts_with(start), "{reasons:?}");
+    reasons.len()
 }
 
 #[test]
 #[ignore = "slow"]
 fn fault_without_effect_is_reported_even_if_another_had_one() {
-    let store = tempfile::tempdir().expect("a directory");
-    let loss = |at_ms: u32, heal_ms: u32, link_faults| {
-        let fault =
-            json!({ "weather": { "kind": "loss", "target": "all", "weather": link_faults } });
-        json!({ "at_ms": at_ms, "heal_ms": heal_ms, "fault": fault, "order": [1, 2, 3] })
+    let project = Project::new();
+    let loss = |time_ms, link_faults| {
+        let fault = json!({ "kind": "loss", "target": "all", "weather": link_faults });
+        step(time_ms, json!({ "weather": fault }), &[1, 2, 3])
     };
     // The second fault has no parameters, so it has no effect.
-    let steps = [loss(300, 2_000, json!({ "loss": 100 })), loss(2_200, 2_700, json!({}))];
-    let recorded = recorded_run(store.path(), &recorded_test(3_000, &json!(steps)));
-    let output = run(store.path()).arg("--replay").arg(&recorded).output().expect("it runs");
-    assert_eq!(output.status.code(), Some(3), "{}", text(&output));
-    let (verdict, reasons) = reasons(&store);
-    assert_eq!((verdict.as_str(), reasons.len()), ("vacuous", 1), "{reasons:?}");
-    assert!(reasons[0].starts_with("a fault had no effect: loss all: clear"), "{reasons:?}");
+    let steps = [loss(300..2_000, json!({ "loss": 100 })), loss(2_200..2_700, json!({}))];
+    project.replay(&recorded_test(3_000, &steps)).expect(3, &[]);
+    assert_eq!(assert_reason(&project, "vacuous", "a fault had no effect: loss all: clear"), 1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn fault_that_finds_no_leader_is_repeated() {
-    let store = tempfile::tempdir().expect("a directory");
-    let step = |at_ms: u32, heal_ms: u32, fault| json!({ "at_ms": at_ms, "heal_ms": heal_ms, "fault": fault, "order": [1, 2, 3] });
+    let project = Project::new();
     // Two of three nodes are down for longer than the pause waits for a leader.
-    let kill = step(100, 3_500, json!({ "kill": "one" }));
-    let steps = [kill.clone(), kill, step(1_500, 2_000, json!({ "pause": "leader" }))];
-    let recorded = recorded_run(store.path(), &recorded_test(4_500, &json!(steps)));
-    let output = run(store.path()).arg("--replay").arg(&recorded).output().expect("it runs");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
-    let results = super::read_json(&store.path().join("latest/results.json"));
-    assert!(results["faults"].as_array().expect("a list").len() > steps.len(), "{results}");
+    let kill = step(100..3_500, json!({ "kill": "one" }), &[1, 2, 3]);
+    let steps = [kill.clone(), kill, step(1_500..2_000, json!({ "pause": "leader" }), &[1, 2, 3])];
+    project.replay(&recorded_test(4_500, &steps)).expect(0, &[]);
+    assert!(project.faults().len() > steps.len(), "{}", project.results());
 }
 
 #[test]
 #[ignore = "slow"]
 fn cluster_that_fails_during_the_final_reads_is_not_valid() {
-    let store = tempfile::tempdir().expect("a directory");
-    let history = store.path().join("latest/history.jsonl");
+    let project = Project::new();
+    let history = project.path("store/latest/history.jsonl");
     // The node stops as soon as the history contains a final read.
     let script = format!(
         r#"
@@ -62,14 +52,11 @@ fn cluster_that_fails_during_the_final_reads_is_not_valid() {
         exec "$node" "$@""#,
         history.display()
     );
-    let program = pretender(store.path(), &script);
+    let program = project.pretender(&script);
     // With this many keys, the final reads have not ended by then.
-    let flags = ["--nodes", "1", "--nemesis", "none", "--time-limit", "1", "--keys", "50000"];
-    let output = run_with(store.path(), &program).args(flags).output().expect("it runs");
-    assert_eq!(output.status.code(), Some(4), "{}", text(&output));
-    let (verdict, reasons) = reasons(&store);
-    assert_eq!(verdict, "crashed");
-    assert!(reasons[0].starts_with("final read of k"), "{reasons:?}");
+    let options = "--nodes 1 --nemesis none --time-limit 1 --keys 50000";
+    project.run_with(&program, options).expect(4, &[]);
+    assert_reason(&project, "crashed", "final read of k");
 }
 
 /// A library that blocks every sync while a file exists.
@@ -87,28 +74,21 @@ const HANGING_DISK: &str = r#"
 #[test]
 #[ignore = "slow"]
 fn cluster_that_reads_but_cannot_write_is_not_valid() {
-    let store = tempfile::tempdir().expect("a directory");
-    let path = |name: &str| store.path().join(name);
-    let (source, library, hangs) = (path("disk.c"), path("disk.so"), path("hangs"));
-    fs::write(&source, HANGING_DISK).expect("ours");
-    let mut compile = Command::new("cc");
-    compile.args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).arg("-ldl");
-    assert!(compile.status().expect("a C compiler").success());
+    let project = Project::new();
+    project.write("disk.c", HANGING_DISK);
+    project.shell("cc -shared -fPIC -o disk.so disk.c -ldl", 0, &[]);
     let script = format!(
         r#"
         (while kill -0 $$ && ! grep -q 'all is healed' '{}'; do sleep 0.01; done
         touch '{hangs}') 2>/dev/null &
         HANGS='{hangs}' LD_PRELOAD='{}' exec "$node" "$@""#,
-        path("latest/history.jsonl").display(),
-        library.display(),
-        hangs = hangs.display(),
+        project.path("store/latest/history.jsonl").display(),
+        project.path("disk.so").display(),
+        hangs = project.path("hangs").display(),
     );
-    let program = pretender(store.path(), &script);
+    let program = project.pretender(&script);
     // With this many keys, the disk hangs before the final reads have ended.
-    let flags = ["--nodes", "1", "--nemesis", "none", "--time-limit", "1", "--keys", "5000"];
-    let output = run_with(store.path(), &program).args(flags).output().expect("it runs");
-    assert_eq!(output.status.code(), Some(4), "{}", text(&output));
-    let (verdict, reasons) = reasons(&store);
-    assert_eq!(verdict, "crashed");
-    assert!(reasons[0].starts_with("final write of k"), "{reasons:?}");
+    let options = "--nodes 1 --nemesis none --time-limit 1 --keys 5000";
+    project.run_with(&program, options).expect(4, &[]);
+    assert_reason(&project, "crashed", "final write of k");
 }

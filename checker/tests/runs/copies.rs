@@ -1,35 +1,27 @@
 //! A search tests copies of the disks, and accuses only after a real crash.
 
-use super::descriptions::Project;
-use super::search::store;
+use crate::shared::machine::FOR_SEARCH;
+use crate::shared::{Project, Run, Text};
 
 const COMPACT: &str = r#"'''exec bash -c 'exec 3<>/dev/tcp/{{ip}}/6379 && printf "*1\n\nCOMPACT\n" >&3 && read -r line <&3' '''"#;
 
 /// Searches one seed of the compacting store. Asserts the exit code and these parts of the output.
 fn search(habit: &str, options: &str, code: i32, parts: &[&str]) {
     let Some(project) = compacting_store(habit) else { return };
-    let (found, said) =
-        project.checker(&format!("search db.toml --seed 1 --seeds 1 --rate 10 {options}"));
-    assert_eq!(found, code, "{said}");
-    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+    project.expect(&format!("search db.toml --seed 1 --seeds 1 --rate 10 {options}"), code, parts);
 }
 
 fn compacting_store(habit: &str) -> Option<Project> {
-    let project = store().and_then(|_| Project::new())?;
+    let project = Project::with_python(FOR_SEARCH)?;
     project.write("store.py", include_str!("descriptions/compacting_store.py"));
+    let late = COMPACT.replace("exec bash", "sleep 2; bash");
     project.describe(&[
         &format!("run = 'exec PYTHON -S {{{{here | quote}}}}/store.py {habit}'"),
         "client = 'redis'\noperations = ['read', 'write']\nworkloads = ['register']",
         "nodes = 1\nfailover = 1\nstart_timeout = 90",
         &format!("faults.compact.run = {COMPACT}"),
-        &format!(
-            "faults.upgrade = {{ run = 'true', heal = {} }}",
-            COMPACT.replace("exec bash", "sleep 2; bash")
-        ),
-        &format!(
-            "faults.rejoin = {{ run = 'true', restart = true, heal = {} }}",
-            COMPACT.replace("exec bash", "sleep 2; bash")
-        ),
+        &format!("faults.upgrade = {{ run = 'true', heal = {late} }}"),
+        &format!("faults.rejoin = {{ run = 'true', restart = true, heal = {late} }}"),
     ]);
     Some(project)
 }
@@ -45,16 +37,9 @@ fn kill_during_a_command_is_confirmed_and_shrunk() {
 #[test]
 #[ignore = "slow"]
 fn power_loss_is_tested_only_if_the_system_must_survive_it() {
-    search(
-        "skips-sync",
-        "--nemesis power-loss,compact --no-shrink",
-        1,
-        &[
-            "power-loss one: n1, at: ",
-            "the load ended with this crash",
-            "has replaced another file",
-        ],
-    );
+    let parts =
+        ["power-loss one: n1, at: ", "the load ended with this crash", "has replaced another file"];
+    search("skips-sync", "--nemesis power-loss,compact --no-shrink", 1, &parts);
     search("skips-sync", "--nemesis kill,compact --disk strict", 0, &[" tested\n"]);
 }
 
@@ -67,12 +52,9 @@ fn correct_store_gives_no_hint() {
 #[test]
 #[ignore = "slow"]
 fn false_hint_accuses_nobody() {
-    search(
-        "half-elsewhere",
-        "--nemesis kill --disk strict",
-        0,
-        &[" failed, but not after a real crash", "get less time: one showed \"reads contradict"],
-    );
+    let parts =
+        [" failed, but not after a real crash", "get less time: one showed \"reads contradict"];
+    search("half-elsewhere", "--nemesis kill --disk strict", 0, &parts);
 }
 
 #[test]
@@ -95,9 +77,8 @@ fn power_loss_that_cannot_reach_the_data_is_vacuous() {
     for (habit, code) in [("elsewhere", 3), ("none", 0)] {
         let Some(project) = compacting_store(habit) else { return };
         project.write("steps.txt", "power-loss n1\nwait 1s\nheal\n");
-        let (found, said) =
-            project.checker("run db.toml --deterministic --seed 1 --rate 30 --schedule steps.txt");
-        assert_eq!(found, code, "{said}");
+        let line = "run db.toml --deterministic --seed 1 --rate 30 --schedule steps.txt";
+        let said = project.expect(line, code, &[]);
         assert_eq!(said.contains("line 1 could undo no write"), code == 3, "{said}");
 
         let record = project.read("store/latest/record.json");
@@ -111,7 +92,7 @@ fn search_with_other_faults_says_that_it_resumes_nothing() {
     let Some(project) = compacting_store("none") else { return };
     for (kind, has_earlier_search) in [("kill", false), ("pause", true)] {
         let options = format!("--seed 1 --seeds 1 --rate 10 --time-limit 1 --nemesis {kind}");
-        let (_, said) = project.checker(&format!("search db.toml --resume {options}"));
+        let said = project.checker(&format!("search db.toml --resume {options}")).finish();
         assert_eq!(said.contains("nothing to resume"), has_earlier_search, "{said}");
     }
 }
@@ -119,26 +100,20 @@ fn search_with_other_faults_says_that_it_resumes_nothing() {
 #[test]
 #[ignore = "slow"]
 fn crash_falls_into_a_heal_unless_its_fault_is_exclusive() {
-    search(
-        "removes-first",
-        "--nemesis kill,upgrade --disk strict --no-shrink",
-        1,
-        &["at: remove log"],
-    );
+    let options = "--nemesis kill,upgrade --disk strict --no-shrink";
+    search("removes-first", options, 1, &["at: remove log"]);
     search("removes-first", "--nemesis kill,rejoin --disk strict", 0, &[" tested\n"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn store_that_needs_its_peers_is_tested_and_not_accused() {
-    let (Some(_), Some(project)) = (store(), Project::new()) else { return };
+    let Some(project) = Project::with_python(FOR_SEARCH) else { return };
     project.write("store.py", include_str!("descriptions/store_with_peers.py"));
     project.describe(&[
         "store = ['PYTHON', '-S', 'store.py']\nnodes = 3\nfailover = 1",
         "operations = ['read', 'write']\nworkloads = ['register']",
     ]);
-    let (code, said) =
-        project.checker("search db.toml --seed 1 --seeds 1 --rate 30 --nemesis kill --disk strict");
-    assert_eq!(code, 0, "{said}");
-    assert!(said.contains(" tested\n") && !said.contains("leaving out copies"), "{said}");
+    let line = "search db.toml --seed 1 --seeds 1 --rate 30 --nemesis kill --disk strict";
+    project.expect(line, 0, &[" tested\n"]).lacks(&["leaving out copies"]);
 }

@@ -1,15 +1,10 @@
 //! The disks, clocks and environment of the sandbox, as a small store in Python sees them. Each correct
 //! way to save a write is valid, and each wrong one is invalid.
 
-use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
-
 use serde_json::{Value as Json, json};
-use tempfile::TempDir;
 
-use super::machine::{self, Feature};
-use super::{read_json, recorded_run, recorded_test, shared, text};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{self, Project, Run, Text, recorded_test, step, tests};
 
 /// Executes its arguments with a filter that makes `seccomp` fail with ENOSYS, as a container may.
 const WITHOUT_SECCOMP: &str = r#"
@@ -23,122 +18,82 @@ assert prctl(22, ctypes.c_long(2), struct.pack("HP", len(steps), ctypes.addresso
 os.execv(sys.argv[1], sys.argv[1:])
 "#;
 
-/// A directory with the store and its description.
-struct Toy {
-    dir: TempDir,
-    /// A wrapper in the place of Python would start slowly.
-    python: String,
+/// A project with the store. `fields`: more lines of its description.
+fn project(fields: &str) -> Option<Project> {
+    let features = [Feature::Disk, Feature::Seccomp, Feature::TimeOfDay];
+    let project = Project::with_python(&features)?;
+    let description = r#"run = "exec PYTHON -IS {{here | quote}}/store.py {{set.mode}}"
+        client = ["PYTHON", "-IS", "store.py", "client"]
+        nodes = 1
+        port = 8080
+        failover = 0.2
+        operations = ["read", "write", "add"]
+        set = { mode = "fsync" }"#;
+    project.describe(&[description, fields]);
+    project.write("store.py", include_str!("disk_store.py"));
+    project.write("calls.py", include_str!("disk_calls.py"));
+    Some(project)
 }
 
-impl Toy {
-    /// `fields`: more lines of the description. Returns `None` if this machine lacks something.
-    fn new(fields: &str) -> Option<Toy> {
-        super::turns::wait_for_turn();
-        if ![Feature::Disk, Feature::Seccomp, Feature::TimeOfDay].into_iter().all(machine::has) {
-            return None;
-        }
-        let dir = tempfile::tempdir().expect("a directory");
-        let python = super::systems::python(dir.path())?;
-        let description = format!(
-            r#"run = "exec {python} -IS {{{{here | quote}}}}/store.py {{{{set.mode}}}}"
-            client = ["{python}", "-IS", "store.py", "client"]
-            nodes = 1
-            port = 8080
-            failover = 0.2
-            operations = ["read", "write", "add"]
-            set = {{ mode = "fsync" }}
-            {}"#,
-            fields.replace("python3", &python)
-        );
-        for (name, contents) in [
-            ("toy.toml", description.as_str()),
-            ("store.py", include_str!("disk_store.py")),
-            ("calls.py", include_str!("disk_calls.py")),
-        ] {
-            fs::write(dir.path().join(name), contents).expect("ours");
-        }
-        Some(Toy { dir, python })
-    }
+const REPLAY: &str = "run --replay recorded";
 
-    /// Runs the store in `mode` with these faults, one after the other, and returns the output.
-    /// `checker`: the command that starts the checker.
-    fn run(&self, mut checker: Command, mode: &str, kind: &str, faults: &[Json]) -> String {
-        const PERIOD_MS: usize = 900;
-        let step = |(index, fault): (usize, &Json)| {
-            let at_ms = 400 + index * PERIOD_MS;
-            let heal_ms = at_ms + if kind == "power-loss" { 50 } else { 600 };
-            json!({ "at_ms": at_ms, "heal_ms": heal_ms, "fault": fault, "order": [1] })
-        };
-        let steps: Json = faults.iter().enumerate().map(step).collect();
-        let mut test = recorded_test((700 + faults.len() * PERIOD_MS) as u32, &steps);
-        let file = self.dir.path().join("toy.toml");
-        let set = [format!("mode={mode}")];
-        let system = checker::systems::Source::read(file.to_str().expect("a plain path"), &set);
-        let fields = json!({
-            "system": system.expect("it is correct"), "workload": "set", "nemesis": [kind],
-            "nodes": 1, "concurrency": 2, "rate": 60, "keys": 1,
-        });
-        for (name, value) in fields.as_object().expect("an object") {
-            test[name] = value.clone();
-        }
-        checker.current_dir(self.dir.path()).args(["run", "--replay"]);
-        text(&checker.arg(recorded_run(self.dir.path(), &test)).output().expect("it runs"))
+/// Writes the plan for [`REPLAY`]: the store in `mode`, with these faults one after the other.
+fn plan_faults(project: &Project, mode: &str, kind: &str, faults: &[Json]) {
+    const PERIOD_MS: u32 = 900;
+    let length_ms = if kind == "power-loss" { 50 } else { 600 };
+    let steps = Vec::from_iter((0..).zip(faults).map(|(index, fault)| {
+        let at_ms = 400 + index * PERIOD_MS;
+        step(at_ms..at_ms + length_ms, fault.clone(), &[1])
+    }));
+    let mut test = recorded_test(700 + faults.len() as u32 * PERIOD_MS, &steps);
+    let file = project.path("db.toml");
+    let set = [format!("mode={mode}")];
+    let system = checker::systems::Source::read(file.to_str().expect("a plain path"), &set);
+    let fields = json!({
+        "system": system.expect("it is correct"), "workload": "set", "nemesis": [kind],
+        "nodes": 1, "concurrency": 2, "rate": 60, "keys": 1,
+    });
+    for (name, value) in fields.as_object().expect("an object") {
+        test[name] = value.clone();
     }
+    project.record(&test);
+}
 
-    fn lose_power(&self, checker: Command, mode: &str, count: usize) -> String {
-        let fault = json!({ "power-loss": "all" });
-        self.run(checker, mode, "power-loss", &vec![fault; count])
-    }
-
-    fn latest(&self, file: &str) -> PathBuf {
-        self.dir.path().join("store/latest").join(file)
-    }
+fn plan_power_losses(project: &Project, mode: &str, count: usize) {
+    plan_faults(project, mode, "power-loss", &vec![json!({ "power-loss": "all" }); count]);
 }
 
 fn assert_verdicts(modes: &[&str], losses: usize, verdict: &str) {
-    let Some(toy) = Toy::new("") else { return };
+    let Some(project) = project("") else { return };
     for mode in modes {
-        let said = toy.lose_power(shared::checker(), mode, losses);
+        plan_power_losses(&project, mode, losses);
+        let said = project.checker(REPLAY).finish();
         assert!(said.starts_with(&format!("{verdict} ")), "{mode}: {said}");
     }
 }
 
-#[test]
-#[ignore = "slow"]
-fn store_that_syncs_its_file_is_valid() {
-    assert_verdicts(&["fsync", "fdatasync", "msync"], 1, "valid");
-}
-
-#[test]
-#[ignore = "slow"]
-fn store_with_synchronous_writes_is_valid() {
-    assert_verdicts(&["O_DSYNC", "O_SYNC", "O_DIRECT"], 1, "valid");
-}
-
-#[test]
-#[ignore = "slow"]
-fn store_that_syncs_the_file_system_is_valid() {
-    assert_verdicts(&["syncfs", "sync", "mapped-syncfs"], 1, "valid");
-}
-
-#[test]
-#[ignore = "slow"]
-fn store_that_syncs_a_renamed_file_and_its_directory_is_valid() {
-    assert_verdicts(&["rename"], 3, "valid");
-}
-
-#[test]
-#[ignore = "slow"]
-fn store_that_does_not_sync_its_disk_is_invalid() {
-    assert_verdicts(&["no-sync", "syncfs-elsewhere"], 1, "invalid");
+tests! {
+    slow store_that_syncs_its_file_is_valid:
+        assert_verdicts(&["fsync", "fdatasync", "msync"], 1, "valid"),
+    slow store_with_synchronous_writes_is_valid:
+        assert_verdicts(&["O_DSYNC", "O_SYNC", "O_DIRECT"], 1, "valid"),
+    slow store_that_syncs_the_file_system_is_valid:
+        assert_verdicts(&["syncfs", "sync", "mapped-syncfs"], 1, "valid"),
+    slow store_that_syncs_a_renamed_file_and_its_directory_is_valid:
+        assert_verdicts(&["rename"], 3, "valid"),
+    slow store_that_does_not_sync_its_disk_is_invalid:
+        assert_verdicts(&["no-sync", "syncfs-elsewhere"], 1, "invalid"),
+    slow store_that_omits_a_sync_around_a_rename_is_invalid:
+        assert_verdicts(&["rename-no-directory-sync", "rename-no-file-sync"], 3, "invalid"),
 }
 
 #[test]
 #[ignore = "slow"]
 fn power_loss_is_recorded_when_the_power_fails() {
-    let Some(toy) = Toy::new("") else { return };
-    let said = toy.lose_power(shared::checker(), "no-sync", 1);
-    let history = fs::read_to_string(toy.latest("history.jsonl")).expect("a history");
+    let Some(project) = project("") else { return };
+    plan_power_losses(&project, "no-sync", 1);
+    let said = project.checker(REPLAY).finish();
+    let history = project.history();
     let mut events = history.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
     let loss = events.find(|event| event["f"] == "power-loss").expect("a power loss");
     // The fault is planned at 0.4 s, and then waits 1.5 s for a sync that never comes.
@@ -147,78 +102,63 @@ fn power_loss_is_recorded_when_the_power_fails() {
 
 #[test]
 #[ignore = "slow"]
-fn store_that_omits_a_sync_around_a_rename_is_invalid() {
-    assert_verdicts(&["rename-no-directory-sync", "rename-no-file-sync"], 3, "invalid");
-}
-
-#[test]
-#[ignore = "slow"]
 fn store_is_not_accused_where_syncfs_cannot_reach_the_disk() {
-    let Some(toy) = Toy::new("") else { return };
-    let mut checker = Command::new(&toy.python);
-    checker.args(["-c", WITHOUT_SECCOMP]).arg(shared::checker_path());
-    let said = toy.lose_power(checker, "syncfs", 1);
-    assert_eq!(read_json(&toy.latest("results.json"))["exit_code"], 2, "{said}");
-    for part in ["no violation can be confirmed", "would be invalid", "syncfs", "Linux 5.8"] {
-        assert!(said.contains(part), "{part}: {said}");
-    }
+    let Some(project) = project("") else { return };
+    plan_power_losses(&project, "syncfs", 1);
+    let mut python = project.command(machine::python().expect("it was checked"));
+    python.args(["-c", WITHOUT_SECCOMP]).arg(shared::checker_path()).words(REPLAY);
+    python.expect(2, &["no violation can be confirmed", "would be invalid", "syncfs", "Linux 5.8"]);
+    assert_eq!(project.results()["exit_code"], 2);
 }
 
 #[test]
 #[ignore = "slow"]
 fn timed_waits_follow_the_time_of_their_node() {
-    let Some(toy) = Toy::new("") else { return };
+    let Some(project) = project("") else { return };
     let fault = |offset_ms| json!({ "time": { "target": "all", "offset_ms": offset_ms } });
     let faults = [3_600_000, -3_600_000].map(fault);
-    let said = toy.run(shared::checker(), "timed-wait", "clock", &faults);
+    plan_faults(&project, "timed-wait", "clock", &faults);
+    let said = project.checker(REPLAY).finish();
     assert!(said.starts_with("valid "), "{said}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn calls_have_the_results_of_ext4_also_on_a_full_disk() {
-    let Some(toy) = Toy::new(r#"setup = "python3 {{here | quote}}/calls.py""#) else { return };
+    let Some(project) = project(r#"setup = "PYTHON {{here | quote}}/calls.py""#) else { return };
     let fault = json!({ "disk": { "fault": "full", "target": "all" } });
-    let said = toy.run(shared::checker(), "rename", "disk-full", &[fault]);
+    plan_faults(&project, "rename", "disk-full", &[fault]);
+    let said = project.checker(REPLAY).finish();
     assert!(said.starts_with("valid "), "{said}");
-    let log = fs::read_to_string(toy.latest("nodes/1/node.log")).expect("a log");
-    assert!(log.contains("free blocks: 0; mkdir: No space left on device"), "{log}");
+    let log = project.read("store/latest/nodes/1/node.log");
+    log.has(&["free blocks: 0; mkdir: No space left on device"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn nodes_and_clients_get_no_proxy() {
     let check = r#"test -z \"$http_proxy$HTTPS_PROXY$all_proxy\" -a -n \"$USE_PROXY\""#;
-    let Some(toy) = Toy::new(&format!("setup = \"{check}\"")) else { return };
-    let store = toy.dir.path().join("store.py");
+    let Some(project) = project(&format!("setup = \"{check}\"")) else { return };
     let has_none = "import os\nassert not {'http_proxy', 'HTTPS_PROXY'} & set(os.environ)\n";
-    fs::write(store, has_none.to_string() + include_str!("disk_store.py")).expect("ours");
-    let mut checker = shared::checker();
+    project.write("store.py", has_none.to_string() + include_str!("disk_store.py"));
+    plan_power_losses(&project, "fsync", 1);
     let names = ["http_proxy", "HTTPS_PROXY", "all_proxy", "USE_PROXY"];
-    checker.envs(names.map(|name| (name, "http://127.0.0.1:9")));
-    let said = toy.lose_power(checker, "fsync", 1);
+    let proxies = names.map(|name| (name, "http://127.0.0.1:9"));
+    let said = project.checker(REPLAY).envs(proxies).finish();
     assert!(said.starts_with("valid "), "{said}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn masked_proc_is_reported_with_its_remedy() {
-    let Some(toy) = Toy::new("") else { return };
+    let Some(project) = project("") else { return };
     // A single node would run without the sandbox.
-    let file = toy.dir.path().join("toy.toml");
-    let description = fs::read_to_string(&file).expect("ours");
-    fs::write(file, description.replace("nodes = 1", "nodes = 2")).expect("ours");
+    project.write("db.toml", project.read("db.toml").replace("nodes = 1", "nodes = 2"));
 
-    for arguments in [&["run", "toy.toml"][..], &["try", "toy.toml"], &["doctor"]] {
-        let mut masked = Command::new("unshare");
-        masked.current_dir(toy.dir.path()).args(["--map-root-user", "--mount", "sh", "-c"]);
-        masked
-            .args([r#"mount --bind /dev/null /proc/uptime && exec "$0" "$@""#])
-            .arg(shared::checker_path());
-        let output = masked.args(arguments).output().expect("it runs");
-        let said = text(&output);
+    for line in ["run db.toml", "try db.toml", "doctor"] {
+        let said = project.restricted("mount --bind /dev/null /proc/uptime", line).finish();
         let is_complete = |line: &str| line.contains("masked") && line.contains("systempaths=");
-        assert!(!output.status.success() && said.lines().any(is_complete), "{said}");
-        assert!(!said.contains("exit status"), "{said}");
+        assert!(said.code != Some(0) && said.lines().any(is_complete), "{said}");
+        said.lacks(&["exit status"]);
     }
 }

@@ -3,14 +3,12 @@
 use std::env;
 use std::process::Command;
 
-use super::machine::{self, Feature};
-use super::text;
-use crate::shared;
+use crate::shared::machine::{self, Feature};
+use crate::shared::{self, Run};
 
 #[test]
 fn doctor_agrees_with_the_probe() {
-    let doctor = shared::checker().arg("doctor").output();
-    let report = text(&doctor.expect("it was built"));
+    let report = shared::checker().arg("doctor").finish();
     for (feature, name) in [
         (Feature::Sandbox, "other systems"),
         (Feature::Disk, "power losses"),
@@ -40,12 +38,10 @@ fn missing_feature_skips_a_test_unless_it_is_required() {
         test.arg(format!(r#"{restriction} && exec "$0" doctor_agrees_with_the_probe"#));
         test.arg(env::current_exe().expect("Linux"));
 
-        let output = test.env_remove(machine::REQUIRED).output().expect("it runs");
         let skip = format!("skipped: tests that need the feature {feature}");
-        assert!(output.status.success() && text(&output).contains(&skip), "{}", text(&output));
+        test.env_remove(machine::REQUIRED).expect(0, &[&skip]);
 
-        let output = test.env(machine::REQUIRED, "1").output().expect("it runs");
         let failure = format!("this machine lacks the feature {feature}");
-        assert!(!output.status.success() && text(&output).contains(&failure), "{}", text(&output));
+        test.env(machine::REQUIRED, "1").expect(101, &[&failure]);
     }
 }

@@ -1,9 +1,9 @@
 //! A team's second day: kept findings as regression tests, several causes in one run, and known bugs.
 
-use std::fs;
+use std::path::Path;
 
-use super::shell::Shell;
-use super::{forgetful_node, read_json, systems};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{self, Project, Text};
 
 const SHORT: &str =
     "--deterministic --clean-env --time-limit 3 --rate 20 --concurrency 2 --keys 1 --seed 1";
@@ -11,25 +11,19 @@ const SHORT: &str =
 const WARNING: &str = "alarm WARNING index out of order";
 
 /// Writes the store `flawed.py` with these mistakes, and its description with further `lines`.
-fn write_store(shell: &Shell, dir: &str, mistakes: &str, lines: &str) -> Option<()> {
-    let dir = shell.path().join(dir);
-    fs::create_dir_all(&dir).expect("ours");
-    let python = systems::python(&dir)?;
-    let program = include_str!("descriptions/flawed.py").replace("none", mistakes);
-    fs::write(dir.join("flawed.py"), program).expect("ours");
+fn write_store(project: &Project, dir: &str, mistakes: &str, lines: &str) -> Option<()> {
+    let store = format!("store = [{:?}, '-S', 'flawed.py']", machine::python()?);
     let fields = "operations = ['read', 'write']\nalarm = ['WARNING']";
-    fs::write(
-        dir.join("db.toml"),
-        format!("store = [{python:?}, '-S', 'flawed.py']\n{fields}\n{lines}"),
-    )
-    .expect("ours");
+    let program = include_str!("descriptions/flawed.py").replace("none", mistakes);
+    project.write(Path::new(dir).join("flawed.py"), program);
+    project.write(Path::new(dir).join("db.toml"), format!("{store}\n{fields}\n{lines}"));
     Some(())
 }
 
-fn with_store(dir: &str, mistakes: &str, lines: &str) -> Option<Shell> {
-    let shell = Shell::in_virtual_time()?;
-    write_store(&shell, dir, mistakes, lines)?;
-    Some(shell)
+fn with_store(dir: &str, mistakes: &str, lines: &str) -> Option<Project> {
+    let project = Project::with(&[Feature::Scheduler])?;
+    write_store(&project, dir, mistakes, lines)?;
+    Some(project)
 }
 
 fn entry(text: &str, cause: &str, fields: &str) -> String {
@@ -37,8 +31,8 @@ fn entry(text: &str, cause: &str, fields: &str) -> String {
 }
 
 /// The causes of the latest run, each with whether it is accepted.
-fn causes(shell: &Shell) -> Vec<(String, bool)> {
-    let results = read_json(&shell.path().join("store/latest/results.json"));
+fn causes(project: &Project) -> Vec<(String, bool)> {
+    let results = project.results();
     let causes = results["causes"].as_array().into_iter().flatten();
     causes
         .map(|cause| (cause["name"].as_str().expect("a name").into(), cause["accepted"] == true))
@@ -48,74 +42,64 @@ fn causes(shell: &Shell) -> Vec<(String, bool)> {
 #[test]
 #[ignore = "slow"]
 fn kept_finding_tests_the_checkout_that_is_named() {
-    let Some(shell) = with_store("main", "forgets", "") else { return };
-    shell.expect(&format!("cd main && checker run db.toml {SHORT} --nemesis kill"), 1, &[]);
-    shell.expect("cd main && checker run --replay store/latest --shrink --tries 1", 1, &[]);
-    shell.expect(
-        "cp -rL main/store/latest main/finding && rm -r main/store && cp -r main branch",
-        0,
-        &[],
-    );
-    write_store(&shell, "main", "", "");
+    let Some(project) = with_store("main", "forgets", "") else { return };
+    project.shell(&format!("cd main && checker run db.toml {SHORT} --nemesis kill"), 1, &[]);
+    project.shell("cd main && checker run --replay store/latest --shrink --tries 1", 1, &[]);
+    let line = "cp -rL main/store/latest main/finding && rm -r main/store && cp -r main branch";
+    project.shell(line, 0, &[]);
+    write_store(&project, "main", "", "");
 
     let advice = ["to test that: checker run ", "branch/db.toml --replay finding", "vacuous · "];
-    shell.expect("cd branch && checker run --replay finding", 3, &advice);
-    shell.expect("cd branch && checker run db.toml --replay finding", 1, &["lost-data"]);
+    project.shell("cd branch && checker run --replay finding", 3, &advice);
+    project.shell("cd branch && checker run db.toml --replay finding", 1, &["lost-data"]);
 
     // In CI, the repaired checkout has another path, and only the plan was committed.
-    shell.expect("mv main ci && mkdir ci/kept && mv ci/finding/test.json ci/kept", 0, &[]);
+    project.shell("mv main ci && mkdir ci/kept && mv ci/finding/test.json ci/kept", 0, &[]);
     let line = "cd ci && checker run db.toml --replay kept";
-    shell.expect(&format!("{line} --seeds 2 --junit junit.xml"), 0, &["2 seeds: 2 valid"]);
-    assert!(shell.read("ci/junit.xml").contains(r#"name="seed 2""#));
-    shell.expect("cd ci && checker run --replay kept --seeds 2", 254, &["name the system"]);
+    project.shell(&format!("{line} --seeds 2 --junit junit.xml"), 0, &["2 seeds: 2 valid"]);
+    project.read("ci/junit.xml").has(&[r#"name="seed 2""#]);
+    project.shell("cd ci && checker run --replay kept --seeds 2", 254, &["name the system"]);
 
     for (lines, words) in [
         ("unfair = 'kill'", "kill faults"),
         ("workloads = ['set']", "the workload"),
         ("needs = [{ program = 'no-such-program', install = 'get it' }]", "get it"),
     ] {
-        write_store(&shell, "ci", "", lines);
-        assert_eq!(shell.expect(line, 254, &["cannot run it", words]).lines().count(), 1);
+        write_store(&project, "ci", "", lines);
+        project.shell(line, 254, &["cannot run it", words]).has_one_line();
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn replay_in_real_time_keeps_its_program_unless_a_system_is_named() {
-    let shell = Shell::new();
-    let program = forgetful_node(shell.path());
-    shell.expect(
-        &format!("echo restart-all | checker run --schedule - --node-bin {}", program.display()),
-        1,
-        &[],
-    );
-    shell.expect("checker run --replay store/latest", 1, &[]);
-    shell.expect("checker run quorate --replay store/latest", 0, &["restart-all"]);
-    shell.expect(
-        "rm pretender; checker run --replay $(ls -d store/schedule/* | head -n 1)",
-        254,
-        &["no such program"],
-    );
+    let project = Project::new();
+    let program = project.forgetful_node();
+    let line =
+        format!("echo restart-all | checker run --schedule - --node-bin {}", program.display());
+    project.shell(&line, 1, &[]);
+    project.shell("checker run --replay store/latest", 1, &[]);
+    project.shell("checker run quorate --replay store/latest", 0, &["restart-all"]);
+    let line = "rm pretender; checker run --replay $(ls -d store/schedule/* | head -n 1)";
+    project.shell(line, 254, &["no such program"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_bug_removes_no_cause_and_an_accepted_one_excuses_no_other() {
-    let mut random = fastrand::Rng::with_seed(super::shared::seed().parse().expect("a number"));
+    let mut random = fastrand::Rng::with_seed(shared::seed().parse().expect("a number"));
     let mut mistakes = ["warns", "complains", "invents", "crashes"];
     random.shuffle(&mut mistakes);
-    let Some(shell) = with_store("", "", "") else { return };
+    let Some(project) = with_store("", "", "") else { return };
     let line = format!("checker run db.toml {SHORT} --nemesis none");
 
     let mut known: Vec<(String, bool)> = Vec::new();
     for count in 1..=mistakes.len() {
-        write_store(&shell, "", &mistakes[..count].join(" "), "");
-        shell.expect(&format!("! {line}"), 0, &["causes = ["]);
-        let found = causes(&shell);
-        assert!(
-            found.len() == count && known.iter().all(|cause| found.contains(cause)),
-            "{known:?} {found:?}"
-        );
+        write_store(&project, "", &mistakes[..count].join(" "), "");
+        project.shell(&format!("! {line}"), 0, &["causes = ["]);
+        let found = causes(&project);
+        let has_known = known.iter().all(|cause| found.contains(cause));
+        assert!(found.len() == count && has_known, "{known:?} {found:?}");
         known = found;
     }
 
@@ -123,49 +107,41 @@ fn further_bug_removes_no_cause_and_an_accepted_one_excuses_no_other() {
     let mut entries = String::new();
     for (count, (name, _)) in (1..).zip(&known) {
         entries += &entry("an issue", name, "accept = true");
-        write_store(&shell, "", &mistakes.join(" "), &entries);
+        write_store(&project, "", &mistakes.join(" "), &entries);
         let printed =
-            shell.expect(&format!("{line}; echo code $?"), 0, &["known and accepted: an issue"]);
-        let found = causes(&shell);
-        assert_eq!(
-            (found.len(), found.iter().filter(|cause| cause.1).count()),
-            (4, count),
-            "{printed}"
-        );
+            project.shell(&format!("{line}; echo code $?"), 0, &["known and accepted: an issue"]);
+        let found = causes(&project);
+        let accepted = found.iter().filter(|cause| cause.1).count();
+        assert_eq!((found.len(), accepted), (4, count), "{printed}");
         assert_eq!(printed.ends_with("code 0\n"), count == known.len(), "{printed}");
-        assert!(!printed.contains("\nvalid"), "{printed}");
+        printed.lacks(&["\nvalid"]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_cause_of_a_seed_reaches_every_report_of_a_search() {
-    let Some(shell) = with_store("", "warns crashes", "") else { return };
+    let Some(project) = with_store("", "warns crashes", "") else { return };
     let line = "checker search db.toml --seed 1 --seeds 2 --no-shrink --nemesis pause --time-limit 3 --rate 30 --junit junit.xml";
     let both =
         ["invalid in 2 seeds", "crashed in 2 seeds", "table of sessions", "2 seeds: 2 invalid"];
-    shell.expect(line, 1, &both);
-    shell.expect("checker summary", 1, &both);
-    assert!(
-        shell.read("junit.xml").contains(": node-exited ")
-            && shell.read("store/summary.html").contains("table of sessions")
-    );
+    project.shell(line, 1, &both);
+    project.shell("checker summary", 1, &both);
+    project.read("junit.xml").has(&[": node-exited "]);
+    project.read("store/summary.html").has(&["table of sessions"]);
 
     let entries = entry("issue 7", WARNING, "accept = true")
         + &entry("issue 8", "violation phantom", "bug = true");
-    write_store(&shell, "", "warns", &entries);
+    write_store(&project, "", "warns", &entries);
     let accepted = [
         "accepted in 2 seeds",
         "issue 7",
         "matched nothing: known bug: issue 8",
         "\ninvalid · 2 seeds: 2 accepted",
     ];
-    shell.expect(&format!("rm -r store; {line}"), 0, &accepted);
-    shell.expect("checker summary", 0, &accepted);
-    assert!(
-        shell.read("junit.xml").contains("<skipped")
-            && !shell.read("junit.xml").contains("<failure")
-    );
+    project.shell(&format!("rm -r store; {line}"), 0, &accepted);
+    project.shell("checker summary", 0, &accepted);
+    project.read("junit.xml").has(&["<skipped"]).lacks(&["<failure"]);
 }
 
 #[test]
@@ -174,42 +150,38 @@ fn entry_covers_only_its_causes_and_only_after_its_faults() {
     let entries = entry("after kills", "violation phantom", "when = 'faults'")
         + &entry("losses", "violation lost-data", "")
         + "[[documented]]\ntext = 'something'";
-    let Some(shell) = with_store("", "invents", &entries) else { return };
+    let Some(project) = with_store("", "invents", &entries) else { return };
     let line = "printf 'wait 1s\\nkill for 1ms' | checker run db.toml --schedule - --deterministic --rate 20 --keys 1 --seed 1";
-    let printed = shell.expect(line, 1, &["perhaps unrelated: something", "garbage"]);
-    assert!(!printed.contains("\n  documented behaviour"), "{printed}");
+    let printed = project.shell(line, 1, &["perhaps unrelated: something", "garbage"]);
+    printed.lacks(&["\n  documented behaviour"]);
 
-    write_store(&shell, "", "", &entry("x", "violation fantom", ""));
-    shell.expect(line, 254, &["unknown cause \"violation fantom\""]);
-    write_store(&shell, "", "", "[[documented]]\ntext = 'all'\naccept = true");
-    shell.expect(line, 254, &["need `causes`"]);
+    write_store(&project, "", "", &entry("x", "violation fantom", ""));
+    project.shell(line, 254, &["unknown cause \"violation fantom\""]);
+    write_store(&project, "", "", "[[documented]]\ntext = 'all'\naccept = true");
+    project.shell(line, 254, &["need `causes`"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn accepted_cause_hides_no_similar_one_that_follows() {
-    let Some(shell) = with_store("", "", "") else { return };
+    let Some(project) = with_store("", "", "") else { return };
     let line = "printf 'wait 2s\\nkill for 1ms' | checker run db.toml --schedule - --deterministic --rate 20 --keys 1 --seed 1";
-    write_store(
-        &shell,
-        "",
-        "crashes vanishes",
-        &entry("x", "node-exited exit status: 1: *", "accept = true"),
-    );
-    shell.expect(line, 4, &["causes = [\"node-exited exit status: 1\", "]);
+    let accepted = entry("x", "node-exited exit status: 1: *", "accept = true");
+    write_store(&project, "", "crashes vanishes", &accepted);
+    project.shell(line, 4, &["causes = [\"node-exited exit status: 1\", "]);
 
-    write_store(&shell, "", "lags forgets", &entry("x", "violation stale-read", "accept = true"));
-    shell.expect(line, 1, &["heal kill", "\"violation lost-data\""]);
+    write_store(&project, "", "lags forgets", &entry("x", "violation stale-read", "accept = true"));
+    project.shell(line, 1, &["heal kill", "\"violation lost-data\""]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn full_store_is_named_with_its_remedy() {
-    let Some(shell) = with_store(".", "forgets", "") else { return };
+    let Some(project) = with_store(".", "forgets", "") else { return };
     for size_kib in [4, 8, 24] {
         let mount = format!("mkdir -p small && mount -t tmpfs -o size={size_kib}k none small");
         let run = format!("checker run db.toml {SHORT} --nemesis kill --store small/store");
         let line = format!("unshare --map-root-user --mount sh -c '{mount} && {run}'");
-        shell.expect(&line, 255, &["No space left", "use another --store"]);
+        project.shell(&line, 255, &["No space left", "use another --store"]);
     }
 }

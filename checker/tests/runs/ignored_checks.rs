@@ -1,8 +1,6 @@
 //! Nothing that a user wrote as a check is ignored in silence.
 
-use std::process::Command;
-
-use super::test_commands::{EMBEDDED, SERVER, project, ran};
+use crate::fixtures::{EMBEDDED, SERVER, with_commands};
 
 const RUN: &str = "run db.toml --time-limit 1 --nemesis none";
 const SEARCH: &str = "search db.toml --time-limit 3 --nemesis none --seed 1 --seeds 1";
@@ -40,10 +38,9 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
         ("finally_a", r#": >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#, 0, "valid"),
         ("verify", "false", 0, "ignored: verify among the commands"),
     ] {
-        let Some(project) = project(SERVER, &[DRIVER, (name, script)]) else { return };
+        let Some(project) = with_commands(SERVER, &[DRIVER, (name, script)]) else { return };
         for line in [&format!("{RUN} --deterministic"), SEARCH] {
-            let said = ran(&project, line, code);
-            assert!(said.contains(part), "{said}");
+            project.expect(line, code, &[part]);
         }
     }
 }
@@ -53,7 +50,7 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
 fn assertion_in_the_buffer_of_a_killed_node_is_never_valid() {
     let description =
         SERVER.replace("sleep 1000", "{{here | quote}}/node").replace("'true'", "'test -e up'");
-    let Some(project) = project(&description, &[DRIVER]) else { return };
+    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
     let source = r#"
         #include <stdio.h>
         #include <stdlib.h>
@@ -65,21 +62,10 @@ fn assertion_in_the_buffer_of_a_killed_node_is_never_valid() {
             return pause();
         }"#;
     project.write("node.c", source);
-    assert!(
-        Command::new("cc")
-            .args(["node.c", "-o", "node"])
-            .current_dir(&project.dir)
-            .status()
-            .expect("cc runs")
-            .success()
-    );
+    project.shell("cc node.c -o node", 0, &[]);
 
-    assert!(
-        ran(&project, RUN, 3).contains("n1 opened its file of assertions, but no line arrived")
-    );
-    assert!(
-        ran(&project, &format!("{RUN} --deterministic"), 1).contains("assertion failed: sorted")
-    );
+    project.expect(RUN, 3, &["n1 opened its file of assertions, but no line arrived"]);
+    project.expect(&format!("{RUN} --deterministic"), 1, &["assertion failed: sorted"]);
 }
 
 #[test]
@@ -87,9 +73,11 @@ fn assertion_in_the_buffer_of_a_killed_node_is_never_valid() {
 fn search_that_reaches_no_declared_assertion_is_vacuous() {
     for (hit, code) in [(false, 3), (true, 0)] {
         let driver = format!(r#"report '"message":"sorted","condition":{hit},"hit":{hit}'"#);
-        let Some(project) = project(EMBEDDED, &[("serial_driver_a", &driver)]) else { return };
-        ran(&project, &format!("{SEARCH} --junit junit.xml"), code);
+        let Some(project) = with_commands(EMBEDDED, &[("serial_driver_a", &driver)]) else {
+            return;
+        };
+        project.expect(&format!("{SEARCH} --junit junit.xml"), code, &[]);
         assert_eq!(project.read("junit.xml").contains("not reached: sorted"), !hit);
-        ran(&project, "summary", code);
+        project.expect("summary", code, &[]);
     }
 }

@@ -1,17 +1,15 @@
 //! Maelstrom's workload `kafka`, on nodes that use its freedoms and on nodes that break its rules.
 
-use super::descriptions::Project;
-use super::storage::expect;
-use super::{deterministic, write_script};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{Project, Text};
 
 const TEST: &str = "maelstrom test -w kafka --bin node --node-count 1 --concurrency 2n --rate 60 \
                     --time-limit 2 --key-count 2 --final-wait 1 --deterministic --seed 1";
 
 fn project() -> Option<Project> {
-    let project = Project::new()?;
-    deterministic::store()?;
+    let project = Project::with_python(&[Feature::Scheduler])?;
     project.write("node.py", include_str!("descriptions/kafka_node.py"));
-    write_script(&project.dir.join("node"), &format!(r#"exec {} -S "$0.py" "$@""#, project.python));
+    project.write_script("node", &format!(r#"exec {} -S "$0.py" "$@""#, machine::python()?));
     Some(project)
 }
 
@@ -19,8 +17,8 @@ fn project() -> Option<Project> {
 #[ignore = "slow"]
 fn final_polls_wait_for_a_node_that_lags_but_not_for_ever() {
     let Some(project) = project() else { return };
-    expect(&project, &format!("{TEST} lags"), 0, &[]);
-    expect(&project, &format!("{TEST} hides-last"), 1, &["unseen write"]);
+    project.expect(&format!("{TEST} lags"), 0, &[]);
+    project.expect(&format!("{TEST} hides-last"), 1, &["unseen write"]);
 }
 
 #[test]
@@ -28,11 +26,11 @@ fn final_polls_wait_for_a_node_that_lags_but_not_for_ever() {
 fn committed_offset_must_not_skip_a_message() {
     let Some(project) = project() else { return };
     for habit in ["reports-next", "reports-minus-one", "doubts-commits"] {
-        expect(&project, &format!("{TEST} {habit}"), 0, &[]);
+        project.expect(&format!("{TEST} {habit}"), 0, &[]);
     }
     for bug in ["invents-commits", "commits-at-send"] {
-        expect(&project, &format!("{TEST} {bug}"), 1, &["invented commit"]);
-        expect(&project, "verify store/latest", 1, &["invented commit"]);
+        project.expect(&format!("{TEST} {bug}"), 1, &["invented commit"]);
+        project.expect("verify store/latest", 1, &["invented commit"]);
     }
 }
 
@@ -41,6 +39,5 @@ fn committed_offset_must_not_skip_a_message() {
 fn option_with_a_typographic_dash_gets_a_warning() {
     let Some(project) = project() else { return };
     let line = format!("{TEST} plain \u{2013}-nemesis partition");
-    let said = expect(&project, &line, 0, &["type --nemesis"]);
-    assert_eq!(said.matches("warning").count(), 1, "{said}");
+    project.expect(&line, 0, &["type --nemesis"]).has_once(&["warning"]);
 }

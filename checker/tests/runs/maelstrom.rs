@@ -1,13 +1,12 @@
 //! `checker maelstrom`, with the example node and with nodes that make the mistakes of beginners.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use super::{deterministic, read_json, shared, text, turns, write_script};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{self, Project, Run, Text};
 
 const STAGES: &str = include_str!("../../examples/maelstrom-node/stages.tsv");
 
@@ -24,50 +23,31 @@ const SHELL_NODE: &str = r#"
         esac
     done"#;
 
-/// A directory with the example as `node`, and the checker as `maelstrom`.
-struct Course(tempfile::TempDir);
+/// A project with the example as `node`, and the checker as `maelstrom`.
+fn course() -> Project {
+    let project = Project::empty("Ada's course");
+    project.link(shared::example("maelstrom-node"), "node");
+    project.link(shared::checker_path(), "maelstrom");
+    project
+}
 
-impl Course {
-    fn new() -> Course {
-        let dir = tempfile::Builder::new().prefix("Ada's course").tempdir().expect("a directory");
-        let link =
-            |to: &Path, name| std::os::unix::fs::symlink(to, dir.path().join(name)).expect("ours");
-        link(&shared::example("maelstrom-node"), "node");
-        link(shared::checker_path(), "maelstrom");
-        turns::wait_for_turn();
-        Course(dir)
-    }
+/// `None` if this machine lacks virtual time, in which no result depends on its load.
+fn in_virtual_time() -> Option<Project> {
+    machine::has(Feature::Scheduler).then(course)
+}
 
-    /// `None` if this machine lacks virtual time, in which no result depends on its load.
-    fn in_virtual_time() -> Option<Course> {
-        deterministic::store().map(|_| Course::new())
-    }
-
-    fn file(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
-    }
-
-    /// Runs a line that starts with `maelstrom` or `checker`, and asserts its exit code and parts of its output.
-    #[track_caller]
-    fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
-        let (program, words) = line.split_once(' ').expect("arguments");
-        let program =
-            if program == "checker" { shared::checker_path().into() } else { self.file(program) };
-        let output =
-            Command::new(program).current_dir(self.0.path()).args(words.split(' ')).output();
-        let (output, said) = output.map(|it| (it.status.code(), text(&it))).expect("it was built");
-        assert!(
-            output == Some(code) && parts.iter().all(|part| said.contains(part)),
-            "{line}: {output:?}\n{said}"
-        );
-        said
-    }
+/// The link `maelstrom`, with the arguments in `line`.
+fn maelstrom(project: &Project, line: &str) -> Command {
+    let mut command = project.command(project.path("maelstrom"));
+    // As in a course, a test without `--seed` draws one.
+    command.env_remove("CHECKER_SEED").words(line);
+    command
 }
 
 /// Runs each stage with the right node and with its bug. Each function gets the options of a stage,
 /// and returns options that replace some of them.
 fn run_stages(for_right_node: fn(&str) -> &'static str, for_bug: fn(&str) -> &'static str) {
-    let Some(course) = Course::in_virtual_time() else { return };
+    let Some(project) = in_virtual_time() else { return };
     let stages = Vec::from_iter(STAGES.lines().filter(|line| !line.starts_with('#')));
     assert_eq!(stages.len(), 14 + 4);
     let mut tested_options = BTreeSet::new();
@@ -77,14 +57,15 @@ fn run_stages(for_right_node: fn(&str) -> &'static str, for_bug: fn(&str) -> &'s
         };
         let workload = options.split(' ').nth(1).expect("it starts with -w");
         let line = |more: &str| {
-            format!("maelstrom test {options}{more} --deterministic --seed 1 --bin node {workload}")
+            format!("test {options}{more} --deterministic --seed 1 --bin node {workload}")
         };
         // Some stages differ only in their bugs.
         if tested_options.insert(options) {
-            course.expect(&line(for_right_node(options)), 0, &["valid · "]);
-            course.expect("checker verify store/latest", 0, &[&format!("workload {workload}")]);
+            maelstrom(&project, &line(for_right_node(options))).expect(0, &["valid · "]);
+            project.expect("verify store/latest", 0, &[&format!("workload {workload}")]);
         }
-        course.expect(&format!("{} {bug}", line(for_bug(options))), 1, &["invalid · ", words]);
+        let with_bug = format!("{} {bug}", line(for_bug(options)));
+        maelstrom(&project, &with_bug).expect(1, &["invalid · ", words]);
     }
 }
 
@@ -121,45 +102,36 @@ fn whole_commands_of_the_stages_do_so_too() {
 #[test]
 #[ignore = "slow"]
 fn figures_count_the_messages_and_their_latency() {
-    let Some(course) = Course::in_virtual_time() else { return };
-    let line = "maelstrom test -w broadcast --node-count 3 --time-limit 5 --rate 200 --latency 150 --deterministic \
+    let Some(project) = in_virtual_time() else { return };
+    let line = "test -w broadcast --node-count 3 --time-limit 5 --rate 200 --latency 150 --deterministic \
                 --final-wait 2 --seed 2 --bin node broadcast";
-    course.expect(line, 0, &["stable latency: median ", " for each operation between servers"]);
-    let (results, read) = (read_json(&course.file("store/latest/results.json")), |name| {
-        fs::read_to_string(course.file("store/latest").join(name)).expect(name)
-    });
+    let parts = ["stable latency: median ", " for each operation between servers"];
+    maelstrom(&project, line).expect(0, &parts);
+    let results = project.results();
+    let read = |name| project.read(format!("store/latest/{name}"));
     // Most messages need two hops, and each waits for up to 100 ms before it.
     let most = results["history"]["stable_latencies_ms"]["1"].as_u64().expect("a number");
     assert!((300..=510).contains(&most), "{most}");
-    let journal = read("nodes/messages.jsonl");
-    let of_servers = journal
-        .lines()
-        .filter(|line| line.contains("\"gossip\"") || line.contains("\"got\""))
-        .count();
+    let is_of_server = |line: &&str| line.contains("\"gossip\"") || line.contains("\"got\"");
+    let of_servers = read("nodes/messages.jsonl").lines().filter(is_of_server).count();
     assert_eq!(results["messages"]["servers"]["sent"], of_servers);
     let each = of_servers as f64 / results["operations"].as_f64().expect("a number");
-    assert!(
-        read("results.edn").contains(&format!(":msg-count {of_servers}, :msgs-per-op {each}}}"))
-    );
-    assert!(
-        read("node-logs/n0.log").contains("n0 has started")
-            && read("nodes/3/node.log").contains("n0")
-    );
-    course.expect("checker run --replay store/latest", 0, &["repeated exactly"]);
+    read("results.edn").has(&[&format!(":msg-count {of_servers}, :msgs-per-op {each}}}")]);
+    read("node-logs/n0.log").has(&["n0 has started"]);
+    read("nodes/3/node.log").has(&["n0"]);
+    project.expect("run --replay store/latest", 0, &["repeated exactly"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn load_has_a_partition_and_ends_at_its_time_limit() {
-    let Some(course) = Course::in_virtual_time() else { return };
+    let Some(project) = in_virtual_time() else { return };
     for limit in [1, 2, 10] {
         let line = format!(
-            "maelstrom test -w echo --time-limit {limit} --nemesis partition --deterministic --bin node echo"
+            "test -w echo --time-limit {limit} --nemesis partition --deterministic --bin node echo"
         );
-        course.expect(&line, 0, &["partition: "]);
-        let took =
-            read_json(&course.file("store/latest/results.json"))["deterministic"]["virtual_s"]
-                .as_f64();
+        maelstrom(&project, &line).expect(0, &["partition: "]);
+        let took = project.results()["deterministic"]["virtual_s"].as_f64();
         assert!(took.is_some_and(|took| took < f64::from(limit) + 0.7), "{took:?}");
     }
 }
@@ -167,29 +139,30 @@ fn load_has_a_partition_and_ends_at_its_time_limit() {
 #[test]
 #[ignore = "slow"]
 fn only_a_node_that_saves_its_state_survives_kills() {
-    let Some(course) = Course::in_virtual_time() else { return };
-    let line = "maelstrom test -w g-set --node-count 3 --time-limit 6 --rate 30 --nemesis kill,pause,loss \
+    let Some(project) = in_virtual_time() else { return };
+    let line = "test -w g-set --node-count 3 --time-limit 6 --rate 30 --nemesis kill,pause,loss \
                 --final-wait 3 --deterministic --seed 1 --bin node g-set";
-    course.expect(&format!("{line} durable"), 0, &["kill: ", "pause: ", "loss: "]);
-    course.expect(line, 1, &["lost element"]);
+    maelstrom(&project, &format!("{line} durable")).expect(0, &["kill: ", "pause: ", "loss: "]);
+    maelstrom(&project, line).expect(1, &["lost element"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn nodes_without_peers_are_valid_under_partitions_and_replay_in_real_time() {
-    let course = Course::new();
-    let line = "checker run maelstrom --set program=node --set arguments=unique-ids --workload unique-ids --nodes 2 \
+    let project = course();
+    let line = "run maelstrom --set program=node --set arguments=unique-ids --workload unique-ids --nodes 2 \
                 --nemesis partition --nemesis-interval 0.5 --time-limit 1 --rate 50";
-    course.expect(line, 0, &["no node has sent a message to another node"]);
-    course.expect("checker run --replay store/latest", 0, &["valid · "]);
-    let line = "maelstrom test -w echo --nodes n1 --time-limit 1 --rate 0 --log-stderr --log-net-send --bin node echo";
-    course.expect(line, 3, &["n1: n1 has started", "\"type\":\"init_ok\"", "0 of 0 operations"]);
+    project.expect(line, 0, &["no node has sent a message to another node"]);
+    project.expect("run --replay store/latest", 0, &["valid · "]);
+    let line = "test -w echo --nodes n1 --time-limit 1 --rate 0 --log-stderr --log-net-send --bin node echo";
+    let parts = ["n1: n1 has started", "\"type\":\"init_ok\"", "0 of 0 operations"];
+    maelstrom(&project, line).expect(3, &parts);
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
-    let course = Course::new();
+    let project = course();
     let reply = |fields: &str| format!(r#"say '{fields},"in_reply_to":'"$id""#);
     for (workload, on_request, words) in [
         (
@@ -225,57 +198,54 @@ fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
         ),
         ("echo", r#"to='"src":"n0","dest":"n7"'; say ''"#.into(), "`dest` must be a client"),
     ] {
-        write_script(&course.file("wrong"), &SHELL_NODE.replace("ON_REQUEST", &on_request));
-        let line =
-            format!("maelstrom test -w {workload} --node-count 1 --time-limit 600 --bin wrong");
-        let said = course.expect(&line, 4, &["crashed · ", words]);
-        let report = fs::read_to_string(course.file("store/latest/report.html")).expect("a report");
-        assert!(!said.contains('\u{1b}') && !report.contains("[31m<b>"), "{said}");
+        project.write_script("wrong", &SHELL_NODE.replace("ON_REQUEST", &on_request));
+        let line = format!("test -w {workload} --node-count 1 --time-limit 600 --bin wrong");
+        maelstrom(&project, &line).expect(4, &["crashed · ", words]).lacks(&["\u{1b}"]);
+        project.read("store/latest/report.html").lacks(&["[31m<b>"]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn echo_must_come_back_and_a_node_must_start() {
-    let course = Course::new();
-    let line = "maelstrom test -w echo --node-count 1 --time-limit 1 --rate 20 --bin wrong";
+    let project = course();
+    let line = "test -w echo --node-count 1 --time-limit 1 --rate 20 --bin wrong";
     let refuses = r#"say '"type":"error","code":11,"in_reply_to":'"$id""#;
-    write_script(&course.file("wrong"), &SHELL_NODE.replace("ON_REQUEST", refuses));
-    course.expect(line, 1, &["not available"]);
-    fs::write(course.file("wrong"), "import sys\nprint(1)\n").expect("ours");
-    course.expect(line, 4, &["ended unexpectedly", "a script needs a first line"]);
-    assert_eq!(read_json(&course.file("store/latest/results.json"))["verdict"], "crashed");
-    course.expect("maelstrom demo", 254, &["lacks Maelstrom's commands"]);
+    project.write_script("wrong", &SHELL_NODE.replace("ON_REQUEST", refuses));
+    maelstrom(&project, line).expect(1, &["not available"]);
+    project.write("wrong", "import sys\nprint(1)\n");
+    maelstrom(&project, line).expect(4, &["ended unexpectedly", "a script needs a first line"]);
+    assert_eq!(project.results()["verdict"], "crashed");
+    maelstrom(&project, "demo").expect(254, &["lacks Maelstrom's commands"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn run_that_ends_before_its_final_reads_accuses_no_read_of_a_loss() {
-    let course = Course::new();
+    let project = course();
     let forgets = r#"case $line in
         *'"type":"add"'*) say '"type":"add_ok","in_reply_to":'"$id"; added=1 ;;
         *) say '"type":"read_ok","value":VALUE,"in_reply_to":'"$id"; [ -z "$added" ] || exit 1 ;;
         esac"#;
     for (workload, value) in [("g-set", "[]"), ("pn-counter", "99")] {
         let script = SHELL_NODE.replace("ON_REQUEST", &forgets.replace("VALUE", value));
-        write_script(&course.file("wrong"), &script);
-        let line = format!("maelstrom test -w {workload} --node-count 1 --rate 50 --bin wrong");
-        let said = course.expect(&line, 4, &["ended unexpectedly"]);
-        assert!(!said.contains("lost element") && !said.contains("wrong sum"), "{said}");
+        project.write_script("wrong", &script);
+        let line = format!("test -w {workload} --node-count 1 --rate 50 --bin wrong");
+        let said = maelstrom(&project, &line).expect(4, &["ended unexpectedly"]);
+        said.lacks(&["lost element", "wrong sum"]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn first_partition_leaves_no_path_around_it() {
-    let Some(course) = Course::in_virtual_time() else { return };
+    let Some(project) = in_virtual_time() else { return };
     for seed in 1..=6 {
         let line = format!(
-            "maelstrom test -w echo --time-limit 2 --nemesis partition --deterministic --seed {seed} --bin node echo"
+            "test -w echo --time-limit 2 --nemesis partition --deterministic --seed {seed} --bin node echo"
         );
-        course.expect(&line, 0, &[]);
-        let history =
-            fs::read_to_string(course.file("store/latest/history.jsonl")).expect("a file");
+        maelstrom(&project, &line).expect(0, &[]);
+        let history = project.history();
         let first = history.split_once("\"partition ").expect("a partition").1;
         assert!(first.starts_with("one") || first.starts_with("halves"), "{first}");
     }
@@ -283,21 +253,11 @@ fn first_partition_leaves_no_path_around_it() {
 
 #[test]
 fn program_or_option_that_cannot_work_is_refused_in_one_line() {
-    let course = Course::new();
-    fs::write(course.file("plain"), "#!/bin/sh\n").expect("ours");
-    for (name, first_line) in
-        [("dos", r"#!/bin/sh\r"), ("ruby", "#!/no/ruby -w"), ("marked", r"\357\273\277#!/bin/sh")]
-    {
-        let write = format!("printf '{first_line}\\n' >{name} && chmod +x {name}");
-        assert!(
-            Command::new("sh")
-                .args(["-c", &write])
-                .current_dir(course.0.path())
-                .status()
-                .expect("sh")
-                .success()
-        );
-    }
+    let project = course();
+    project.write("plain", "#!/bin/sh\n");
+    project.write_program("dos", "#!/bin/sh\r\n");
+    project.write_program("ruby", "#!/no/ruby -w\n");
+    project.write_program("marked", "\u{feff}#!/bin/sh\n");
     for (options, words) in [
         ("--bin absent", "the node absent is missing"),
         ("--bin .", "is a directory"),
@@ -312,31 +272,21 @@ fn program_or_option_that_cannot_work_is_refused_in_one_line() {
         ("--bin node --consistency-models cursor-stability", "lacks the model"),
         ("--bin node --consistency-models causal,serializable", "one at a time"),
     ] {
-        let said = course.expect(&format!("maelstrom test {options}"), 254, &[words]);
-        assert_eq!(said.lines().count(), 1, "{said}");
+        maelstrom(&project, &format!("test {options}")).expect(254, &[words]).has_one_line();
     }
-    assert!(!course.file("store").exists());
+    assert!(!project.exists("store"));
 }
 
 #[test]
 #[ignore = "slow"]
 fn server_lists_the_runs_and_shows_no_file_outside_the_store() {
-    let course = Course::new();
-    course.expect(
-        "maelstrom test -w echo --node-count 1 --time-limit 1 --bin node echo shouts",
-        1,
-        &[],
-    );
-    fs::write(course.file("secret"), "").expect("ours");
-    let mut server = Command::new(course.file("maelstrom"));
-    let server =
-        server.args(["serve", "--port", "0"]).current_dir(course.0.path()).stderr(Stdio::piped());
-    let mut server = server.spawn().expect("it was built");
-    let line = BufReader::new(server.stderr.take().expect("piped"))
-        .lines()
-        .next()
-        .expect("a line")
-        .expect("text");
+    let project = course();
+    let line = "test -w echo --node-count 1 --time-limit 1 --bin node echo shouts";
+    maelstrom(&project, line).expect(1, &[]);
+    project.write("secret", "");
+    let mut server = maelstrom(&project, "serve --port 0").start();
+    let mut lines = BufReader::new(server.stderr.take().expect("piped")).lines();
+    let line = lines.next().expect("a line").expect("text");
     let get = |host: &str, path: &str| {
         let (mut stream, mut reply) =
             (TcpStream::connect(line.split('/').nth(2)?).ok()?, String::new());

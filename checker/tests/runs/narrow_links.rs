@@ -1,44 +1,32 @@
 //! The fault `bandwidth`: it finds a store that stalls on narrow links, and accuses no sound one.
 
-use std::process::Output;
+use crate::fixtures::RAFT;
+use crate::shared::machine::Feature;
+use crate::shared::{self, Project};
 
-use crate::machine::{self, Feature};
-use crate::{read_json, shared, text};
-
-/// Runs the Raft of the calibration. Returns the output, and the rules that it has broken.
-fn run_raft(options: &str) -> (Output, Vec<String>) {
+/// Runs the Raft of the calibration, and asserts the exit code and parts of the output.
+fn run_raft(options: &str, code: i32, parts: &[&str]) -> Option<Project> {
+    let project = Project::with(&[Feature::Scheduler])?;
     shared::example("raft-store");
-    let store = tempfile::tempdir().expect("a directory");
-    let mut command = shared::checker();
-    command.args(["run", crate::search::RAFT, "--store"]).arg(store.path());
-    command.args("--seed 1 --keys 1 --time-limit 3 --nemesis bandwidth:all".split(' '));
-    let output = command.args(options.split(' ')).output().expect("it runs");
-
-    let results = read_json(&store.path().join("latest/results.json"));
-    let findings = results["findings"].as_array().into_iter().flatten();
-    let rules = findings.filter_map(|finding| finding["rule"].as_str().map(String::from));
-    (output, rules.collect())
+    let load = "--seed 1 --keys 1 --time-limit 3 --rate 10 --value-size 30k";
+    project.expect(&format!("run {RAFT} {load} --nemesis bandwidth:all {options}"), code, parts);
+    Some(project)
 }
 
 #[test]
 #[ignore = "slow"]
 fn datagram_that_overflows_the_queue_is_a_congestion_collapse() {
-    if !machine::has(Feature::Scheduler) {
-        return;
-    }
     // The kernel cuts a value into IP fragments, and each repeat loses the last of them.
-    let (output, rules) = run_raft("--set transport=udp --rate 10 --value-size 30k");
-    assert_eq!(output.status.code(), Some(4), "{}", text(&output));
-    assert!(rules.contains(&String::from("congestion-collapse")), "{rules:?}");
-    assert!(text(&output).contains("overflows the queue"), "{}", text(&output));
+    let Some(project) = run_raft("--set transport=udp", 4, &["overflows the queue"]) else {
+        return;
+    };
+    let results = project.results();
+    let mut findings = results["findings"].as_array().into_iter().flatten();
+    assert!(findings.any(|finding| finding["rule"] == "congestion-collapse"), "{results}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn same_store_over_tcp_is_valid() {
-    if !machine::has(Feature::Scheduler) {
-        return;
-    }
-    let (output, _) = run_raft("--set transport=tcp --rate 10 --value-size 30k --deterministic");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+    run_raft("--set transport=tcp --deterministic", 0, &[]);
 }

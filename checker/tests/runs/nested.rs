@@ -1,7 +1,7 @@
 //! Faults reach a program in a PID namespace that its node has created, as a container runtime does.
 
-use super::descriptions::Project;
-use super::machine::{self, Feature};
+use crate::shared::machine::Feature;
+use crate::shared::{Project, Run};
 
 /// Runs two namespaces deep, beside the store, and prints the faults that it notices.
 const WITNESS: &str = r#"
@@ -31,19 +31,16 @@ operations = ["read", "write"]
 
 /// `cases`: the options of a run, and a part of the log of its node.
 fn assert_noticed(feature: Feature, cases: &[(&str, &str)]) {
-    if !machine::has(Feature::Disk) || !machine::has(feature) {
-        return;
-    }
-    let Some(project) = Project::new() else { return };
+    let Some(project) = Project::with_python(&[Feature::Disk, feature]) else { return };
     project.write("store.py", include_str!("descriptions/cache_probe.py"));
     project.write("witness.py", WITNESS);
     project.describe(&[DESCRIPTION]);
 
     let load = "--rate 20 --keys 1 --concurrency 2 --seed 1 --time-limit 3 --nemesis-interval 1";
     for (options, noticed) in cases {
-        let (code, output) = project.checker(&format!("run db.toml {load} {options}"));
+        let output = project.checker(&format!("run db.toml {load} {options}")).finish();
         let log = project.read("store/latest/nodes/1/node.log");
-        assert!(matches!(code, 0 | 3) && log.contains(noticed), "{options}: {output}\n{log}");
+        assert!(matches!(output.code, Some(0 | 3)) && log.contains(noticed), "{output}\n{log}");
     }
 }
 

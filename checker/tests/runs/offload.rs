@@ -9,8 +9,8 @@ use quorate_client::wire::NodeId;
 use quorate_lab::proxy::{Device, Endpoint, Link, LinkFaults, Proxy};
 use quorate_lab::sandbox::{self, Host};
 
-use crate::machine::{self, Feature};
-use crate::text;
+use crate::shared::Run;
+use crate::shared::machine::{self, Feature};
 
 /// Is set for the copy of the test that runs in namespaces of its own.
 const IS_INSIDE: &str = "OFFLOAD_TEST_IS_INSIDE";
@@ -47,9 +47,7 @@ fn repeat_in_namespaces() {
     }
     let mut command = Command::new("unshare");
     command.args(["--map-root-user", "--net"]).arg(env::current_exe().expect("it has a path"));
-    command.arg("offload::").env(IS_INSIDE, "1");
-    let said = text(&command.output().expect("it runs"));
-    assert!(said.contains("ok. 1 passed"), "{said}");
+    command.arg("offload::").env(IS_INSIDE, "1").expect(0, &["ok. 1 passed"]);
 }
 
 /// Sends random bytes to `host` over TCP, and asserts that they arrive intact.

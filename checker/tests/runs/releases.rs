@@ -40,13 +40,11 @@ mod systems_of_7925483;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
 
 use serde_json::Value as Json;
-use tempfile::TempDir;
 
-use crate::machine::{self, Feature};
-use crate::{node, read_json, run, shared, text};
+use crate::shared::machine::{self, FOR_SEARCH, Feature};
+use crate::shared::{self, Project, Run, Text, cases, node, tests};
 
 /// The releases with pins of their command lines.
 const RELEASES: [&str; 7] =
@@ -71,7 +69,7 @@ const RUNS: [&str; 16] = [
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
-    Path::new("tests/releases").join(release).join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(release).join(name)
 }
 
 /// Returns the lines that any release has in its file `name`, each once.
@@ -81,23 +79,22 @@ fn lines_of_releases(name: &str) -> String {
     Vec::from_iter(lines).join("\n")
 }
 
-fn checker(words: &str) -> Command {
-    let mut command = shared::checker();
-    command.args(words.split_whitespace());
-    command
+/// Returns a project whose directory `run` is a copy of a sample.
+fn copy_of(sample: &str) -> Project {
+    let project = Project::new();
+    project.command("cp").arg("-R").arg(pinned(sample, "")).arg("run").expect(0, &[]);
+    project
 }
 
-fn succeeds(command: &mut Command) -> Output {
-    let output = command.output().expect("it runs");
-    assert!(output.status.success(), "{command:?}: {}", text(&output));
-    output
+/// A project in which the link `releases` leads to the samples.
+fn with_releases() -> Option<Project> {
+    Some(Project::new()).inspect(|project| project.link(pinned("", ""), "releases"))
 }
 
-/// Returns a store whose directory `run` is one of [`RUNS`].
-fn store_of(sample: &str) -> TempDir {
-    let store = tempfile::tempdir().expect("a directory");
-    succeeds(Command::new("cp").arg("-R").arg(pinned(sample, "")).arg(store.path().join("run")));
-    store
+/// The directory that the output of a run names. After a deterministic replay, `latest` is still the original.
+fn dir_in(said: &str) -> &Path {
+    let named = said.lines().find_map(|line| line.split_once("history, results and logs: "));
+    Path::new(named.expect("it names its directory").1)
 }
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
@@ -118,12 +115,24 @@ fn values(bytes: &[u8]) -> Json {
     Json::Array(values.collect::<Result<_, _>>().expect("JSON"))
 }
 
+cases! {
+    "releases.txt" in with_releases();
+    quick messages_of_0_3_are_drawn,
+    quick search_of_0_5_is_summarised_from_its_journal,
+    quick search_of_2fa2947_is_summarised_from_its_journal,
+    quick summary_of_0_6_names_the_schedule_and_its_overlapping_faults,
+    quick search_of_0_6_is_summarised_from_its_journal,
+    quick false_hints_of_0_6_are_counted,
+    quick accepted_seed_of_0_6_stays_accepted,
+    quick search_of_0_7_is_summarised_from_its_journal,
+}
+
 #[test]
 #[ignore = "slow"]
 fn flags_of_each_release_are_accepted() {
     for line in lines_of_releases("flags.txt").lines() {
         // An unknown flag or value before `--help` is still an error.
-        succeeds(checker(line.trim_start_matches("checker")).arg("--help"));
+        shared::checker().words(line.trim_start_matches("checker")).arg("--help").expect(0, &[]);
     }
 }
 
@@ -134,14 +143,15 @@ fn commands_have_the_exit_codes_and_json_keys_of_each_release() {
         let [words, code, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
             panic!("expected three columns: {line}");
         };
-        let (mut command, proof) = (checker(words), dir.path().join(number.to_string()));
+        let proof = dir.path().join(number.to_string());
+        let mut command = shared::checker();
+        command.words(words);
         match words.starts_with("verify") {
             true => command.arg("--proof").arg(&proof),
             false => command.arg("--node-bin").arg(node()),
         };
-        let output = command.arg("--json").output().expect("it runs");
-        assert_eq!(output.status.code(), code.parse().ok(), "{words}: {}", text(&output));
-        let mut found = keys(&values(&output.stdout), "");
+        let output = command.arg("--json").expect(code.parse().expect("an exit code"), &[]);
+        let mut found = keys(&values(output.out.as_bytes()), "");
         found.extend(keys(&values(&fs::read(proof).unwrap_or_default()), "/proof"));
         let gone: Vec<&str> = expected.split(' ').filter(|key| !found.contains(*key)).collect();
         assert!(gone.is_empty(), "{words}: {gone:?} are gone");
@@ -151,30 +161,18 @@ fn commands_have_the_exit_codes_and_json_keys_of_each_release() {
 #[test]
 fn stored_runs_are_read_whatever_their_version() {
     for sample in RUNS {
-        let store = store_of(sample);
-        let run = store.path().join("run");
+        let project = copy_of(sample);
         // The version of a run need not be that of any release.
-        let mut test = read_json(&run.join("test.json"));
-        test["version"] = "0.0.1".into();
-        fs::write(run.join("test.json"), test.to_string()).expect("it is ours");
-        let summary = text(&succeeds(checker("summary").arg(&run)));
-        assert!(summary.contains("\nvalid ") && summary.contains("1 run"), "{summary}");
-        succeeds(checker("report").arg(&run));
-        assert!(run.join("report.html").is_file());
-        let verified = succeeds(checker("verify --json").arg(run.join("history.jsonl")));
-        let (now, then) = (&values(&verified.stdout)[0], read_json(&run.join("results.json")));
+        project.edit_json("run/test.json", |test| test["version"] = "0.0.1".into());
+        project.expect("summary run", 0, &["\nvalid ", "1 run"]);
+        project.expect("report run", 0, &[]);
+        assert!(project.path("run/report.html").is_file());
+        let now = project.expect("verify --json run/history.jsonl", 0, &[]).json();
+        let then = project.json("run/results.json");
         for key in ["verdict", "operations", "indeterminate", "keys"] {
             assert_eq!(now[key], then["history"][key], "{sample}: {key}");
         }
     }
-}
-
-#[test]
-fn messages_of_0_3_are_drawn() {
-    let store = store_of("0.3/maelstrom");
-    succeeds(checker("report").arg(store.path().join("run")));
-    let report = fs::read_to_string(store.path().join("run/report.html")).expect("it is there");
-    assert!(report.contains("read_ok"), "only nodes/messages.jsonl has this type");
 }
 
 /// Returns the keys in a file of a run, without the names of crash points, which depend on the system.
@@ -186,27 +184,26 @@ fn keys_of_file(file: &Path) -> BTreeSet<String> {
     keys(&json, "")
 }
 
-fn assert_replay_writes_the_same_keys(sample: &str) {
-    let store = store_of(sample);
-    let then = store.path().join("run");
-    let mut test = read_json(&then.join("test.json"));
-    let mut command = run(store.path());
-    if test["system"].is_object() {
+/// Replays a sample, if this machine has `features`.
+fn assert_same_keys(sample: &str, features: &[Feature]) {
+    let lacks_python = sample.ends_with("maelstrom") && machine::python().is_none();
+    if lacks_python || !machine::has_all(features) {
+        return;
+    }
+    let project = copy_of(sample);
+    let then = project.path("run");
+    let mut command = project.run("--replay run");
+    if project.json("run/test.json")["system"].is_object() {
         // The program of the nodes is beside the sample.
         let dir = pinned(sample, "..").canonicalize().expect("it is there");
-        test["system"]["cwd"] = dir.to_str().into();
-        fs::write(then.join("test.json"), test.to_string()).expect("it is ours");
-        command = checker("run --store");
-        command.arg(store.path());
+        project.edit_json("run/test.json", |test| test["system"]["cwd"] = dir.to_str().into());
+        command = project.checker("run --replay run");
     }
-    let output = command.arg("--replay").arg(&then).output().expect("it runs");
+    let said = command.finish();
     // On a busy machine, so few operations may prove nothing.
-    assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
-    // After a deterministic replay, `latest` is still the original.
-    let said = text(&output);
-    let now = said.lines().find_map(|line| line.split_once("history, results and logs: "));
-    let now = PathBuf::from(now.expect("it names its directory").1);
-    let schedule = |dir: &Path| read_json(&dir.join("test.json"))["schedule"].clone();
+    assert!(matches!(said.code, Some(0 | 3)), "{said}");
+    let now = project.path(dir_in(&said));
+    let schedule = |dir: &Path| project.json(dir.join("test.json"))["schedule"].clone();
     assert_eq!(schedule(&now), schedule(&then));
     for name in ["test.json", "results.json", "history.jsonl", "leaders.jsonl"] {
         if !then.join(name).exists() {
@@ -222,52 +219,23 @@ fn assert_replay_writes_the_same_keys(sample: &str) {
     }
 }
 
-#[test]
-#[ignore = "slow"]
-fn run_of_d4d5065_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("d4d5065/run");
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_e7f1d74_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("e7f1d74/run");
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_7925483_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("7925483/run");
-}
-
-#[test]
-#[ignore = "slow"]
-fn deterministic_run_of_0_3_is_replayed_with_the_same_json_keys() {
-    if crate::deterministic::store().is_some() {
-        assert_replay_writes_the_same_keys("0.3/deterministic");
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("6e8fbaa/run");
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_with_disks_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
-    if machine::has(Feature::Scheduler) && machine::has(Feature::Disk) {
-        assert_replay_writes_the_same_keys("6e8fbaa/disks");
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn maelstrom_run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
-    if crate::systems::python(Path::new(".")).is_some() {
-        assert_replay_writes_the_same_keys("6e8fbaa/maelstrom");
-    }
+tests! {
+    slow run_of_d4d5065_is_replayed_with_the_same_json_keys: assert_same_keys("d4d5065/run", &[]),
+    slow run_of_e7f1d74_is_replayed_with_the_same_json_keys: assert_same_keys("e7f1d74/run", &[]),
+    slow run_of_7925483_is_replayed_with_the_same_json_keys: assert_same_keys("7925483/run", &[]),
+    slow deterministic_run_of_0_3_is_replayed_with_the_same_json_keys:
+        assert_same_keys("0.3/deterministic", &[Feature::Scheduler]),
+    slow run_of_6e8fbaa_is_replayed_with_the_same_json_keys: assert_same_keys("6e8fbaa/run", &[]),
+    slow run_with_disks_of_6e8fbaa_is_replayed_with_the_same_json_keys:
+        assert_same_keys("6e8fbaa/disks", &[Feature::Scheduler, Feature::Disk]),
+    slow maelstrom_run_of_6e8fbaa_is_replayed_with_the_same_json_keys:
+        assert_same_keys("6e8fbaa/maelstrom", &[Feature::Sandbox]),
+    slow run_of_07bcf0e_is_replayed_with_the_same_json_keys: assert_same_keys("07bcf0e/run", &[]),
+    slow run_of_0_5_is_replayed_with_the_same_json_keys:
+        assert_same_keys("0.5/captured", &[Feature::Scheduler]),
+    slow run_of_2fa2947_is_replayed_with_the_same_json_keys: assert_same_keys("2fa2947/run", &[]),
+    slow run_of_100dbf3_is_replayed_with_the_same_json_keys: assert_same_keys("100dbf3/run", &[]),
+    slow run_of_b8027e3_is_replayed_with_the_same_json_keys: assert_same_keys("b8027e3/run", &[]),
 }
 
 #[test]
@@ -288,180 +256,65 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.7/stuck", 4, "That replica is stuck"),
         ("b8027e3/failed-expectation", 1, "expect writes within 1s"),
     ] {
-        let store = store_of(sample);
-        let run = store.path().join("run");
-        let summary = checker("summary").arg(&run).output().expect("it runs");
-        assert_eq!(summary.status.code(), Some(code), "{sample}: {}", text(&summary));
-        succeeds(checker("report").arg(&run));
-        let report = fs::read_to_string(run.join("report.html")).expect("it is there");
-        assert!(report.contains(words), "{sample}");
+        println!("{sample}");
+        let project = copy_of(sample);
+        project.expect("summary run", code, &[]);
+        project.expect("report run", 0, &[]);
+        project.read("run/report.html").has(&[words]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn shard_of_0_4_is_summarised_and_its_finding_replayed() {
-    let store = store_of("0.4/search");
-    let shard = store.path().join("run");
-    let output = checker("summary --complete").arg(&shard).output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    for part in [
+    let project = copy_of("0.4/search");
+    let parts = [
         "first in 6: assertion failed: no money is lost",
         "not reached: an account is empty",
         "5, 7",
-    ] {
-        assert!(said.contains(part), "{part}: {said}");
-    }
+    ];
+    project.expect("summary --complete run", 1, &parts);
 
-    if [Feature::Scheduler, Feature::Disk, Feature::Seccomp].into_iter().all(machine::has) {
-        let run = shard.join("bank-search/20261229T175011.036Z");
-        let mut replay = checker("run --store");
-        let output = replay.arg(store.path()).arg("--replay").arg(run).output().expect("it runs");
+    if machine::has_all(FOR_SEARCH) {
+        let said = project.checker("run --replay run/bank-search/20261229T175011.036Z").finish();
         // With another shell, the power loss may hit another call.
-        assert!(matches!(output.status.code(), Some(0 | 1)), "{}", text(&output));
-        assert!(text(&output).contains("first_open: 1 succeeded"), "{}", text(&output));
+        assert!(matches!(said.code, Some(0 | 1)), "{said}");
+        said.has(&["first_open: 1 succeeded"]);
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_07bcf0e_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("07bcf0e/run");
 }
 
 #[test]
 fn campaign_of_07bcf0e_is_summarised_also_from_its_journal_alone() {
-    let store = store_of("07bcf0e/campaign");
-    let campaign = store.path().join("run");
-    let assert_summary = || {
-        let output = checker("summary --complete").arg(&campaign).output().expect("it runs");
-        let said = text(&output);
-        assert_eq!(output.status.code(), Some(3), "{said}");
-        for part in [
-            "vacuous in 2 seeds",
-            "all commands had ended",
-            "13 restarts · 6 of 21 crash points hit",
-        ] {
-            assert!(said.contains(part), "{part}: {said}");
-        }
-    };
-
-    assert_summary();
-    fs::remove_dir_all(campaign.join("bank-power-loss")).expect("it is ours");
-    assert_summary();
-}
-
-#[test]
-fn search_of_0_5_is_summarised_from_its_journal() {
-    let store = store_of("0.5/search");
-    let output = checker("summary").arg(store.path().join("run")).output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    for part in ["first in 6: key k0: lost element", "triggers: 5 of 69 timed out", "5 valid"] {
-        assert!(said.contains(part), "{part}: {said}");
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_0_5_is_replayed_with_the_same_json_keys() {
-    if machine::has(Feature::Scheduler) {
-        assert_replay_writes_the_same_keys("0.5/captured");
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_2fa2947_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("2fa2947/run");
-}
-
-#[test]
-fn search_of_2fa2947_is_summarised_from_its_journal() {
-    let store = store_of("2fa2947/search");
-    let output = checker("summary").arg(store.path().join("run")).output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    for part in ["first in 2: key k0: stale read", "triggers: 1 of 12 timed out", "1 valid"] {
-        assert!(said.contains(part), "{part}: {said}");
-    }
-}
-
-/// Asserts the exit code and these parts of the output. Returns the output.
-fn assert_says(command: &mut Command, code: i32, parts: &[&str]) -> String {
-    let output = command.output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(code), "{command:?}: {said}");
-    for part in parts {
-        assert!(said.contains(part), "{part}: {said}");
-    }
-    said
-}
-
-#[test]
-fn summary_of_0_6_names_the_schedule_and_its_overlapping_faults() {
-    let store = store_of("0.6/written");
-    let parts = ["schedule=schedule.txt", "partition n1 | n2 n3", "1 beside other faults"];
-    assert_says(checker("summary").arg(store.path().join("run")), 3, &parts);
-}
-
-#[test]
-fn search_of_0_6_is_summarised_from_its_journal() {
-    let store = store_of("0.6/search");
-    let parts = [
-        "known bug: the new log is synced too late",
-        "this seed has --set size=1",
-        "copies of disks: 4 states tested",
-        "settings not reached: size=2",
-        "this one never shows",
-    ];
-    assert_says(checker("summary").arg(store.path().join("run")), 1, &parts);
-}
-
-#[test]
-fn false_hints_of_0_6_are_counted() {
-    let store = store_of("0.6/false-hints");
-    let parts = ["4 states tested; 4 failed, but not after a real crash"];
-    assert_says(checker("summary").arg(store.path().join("run")), 0, &parts);
-}
-
-#[test]
-fn accepted_seed_of_0_6_stays_accepted() {
-    let store = store_of("0.6/accepted");
-    let parts = ["known and accepted: an orderly stop erases the log", "1 seed: 1 accepted"];
-    // The search is vacuous, because its only seed has no `restart-all`.
-    assert_says(checker("summary").arg(store.path().join("run")), 3, &parts);
+    let project = copy_of("07bcf0e/campaign");
+    let parts =
+        ["vacuous in 2 seeds", "all commands had ended", "13 restarts · 6 of 21 crash points hit"];
+    project.expect("summary --complete run", 3, &parts);
+    project.remove("run/bank-power-loss");
+    project.expect("summary --complete run", 3, &parts);
 }
 
 #[test]
 #[ignore = "slow"]
 fn schedule_file_of_0_6_gives_the_same_steps() {
-    let Some(store) = crate::search::store() else { return };
-    let mut command = run(store.path());
-    command.args("--deterministic --seed 1 --concurrency 2 --rate 8 --keys 1".split(' '));
-    command.arg("--schedule").arg(pinned("0.6", "schedule.txt"));
-    assert_says(&mut command, 3, &["line 14 had no effect"]);
+    let Some(project) = Project::with(FOR_SEARCH) else { return };
+    let mut run = project.run("--deterministic --seed 1 --concurrency 2 --rate 8 --keys 1");
+    run.arg("--schedule").arg(pinned("0.6", "schedule.txt")).expect(3, &["line 14 had no effect"]);
 
-    let now = read_json(&store.path().join("latest/test.json"));
-    let then = read_json(&pinned("0.6", "written/test.json"));
-    assert_eq!(now["schedule"], then["schedule"]);
+    let then = project.json(pinned("0.6", "written/test.json"));
+    assert_eq!(project.plan()["schedule"], then["schedule"]);
 }
 
 /// Compares the plans, because a field that is no longer read causes no error.
 fn assert_replay_keeps_the_plan(sample: &str, code: i32, parts: &[&str]) {
-    let store = store_of(sample);
-    let dir = store.path().join("run");
-    let then = read_json(&dir.join("test.json"));
-    let mut replay = checker("run --store");
-    replay.arg(store.path()).arg("--replay").arg(&dir);
+    let project = copy_of(sample);
+    let then = project.json("run/test.json");
+    let mut replay = project.checker("run --replay run");
     if then["system"].is_null() {
         replay.arg("--node-bin").arg(node());
     }
-    let said = assert_says(&mut replay, code, parts);
+    let said = replay.expect(code, parts);
 
-    let named = said.lines().find_map(|line| line.split_once("history, results and logs: "));
-    let now = read_json(&Path::new(named.expect("it names its directory").1).join("test.json"));
+    let now = project.json(dir_in(&said).join("test.json"));
     let mut gone = &keys(&then, "") - &keys(&now, "");
     // A replay belongs to no campaign.
     gone.remove("/campaign");
@@ -474,7 +327,7 @@ fn assert_replay_keeps_the_plan(sample: &str, code: i32, parts: &[&str]) {
 #[test]
 #[ignore = "slow"]
 fn described_runs_of_0_6_are_replayed_with_the_same_plans() {
-    if crate::search::store().is_none() || crate::systems::python(Path::new(".")).is_none() {
+    if Project::with_python(FOR_SEARCH).is_none() {
         return;
     }
     let crash = ["power-loss one: n1, at: sync log", "known bug: the new log"];
@@ -488,18 +341,12 @@ fn described_runs_of_0_6_are_replayed_with_the_same_plans() {
 #[test]
 #[ignore = "slow"]
 fn storms_of_0_6_are_replayed_with_the_same_plans() {
-    if crate::search::store().is_none() {
+    if !machine::has_all(FOR_SEARCH) {
         return;
     }
     for sample in ["0.6/plans/slow-leader", "0.6/plans/stall", "0.6/plans/survey"] {
         assert_replay_keeps_the_plan(sample, 0, &[]);
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_100dbf3_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("100dbf3/run");
 }
 
 /// In its schedule, `heal follower` directly follows `kill leader`, but 100dbf3 ran the heal first.
@@ -509,46 +356,24 @@ fn written_run_of_100dbf3_is_replayed_with_its_early_heal() {
     if !machine::has(Feature::Scheduler) {
         return;
     }
-    let store = store_of("100dbf3/early-heal");
-    let mut replay = run(store.path());
-    replay.arg("--replay").arg(store.path().join("run"));
-
+    let project = copy_of("100dbf3/early-heal");
     let events = ["kill follower: n", "heal kill follower", "kill leader: n", "heal kill leader"];
-    let said = assert_says(&mut replay, 0, &events);
+    let said = project.run("--replay run").expect(0, &events);
     assert!(events.map(|event| said.find(&format!(" s  {event}"))).is_sorted(), "{said}");
-}
-
-#[test]
-fn search_of_0_7_is_summarised_from_its_journal() {
-    let store = store_of("0.7/search");
-    assert_says(checker("summary").arg(store.path().join("run")), 4, &["That replica is stuck"]);
-    let store = store_of("0.7/claims");
-    assert_says(checker("summary").arg(store.path().join("run")), 0, &["1 valid"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn runs_of_0_7_are_replayed_and_their_schedule_runs() {
-    let Some(store) = crate::search::store() else { return };
+    let Some(project) = Project::with(FOR_SEARCH) else { return };
     let failed = ["failed: expect writes within 500ms"];
     assert_replay_keeps_the_plan("0.7/expectations", 1, &failed);
-    let mut command = run(store.path());
-    command.args("--deterministic --seed 1 --concurrency 3 --rate 12 --keys 1".split(' '));
-    assert_says(
-        command.arg("--schedule").arg(pinned("0.7", "expectations/schedule.txt")),
-        1,
-        &failed,
-    );
+    let mut run = project.run("--deterministic --seed 1 --concurrency 3 --rate 12 --keys 1");
+    run.arg("--schedule").arg(pinned("0.7", "expectations/schedule.txt")).expect(1, &failed);
 
-    if crate::systems::python(Path::new(".")).is_some() {
+    if Project::with_python(&[]).is_some() {
         assert_replay_keeps_the_plan("0.7/stuck", 4, &["That replica is stuck"]);
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn run_of_b8027e3_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("b8027e3/run");
 }
 
 /// Its schedule has `expect writes within 1s` after `kill n1 n2 for 2s`, so the expectation starts during the fault.
@@ -565,16 +390,15 @@ fn failed_expectation_of_b8027e3_fails_in_its_replay() {
 #[test]
 #[ignore = "slow"]
 fn shipped_schedules_of_b8027e3_are_accepted() {
-    let Some(store) = crate::search::store() else { return };
+    let Some(project) = Project::with(FOR_SEARCH) else { return };
     let files = Vec::from_iter(fs::read_dir(pinned("b8027e3", "schedules")).expect("it is there"));
     assert_eq!(files.len(), 10);
-    let last = store.path().join("last.txt");
-    fs::write(&last, "kill n9").expect("ours");
+    project.write("last.txt", "kill n9");
 
-    let mut command = run(store.path());
+    let mut command = project.run("--deterministic");
     for file in files {
         command.arg("--schedule").arg(file.expect("an entry").path());
     }
-    command.args(["--deterministic", "--schedule"]).arg(last);
-    assert_says(&mut command, 254, &["last.txt, line 1: kill n9: there is no node n9"]);
+    let mistake = "last.txt, line 1: kill n9: there is no node n9";
+    command.words("--schedule last.txt").expect(254, &[mistake]);
 }

@@ -7,15 +7,13 @@ use std::process::Command;
 
 use serde_json::{Value as Json, json};
 
-use super::{read_json, recorded_run, recorded_test, run, run_forgetting, run_with, text};
+use crate::shared::{Project, Run, recorded_test, step};
 
 /// Performs a short run with few faults and returns its directory.
-fn recorded(store: &Path, flags: &[&str]) -> PathBuf {
-    let mut command = run(store);
-    command.args(["--seed", "1", "--nemesis-interval", "1"]).args(flags);
-    let output = command.output().expect("it runs");
-    assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
-    fs::canonicalize(store.join("latest")).expect("there is a newest run")
+fn recorded(project: &Project, options: &str) -> PathBuf {
+    let said = project.run("--seed 1 --nemesis-interval 1").words(options).finish();
+    assert!(matches!(said.code, Some(0 | 3)), "{said}");
+    project.latest()
 }
 
 /// The key, kind and written value of all operations, for each of six clients.
@@ -40,14 +38,14 @@ fn requested(dir: &Path) -> BTreeMap<u64, Vec<(String, Json, Json)>> {
 #[test]
 #[ignore = "slow"]
 fn replay_has_the_same_operations_and_faults() {
-    let store = tempfile::tempdir().expect("a directory");
-    let first = recorded(store.path(), &["--nemesis", "kill,pause", "--time-limit", "3"]);
-    let mut command = run(store.path());
-    let output = command.arg("--replay").arg(&first).output().expect("it runs");
-    assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
-    let second = fs::canonicalize(store.path().join("latest")).expect("there is a newest run");
+    let project = Project::new();
+    let first = recorded(&project, "--nemesis kill,pause --time-limit 3");
+    let test = project.plan();
+    let said = project.run("--replay").arg(&first).finish();
+    assert!(matches!(said.code, Some(0 | 3)), "{said}");
+    let second = project.latest();
     assert_ne!(first, second);
-    let (test, again) = (read_json(&first.join("test.json")), read_json(&second.join("test.json")));
+    let again = project.plan();
     assert_eq!(again["schedule"], test["schedule"]);
     assert!(!test["schedule"]["steps"].as_array().expect("a list").is_empty());
     assert_eq!(again["seed"], test["seed"]);
@@ -63,74 +61,45 @@ fn replay_has_the_same_operations_and_faults() {
 #[test]
 #[ignore = "slow"]
 fn valid_run_is_not_shrunk() {
-    let store = tempfile::tempdir().expect("a directory");
-    let dir = recorded(store.path(), &["--nemesis", "none", "--time-limit", "1"]);
-    let mut command = run(store.path());
-    command.args(["--shrink", "--tries", "2", "--replay"]).arg(&dir);
-    let output = command.output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(3), "{said}");
-    assert!(said.contains("no violation in 2 tries"), "{said}");
-    let runs = fs::read_dir(store.path().join("calm")).expect("a directory").count();
+    let project = Project::new();
+    let dir = recorded(&project, "--nemesis none --time-limit 1");
+    project.run("--shrink --tries 2 --replay").arg(&dir).expect(3, &["no violation in 2 tries"]);
+    let runs = fs::read_dir(project.path("store/calm")).expect("a directory").count();
     assert_eq!(runs, 1, "only the recorded run is left");
-    let latest = fs::canonicalize(store.path().join("latest")).expect("it points somewhere");
-    assert_eq!(latest, dir);
+    assert_eq!(project.latest(), dir);
 }
 
 #[test]
 #[ignore = "slow"]
 fn one_fault_is_enough_if_nodes_lose_their_data() {
-    let store = tempfile::tempdir().expect("a directory");
-    let output = run_forgetting(store.path()).args(["--time-limit", "6"]).output();
-    let output = output.expect("it runs");
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
-    let recorded = fs::canonicalize(store.path().join("latest")).expect("there is a newest run");
-    let steps = |dir: &Path| read_json(&dir.join("test.json"))["schedule"]["steps"].clone();
-    let all = steps(&recorded).as_array().expect("a list").len();
+    let project = Project::new();
+    project.run_forgetting("--time-limit 6").expect(1, &[]);
+    let recorded = project.latest();
+    let steps = || project.plan()["schedule"]["steps"].as_array().expect("a list").len();
+    let all = steps();
     assert!(all > 1, "there are faults to remove");
 
-    let mut command = run_with(store.path(), &store.path().join("pretender"));
-    command.args(["--shrink", "--tries", "2", "--replay"]).arg(&recorded);
-    let output = command.output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.contains(&format!("invalid · 1 of {all} faults needed · shows in ")), "{said}");
-    let smallest = store.path().join("latest");
-    assert_eq!(
-        steps(&smallest).as_array().map(Vec::len),
-        Some(1),
-        "the smallest run can be replayed"
-    );
-    assert_eq!(read_json(&smallest.join("results.json"))["verdict"], "invalid");
+    let mut shrink = project.run_with(&project.path("pretender"), "--shrink --tries 2 --replay");
+    shrink.arg(&recorded).expect(1, &[&format!("invalid · 1 of {all} faults needed · shows in ")]);
+    assert_eq!(steps(), 1, "the smallest run can be replayed");
+    assert_eq!(project.results()["verdict"], "invalid");
     assert!(recorded.join("history.jsonl").exists(), "the recorded run is left");
-    let runs = fs::read_dir(store.path().join("restart-all")).expect("a directory").count();
+    let runs = fs::read_dir(project.path("store/restart-all")).expect("a directory").count();
     assert_eq!(runs, 2, "other tries are deleted");
 }
 
 /// Asserts that the command fails with code 254 and one line that contains `words`.
 fn refused(mut command: Command, words: &[&str]) {
-    let output = command.output().expect("it runs");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(254), "{said}");
-    let lines: Vec<&str> = said.lines().filter(|line| !line.starts_with("seed ")).collect();
-    assert_eq!(lines.len(), 1, "{said}");
-    assert!(words.iter().all(|word| said.contains(word)), "{words:?} are not all in: {said}");
+    let said = command.expect(254, words);
+    assert_eq!(said.lines().filter(|line| !line.starts_with("seed ")).count(), 1, "{said}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn unusable_replay_prints_one_line() {
-    let store = tempfile::tempdir().expect("a directory");
-    let good = || {
-        let kill =
-            json!({"at_ms": 10, "heal_ms": 20, "fault": {"kill": "one"}, "order": [3, 1, 2]});
-        recorded_test(1_000, &json!([kill]))
-    };
-    let replay = |test: &Json, words: &[&str]| {
-        let mut command = run(store.path());
-        command.arg("--replay").arg(recorded_run(store.path(), test));
-        refused(command, words);
-    };
+    let project = Project::new();
+    let good = || recorded_test(1_000, &[step(10..20, json!({"kill": "one"}), &[3, 1, 2])]);
+    let replay = |test: &Json, words: &[&str]| refused(project.replay(test), words);
     let changed = |pointer: &str, value: Json| {
         let mut test = good();
         *test.pointer_mut(pointer).expect("a known place") = value;
@@ -152,17 +121,11 @@ fn unusable_replay_prints_one_line() {
     let replace = json!({"replace": "one"});
     replay(&changed(&format!("{step}/fault"), replace), &["\"member\" in the field nemesis"]);
 
-    let dir = recorded_run(store.path(), &good());
+    project.record(&good());
     let of_another =
         r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"read","value":["x",null]}"#;
-    fs::write(dir.join("history.jsonl"), format!("{of_another}\n")).expect("ours");
-    let mut command = run(store.path());
-    command.arg("--replay").arg(&dir);
-    refused(command, &["history.jsonl", "line 1 does not match seed 7"]);
-    let mut command = run(store.path());
-    command.args(["--seed", "1", "--replay"]).arg(&dir);
-    refused(command, &["--replay", "--seed"]);
-    let mut command = run(store.path());
-    command.arg("--replay").arg(store.path().join("none"));
-    refused(command, &["none/test.json", "use the directory of a"]);
+    project.write("recorded/history.jsonl", format!("{of_another}\n"));
+    refused(project.run("--replay recorded"), &["history.jsonl", "line 1 does not match seed 7"]);
+    refused(project.run("--seed 1 --replay recorded"), &["--replay", "--seed"]);
+    refused(project.run("--replay none"), &["none/test.json", "use the directory of a"]);
 }

@@ -1,13 +1,13 @@
 //! Runs against real servers of Redis and etcd. A test is left out if its server is not installed.
 
-use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::process::{Child, Command, Stdio};
 use std::thread;
 
-use super::descriptions::Project;
-use super::test_commands::ran;
-use super::{eventually, text};
+use crate::shared::machine;
+use crate::shared::{Project, Run, Text, eventually};
+
+const SHORT: &str = "--seed 1 --rate 100 --keys 1 --time-limit 1";
 
 /// A server that ends on drop.
 struct Server {
@@ -17,8 +17,8 @@ struct Server {
 
 impl Server {
     fn start(project: &Project, address: SocketAddr, program: &str, options: &str) -> Server {
-        let mut command = Command::new(program);
-        command.args(options.split_whitespace()).current_dir(&project.dir);
+        let mut command = project.command(program);
+        command.words(options);
         if cfg!(target_arch = "aarch64") {
             command.env("ETCD_UNSUPPORTED_ARCH", "arm64");
         }
@@ -28,11 +28,8 @@ impl Server {
 
     fn start_redis(project: &Project, options: &str) -> Server {
         let [address] = free_addresses();
-        let options = format!(
-            "--bind {} --port {} --protected-mode no {options}",
-            address.ip(),
-            address.port()
-        );
+        let (ip, port) = (address.ip(), address.port());
+        let options = format!("--bind {ip} --port {port} --protected-mode no {options}");
         let server = Server::start(project, address, "redis-server", &options);
         eventually("Redis starts", || server.redis_cli("ping").contains("PONG"));
         server
@@ -40,15 +37,13 @@ impl Server {
 
     fn redis_cli(&self, words: &str) -> String {
         let line = format!("-h {} -p {} {words}", self.address.ip(), self.address.port());
-        text(&Command::new("redis-cli").args(line.split(' ')).output().expect("it is installed"))
+        Command::new("redis-cli").words(&line).finish().to_string()
     }
 
     /// Sends the request in `put.json` to etcd.
     fn accepts_put(&self, project: &Project) -> bool {
-        let mut curl = Command::new("curl");
-        curl.args(["-fsm", "30", "--noproxy", "*", "-d", "@put.json"]).current_dir(&project.dir);
-        curl.arg(format!("http://{}/v3/kv/put", self.address));
-        curl.output().expect("it is installed").status.success()
+        let line = format!("-fsm 30 --noproxy * -d @put.json http://{}/v3/kv/put", self.address);
+        project.command("curl").words(&line).finish().code == Some(0)
     }
 }
 
@@ -68,11 +63,11 @@ fn free_addresses<const N: usize>() -> [SocketAddr; N] {
 fn project_with(programs: &[&str]) -> Option<Project> {
     for program in programs {
         if Command::new(program).arg("--version").output().is_err() {
-            writeln!(io::stderr(), "skipped: a test that needs {program}").expect("it is open");
+            machine::skip(&format!("a test that needs {program}"));
             return None;
         }
     }
-    Project::new()
+    Project::with_python(&[])
 }
 
 #[test]
@@ -89,13 +84,12 @@ fn run_stops_before_the_backlog_of_redis_evicts_a_key() {
 
     let line =
         format!("run redis --endpoints {address} --seed 1 --value-size 64k --rate 0 --keys 2");
-    let said = ran(&project, &format!("{line} --time-limit 120"), 2);
-    assert!(said.contains("the run stopped") && said.contains("--accept-risk eviction"), "{said}");
-    assert!(master.redis_cli("info stats").contains("evicted_keys:0"));
+    let parts = ["the run stopped", "--accept-risk eviction"];
+    project.expect(&format!("{line} --time-limit 120"), 2, &parts);
+    master.redis_cli("info stats").has(&["evicted_keys:0"]);
 
-    let line =
-        format!("run redis --endpoints {address} --seed 1 --rate 100 --keys 1 --time-limit 1");
-    ran(&project, &format!("{line} --accept-risk eviction"), 0);
+    let line = format!("run redis --endpoints {address} {SHORT}");
+    project.expect(&format!("{line} --accept-risk eviction"), 0, &[]);
 }
 
 #[test]
@@ -103,17 +97,14 @@ fn run_stops_before_the_backlog_of_redis_evicts_a_key() {
 fn redis_without_info_is_a_risk_that_the_user_can_accept() {
     let Some(project) = project_with(&["redis-server", "redis-cli"]) else { return };
     let redis = Server::start_redis(&project, "");
-    let line = format!(
-        "run redis --endpoints {} --seed 1 --rate 100 --keys 1 --time-limit 1",
-        redis.address
-    );
+    let line = format!("run redis --endpoints {} {SHORT}", redis.address);
 
     redis.redis_cli("acl setuser default -info");
-    assert!(ran(&project, &line, 254).contains("allow INFO memory, or add --accept-risk eviction"));
-    ran(&project, &format!("{line} --accept-risk eviction"), 0);
+    project.expect(&line, 254, &["allow INFO memory, or add --accept-risk eviction"]);
+    project.expect(&format!("{line} --accept-risk eviction"), 0, &[]);
 
     redis.redis_cli("acl setuser default -@dangerous");
-    assert!(ran(&project, &line, 254).contains("allow INFO memory and ROLE"));
+    project.expect(&line, 254, &["allow INFO memory and ROLE"]);
 }
 
 #[test]
@@ -130,20 +121,17 @@ fn run_stops_when_another_user_has_nearly_filled_etcd() {
     project.write("put.json", r#"{"key":"YQ=="}"#);
     eventually("etcd starts", || etcd.accepts_put(&project));
     let megabyte = "YWFh".repeat(333_333);
-    project.write("put.json", &format!(r#"{{"key":"YQ==","value":"{megabyte}"}}"#));
+    project.write("put.json", format!(r#"{{"key":"YQ==","value":"{megabyte}"}}"#));
 
     let line = format!("run etcd --endpoints {address} --rate 20 --time-limit 200 --seed 1");
     thread::scope(|scope| {
         scope.spawn(|| {
-            eventually("the load starts", || {
-                project.dir.join("store/latest/history.jsonl").exists()
-            });
+            eventually("the load starts", || project.exists("store/latest/history.jsonl"));
             for _ in 0..8 {
                 eventually("etcd stores a value", || etcd.accepts_put(&project));
             }
         });
-        let said = ran(&project, &line, 2);
-        assert!(said.contains("the run stopped") && said.contains("--accept-risk quota"), "{said}");
+        project.expect(&line, 2, &["the run stopped", "--accept-risk quota"]);
     });
 }
 
@@ -151,13 +139,10 @@ fn run_stops_when_another_user_has_nearly_filled_etcd() {
 #[ignore = "slow"]
 fn replicas_of_etcd_without_keys_are_equal_during_a_compaction() {
     let Some(project) = project_with(&["etcd", "curl"]) else { return };
-    ran(&project, "new etcd", 0);
+    project.expect("new etcd", 0, &[]);
     let slow = "ETCD_AUTO_COMPACTION_RETENTION=1s ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1";
     let description = project.read("etcd.toml");
-    project.write("etcd.toml", &description.replace("exec etcd", &format!("exec env {slow} etcd")));
-    ran(
-        &project,
-        "run etcd.toml --workload queue --nemesis none --rate 400 --time-limit 6 --seed 1",
-        0,
-    );
+    project.write("etcd.toml", description.replace("exec etcd", &format!("exec env {slow} etcd")));
+    let line = "run etcd.toml --workload queue --nemesis none --rate 400 --time-limit 6 --seed 1";
+    project.expect(line, 0, &[]);
 }

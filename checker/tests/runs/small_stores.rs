@@ -1,16 +1,13 @@
 //! What the author of a small store meets, beyond the rows `replicas` of the calibration.
 
-use std::fs;
-use std::process::Command;
-
-use super::descriptions::Project;
-use super::search::store;
+use crate::shared::machine::FOR_SEARCH;
+use crate::shared::{Project, Text};
 
 const RUN: &str =
     "run db.toml --deterministic --seed 1 --rate 40 --keys 2 --time-limit 3 --nemesis none";
 
 fn project() -> Option<Project> {
-    let project = store().and_then(|_| Project::new())?;
+    let project = Project::with_python(FOR_SEARCH)?;
     project.write("replicas.py", include_str!("../../../scripts/calibration/replicas.py"));
     project.write("relay.py", include_str!("../../../scripts/calibration/quorum/relay.py"));
     Some(project)
@@ -28,26 +25,15 @@ fn describe(project: &Project, before: &str, switches: &str, fields: &str) {
     ]);
 }
 
-#[track_caller]
-fn expect(project: &Project, line: &str, code: i32, part: &str) -> String {
-    let (found, said) = project.checker(line);
-    assert!(found == code && said.contains(part), "{line} gave {found}:\n{said}");
-    said
-}
-
 #[test]
 #[ignore = "slow"]
 fn try_reaches_a_leader_at_the_last_node_and_refuses_several() {
     let Some(project) = project() else { return };
-    describe(
-        &project,
-        "",
-        "third-leads",
-        "only_leader_serves = true\nleader = 'test {{node}} = n3'",
-    );
-    expect(&project, "try db.toml", 0, "n3 leads");
+    let fields = "only_leader_serves = true\nleader = 'test {{node}} = n3'";
+    describe(&project, "", "third-leads", fields);
+    project.expect("try db.toml", 0, &["n3 leads"]);
     describe(&project, "", "none", "leader = 'true'");
-    expect(&project, "try db.toml", 1, "n1 n2 n3 all claim to lead");
+    project.expect("try db.toml", 1, &["n1 n2 n3 all claim to lead"]);
 }
 
 #[test]
@@ -55,16 +41,15 @@ fn try_reaches_a_leader_at_the_last_node_and_refuses_several() {
 fn data_of_an_earlier_run_accuses_no_store() {
     let Some(project) = project() else { return };
     describe(&project, "cd {{here | quote}};", "none", "nodes = 1");
-    expect(&project, RUN, 0, "valid");
-    expect(&project, "try db.toml", 1, "data of an earlier run; delete it");
-    expect(&project, RUN, 255, "data of an earlier run; delete it");
+    project.expect(RUN, 0, &["valid"]);
+    project.expect("try db.toml", 1, &["data of an earlier run; delete it"]);
+    project.expect(RUN, 255, &["data of an earlier run; delete it"]);
 
     // Only the load reads these keys.
-    project.write(
-        "log",
-        &String::from_iter((1..20).map(|key| format!("[\"k{key}\", \"final.{key}\"]\n"))),
-    );
-    expect(&project, &RUN.replace("--keys 2", "--keys 20"), 3, "data of an earlier run; delete it");
+    let entries = (1..20).map(|key| format!("[\"k{key}\", \"final.{key}\"]\n"));
+    project.write("log", String::from_iter(entries));
+    let parts = ["data of an earlier run; delete it"];
+    project.expect(&RUN.replace("--keys 2", "--keys 20"), 3, &parts);
 }
 
 #[test]
@@ -74,9 +59,9 @@ fn accepted_stale_reads_excuse_a_lag_but_no_stuck_replica() {
     let accepted = "[[documented]]\ntext = 'local reads'\naccept = true\n\
     causes = ['violation stale-read', 'violation went-back', 'violation interleaved']";
     describe(&project, "", "none", accepted);
-    expect(&project, RUN, 0, "the description accepts");
+    project.expect(RUN, 0, &["the description accepts"]);
     describe(&project, "", "stuck", accepted);
-    expect(&project, RUN, 4, "That replica is stuck");
+    project.expect(RUN, 4, &["That replica is stuck"]);
 }
 
 #[test]
@@ -84,12 +69,10 @@ fn accepted_stale_reads_excuse_a_lag_but_no_stuck_replica() {
 fn line_of_a_c_program_reaches_the_log_without_a_terminal() {
     let Some(project) = project() else { return };
     project.write("talks.c", "#include <stdio.h>\n#include <unistd.h>\nint main() { printf(\"corrupted, terminal %d\\n\", isatty(1)); pause(); }");
-    assert!(
-        Command::new("cc").arg("talks.c").current_dir(&project.dir).status().unwrap().success()
-    );
+    project.shell("cc talks.c", 0, &[]);
     describe(&project, "{{here | quote}}/a.out &", "none", "nodes = 1\nalarm = ['corrupted']");
-    expect(&project, RUN, 1, "corrupted, terminal 0");
-    expect(&project, &RUN.replace(" --deterministic", ""), 1, "corrupted, terminal 0");
+    project.expect(RUN, 1, &["corrupted, terminal 0"]);
+    project.expect(&RUN.replace(" --deterministic", ""), 1, &["corrupted, terminal 0"]);
 }
 
 #[test]
@@ -97,25 +80,17 @@ fn line_of_a_c_program_reaches_the_log_without_a_terminal() {
 fn kept_finding_fails_until_its_repair_although_its_call_has_changed() {
     let Some(project) = project() else { return };
     describe(&project, "", "rewrites", "nodes = 1");
-    expect(
-        &project,
-        "search db.toml --seed 1 --seeds 1 --rate 40 --time-limit 3 --nemesis kill --disk strict --no-shrink",
-        1,
-        "lost",
-    );
-    fs::create_dir(project.dir.join("finding")).unwrap();
-    for name in ["test.json", "results.json"] {
-        project.write(&format!("finding/{name}"), &project.read(&format!("store/latest/{name}")));
-    }
+    let search = "search db.toml --seed 1 --seeds 1 --rate 40 --time-limit 3 --nemesis kill --disk strict --no-shrink";
+    project.expect(search, 1, &["lost"]);
+    project.shell("mkdir finding && cp store/latest/{test,results}.json finding", 0, &[]);
 
     let replay = "run db.toml --replay finding";
     describe(&project, "", "rewrites,diary", "nodes = 1");
-    expect(&project, replay, 1, "not repaired: the crash is now at another call");
+    project.expect(replay, 1, &["not repaired: the crash is now at another call"]);
     describe(&project, "", "diary", "nodes = 1");
-    expect(&project, &format!("{replay} --seeds 1"), 0, "which did not occur");
+    project.expect(&format!("{replay} --seeds 1"), 0, &["which did not occur"]);
     describe(&project, "", "asserts", "nodes = 1");
-    let said = expect(&project, replay, 4, "a new finding");
-    assert!(!said.contains("not repaired"), "{said}");
+    project.expect(replay, 4, &["a new finding"]).lacks(&["not repaired"]);
 }
 
 #[test]
@@ -127,9 +102,9 @@ fn search_of_a_store_that_spins_names_that_cause() {
     let said = [30, 60, 120, 240]
         .into_iter()
         .map(|seconds| {
-            expect(&project, &format!("search db.toml --for {seconds}s --jobs 1"), 3, "vacuous")
+            project.expect(&format!("search db.toml --for {seconds}s --jobs 1"), 3, &["vacuous"])
         })
         .find(|said| !said.contains("not even the first run ended in time; raise --for"))
         .expect("the node gets processor time");
-    assert!(said.contains("a node spins"), "{said}");
+    said.has(&["a node spins"]);
 }

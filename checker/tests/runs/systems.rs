@@ -2,13 +2,11 @@
 //! with a message, where the kernel refuses it.
 
 use std::fs;
-use std::path::Path;
-use std::process::{Command, Output};
 
 use serde_json::{Value as Json, json};
 
-use super::machine::{self, Feature};
-use super::{eventually, processes_of, read_json, recorded_run, shared, text, write_script};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{Project, Run, Text, eventually, node, step};
 
 /// A store on one node. It saves each value before it replies, in the data directory of the node.
 /// With `SYNC`, it also makes the file and its name durable. With `FORGET`, it starts without the
@@ -155,219 +153,145 @@ shutil.rmtree(plain)
 /// Few clients, because each is a process of Python.
 const SMALL: &str = "--keys 2 --concurrency 2 --seed 1";
 
-fn checker(dir: &Path, line: &str) -> Output {
-    super::turns::wait_for_turn();
-    let mut command = shared::checker();
-    command.current_dir(dir).args(line.split(' ')).output().expect("it was built")
-}
-
-/// The path of Python, or `None` if this machine lacks it or a sandbox. A wrapper in its place
-/// would start more slowly than faults are healed.
-pub fn python(dir: &Path) -> Option<String> {
-    super::turns::wait_for_turn();
-    if !machine::has(Feature::Sandbox) {
-        return None;
-    }
-    let mut python = Command::new("python3");
-    python.current_dir(dir).args(["-c", "import sys; print(sys.executable)"]);
-    let Ok(output) = python.output() else {
-        eprintln!("left out: needs python3");
-        return None;
-    };
-    Some(text(&output).trim().to_string())
-}
-
-/// Writes the description of a new system with one node, and its program. `start`: its command.
-fn describe(dir: &Path, python: &str, start: &str) {
-    assert!(checker(dir, "new mydb").status.success());
-    fs::write(dir.join("server.py"), SERVER).expect("ours");
-    let file = dir.join("mydb.toml");
-    let text = fs::read_to_string(&file).expect("it was written");
+/// A project with the description of a new system with one node, and its program. `start`: its command.
+fn new_system(features: &[Feature], start: &str) -> Option<Project> {
+    let project = Project::with_python(features)?.moved_to("project");
+    project.expect("new mydb", 0, &[]);
+    project.write("server.py", SERVER);
+    let text = project.read("mydb.toml");
     let lines = text.lines().filter(|line| !line.starts_with("run = "));
     let text = lines.collect::<Vec<&str>>().join("\n").replace("# leader", "leader");
-    let (text, start) = (text.replace("python3", python), start.replace("python3", python));
     let text = text.replace("failover = 5", "failover = 0.5");
-    fs::write(&file, format!("{text}\nnodes = 1\nrun = \"{start}\"\n")).expect("ours");
+    let text = format!("{text}\nnodes = 1\nrun = \"{start}\"\n");
+    project.write("mydb.toml", text.replace("python3", machine::python()?));
+    Some(project)
 }
+
+const START: &str = "exec python3 {{here}}/server.py";
 
 #[test]
 #[ignore = "slow"]
 fn new_description_starts_its_program_in_a_directory_of_any_name() {
-    let parent = tempfile::tempdir().expect("a directory");
-    let dir = parent.path().join("Ada's \"new\" $project");
-    fs::create_dir(&dir).expect("ours");
-    let Some(_) = python(&dir) else { return };
-    assert!(checker(&dir, "new mydb").status.success());
-    write_script(&dir.join("mydb"), "echo program-was-started >&2; exit 1");
-    let tried = text(&checker(&dir, "try mydb.toml"));
-    assert!(tried.contains("program-was-started"), "{tried}");
+    let Some(project) = Project::with_python(&[]) else { return };
+    let project = project.moved_to("Ada's \"new\" $project");
+    project.expect("new mydb", 0, &[]);
+    project.write_script("mydb", "echo program-was-started >&2; exit 1");
+    project.checker("try mydb.toml").finish().has(&["program-was-started"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn new_description_is_tried_and_run_with_a_client_in_python() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()) else { return };
-    describe(dir.path(), &python, "exec python3 {{here}}/server.py");
-    let tried = checker(dir.path(), "try mydb.toml");
-    assert!(tried.status.success(), "{}", text(&tried));
-    for step in ["read k0: ok", "n1 leads", "restarted n1"] {
-        assert!(text(&tried).contains(step), "{step}: {}", text(&tried));
-    }
+    let Some(project) = new_system(&[], START) else { return };
+    project.expect("try mydb.toml", 0, &["read k0: ok", "n1 leads", "restarted n1"]);
     let line = format!("run mydb.toml {SMALL} --nemesis kill --nemesis-interval 6 --time-limit 8");
-    let ran = checker(dir.path(), &line);
-    assert_eq!(ran.status.code(), Some(0), "{}", text(&ran));
-    let test = read_json(&dir.path().join("store/latest/test.json"));
-    assert_eq!(test["system"]["name"], "mydb.toml");
-    eventually("all processes end", || processes_of(dir.path()).is_empty());
+    project.expect(&line, 0, &[]);
+    assert_eq!(project.plan()["system"]["name"], "mydb.toml");
+    eventually("all processes end", || project.processes().is_empty());
 }
 
 #[test]
 #[ignore = "slow"]
 fn node_that_has_just_been_restarted_can_be_paused() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()) else { return };
-    describe(dir.path(), &python, "exec python3 {{here}}/server.py");
-    checker(dir.path(), &format!("run mydb.toml {SMALL} --nemesis none --time-limit 1"));
-    let mut test = read_json(&dir.path().join("store/latest/test.json"));
-    let fault = |at_ms: u32, heal_ms: u32, name: &str| json!({ "at_ms": at_ms, "heal_ms": heal_ms, "fault": { name: "one" }, "order": [1] });
+    let Some(project) = new_system(&[], START) else { return };
+    project.checker(&format!("run mydb.toml {SMALL} --nemesis none --time-limit 1")).finish();
+    let mut test = project.plan();
+    let fault = |time_ms, name: &str| step(time_ms, json!({ name: "one" }), &[1]);
     // The pause has to wait until the node is restarted.
-    test["schedule"]["steps"] = json!([fault(500, 800, "kill"), fault(600, 1_600, "pause")]);
+    test["schedule"]["steps"] = json!([fault(500..800, "kill"), fault(600..1_600, "pause")]);
     test["time_limit_ms"] = json!(4_000);
-    let recorded = recorded_run(dir.path(), &test);
-    let again = checker(dir.path(), &format!("run --replay {}", recorded.display()));
-    let said = text(&again);
-    assert!(!said.contains("the nemesis"), "{said}");
-    let results = read_json(&dir.path().join("store/latest/results.json"));
-    assert_eq!(results["faults"][1]["touched"], 1, "{said}");
+    project.record(&test);
+    let said = project.checker("run --replay recorded").finish();
+    said.lacks(&["the nemesis"]);
+    assert_eq!(project.faults()[1]["touched"], 1, "{said}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn node_survives_faults_of_its_clock_processor_and_memory() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()) else { return };
-    describe(dir.path(), &python, "exec python3 {{here}}/server.py");
+    let Some(project) = new_system(&[], START) else { return };
     let faults = "--nemesis clock,cpu,memory --nemesis-interval 4 --time-limit 14";
-    let ran = text(&checker(dir.path(), &format!("run mydb.toml {SMALL} {faults}")));
-    let results = read_json(&dir.path().join("store/latest/results.json"));
-    let faults = results["faults"].as_array().expect("a list");
+    let said = project.checker(&format!("run mydb.toml {SMALL} {faults}")).finish();
     for kind in ["clock", "cpu", "memory"] {
-        let affects = |fault: &&Json| fault["kind"] == kind && fault["touched"].as_u64() > Some(0);
-        assert!(faults.iter().any(|fault| affects(&fault)), "{kind}: {ran}");
+        let affects = |fault: &Json| fault["kind"] == kind && fault["touched"].as_u64() > Some(0);
+        assert!(project.faults().iter().any(affects), "{kind}: {said}");
     }
-    assert!(ran.contains("valid · ") && !ran.contains("invalid"), "{ran}");
+    said.has(&["valid · "]).lacks(&["invalid"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn replay_of_a_store_that_forgets_is_invalid_again() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()) else { return };
-    describe(dir.path(), &python, "FORGET=1 exec python3 {{here}}/server.py");
+    let Some(project) = new_system(&[], &format!("FORGET=1 {START}")) else { return };
     // Of two keys, both may be written again before a client reads that they were lost.
     let small = SMALL.replace("--keys 2", "--keys 20");
     let faults = format!("{small} --nemesis kill --nemesis-interval 4 --time-limit 5");
-    let ran = checker(dir.path(), &format!("run mydb.toml {faults}"));
-    assert_eq!(ran.status.code(), Some(1), "{}", text(&ran));
+    project.expect(&format!("run mydb.toml {faults}"), 1, &[]);
     // The run has its own copy of the description.
-    fs::remove_file(dir.path().join("mydb.toml")).expect("it was there");
-    let again = checker(dir.path(), "run --replay store/latest");
-    assert_eq!(again.status.code(), Some(1), "{}", text(&again));
+    project.remove("mydb.toml");
+    project.expect("run --replay store/latest", 1, &[]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn lost_elements_of_lists_and_sets_are_found() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()) else { return };
     for (start, workload, code, why) in [
         ("", "append", 0, "valid"),
         ("FORGET=1 ", "append", 1, "invalid"),
         ("FORGET=1 ", "set", 1, "lost element"),
     ] {
-        let dir = tempfile::tempdir_in(dir.path()).expect("a directory");
-        describe(dir.path(), &python, &format!("{start}exec python3 {{{{here}}}}/server.py"));
-        for (name, text) in ["server.py", "client.py"].into_iter().zip(LISTS) {
-            fs::write(dir.path().join(name), text).expect("ours");
-        }
-        let file = dir.path().join("mydb.toml");
-        let text = fs::read_to_string(&file).expect("it was written");
-        let text = text.replace(r#"["read", "write"]"#, r#"["read", "write", "add", "txn"]"#);
-        fs::write(&file, text).expect("ours");
+        let Some(project) = new_system(&[], &format!("{start}{START}")) else { return };
+        project.write("server.py", LISTS[0]);
+        project.write("client.py", LISTS[1]);
+        let all = r#"["read", "write", "add", "txn"]"#;
+        project.write("mydb.toml", project.read("mydb.toml").replace(r#"["read", "write"]"#, all));
         let faults = format!("{SMALL} --nemesis kill --nemesis-interval 4 --time-limit 5");
-        let ran = checker(dir.path(), &format!("run mydb.toml --workload {workload} {faults}"));
-        let said = super::text(&ran);
-        assert!(ran.status.code() == Some(code) && said.contains(why), "{workload}: {said}");
+        project.expect(&format!("run mydb.toml --workload {workload} {faults}"), code, &[why]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn killed_checker_leaves_only_its_store() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()) else { return };
-    describe(dir.path(), &python, "exec python3 {{here}}/server.py");
-    let temporary = dir.path().join("temporary");
+    let Some(project) = new_system(&[], START) else { return };
+    let temporary = project.path("temporary");
     fs::create_dir(&temporary).expect("ours");
-    let node = super::node().to_str().expect("a plain path");
-    let store = dir.path().join("store").display().to_string();
-    let nemesis = if has_disks(dir.path()) { "power-loss" } else { "kill" };
+    let node = node().display().to_string();
+    let dir = project.dir.to_str().expect("a plain path");
+    let nemesis = if machine::has(Feature::Disk) { "power-loss" } else { "kill" };
     for (line, server) in [
-        (format!("run --node-bin {node} --nemesis {nemesis} --store {store}"), "--data"),
+        (format!("run --node-bin {node} --nemesis {nemesis} --store {dir}/store"), "--data"),
         (format!("run mydb.toml --nemesis {nemesis}"), "server.py"),
         (String::from("try mydb.toml"), "server.py"),
         (format!("bench --node-bin {node}"), "--data"),
     ] {
-        let mut command = shared::checker();
-        command.current_dir(dir.path()).args(line.split(' ')).env("TMPDIR", &temporary);
-        let mut checker = command.spawn().expect("it was built");
-        let runs = |line: &String| line.contains(server);
-        eventually("a node runs", || processes_of(dir.path()).iter().any(runs));
-        checker.kill().expect("it runs");
-        checker.wait().expect("it was killed");
-        eventually(&format!("{line}: all processes end"), || processes_of(dir.path()).is_empty());
+        let mut checker = project.checker(&line).env("TMPDIR", &temporary).spawn().expect("built");
+        eventually("a node runs", || project.processes().iter().any(|line| line.contains(server)));
+        checker.kill().and_then(|()| checker.wait()).expect("it is our child");
+        eventually(&format!("{line}: all processes end"), || project.processes().is_empty());
         let is_empty = || fs::read_dir(&temporary).expect("ours").next().is_none();
         eventually(&format!("{line}: no temporary file is left"), is_empty);
-        let mounts = fs::read_to_string("/proc/self/mounts").expect("Linux");
-        assert!(!mounts.contains(dir.path().to_str().expect("a plain path")), "{line}: {mounts}");
+        project.read("/proc/self/mounts").lacks(&[dir]);
     }
-}
-
-/// Whether nodes can lose power.
-pub fn has_disks(_: &Path) -> bool {
-    super::turns::wait_for_turn();
-    machine::has(Feature::Disk)
 }
 
 #[test]
 #[ignore = "slow"]
 fn power_loss_reveals_a_store_that_does_not_sync() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()).filter(|_| has_disks(dir.path())) else { return };
     let faults = format!("{SMALL} --nemesis power-loss --nemesis-interval 4 --time-limit 9");
     for (sync, code) in [("", 1), ("SYNC=1 ", 0)] {
-        describe(dir.path(), &python, &format!("{sync}exec python3 {{{{here}}}}/server.py"));
-        let ran = checker(dir.path(), &format!("run mydb.toml {faults}"));
-        assert_eq!(ran.status.code(), Some(code), "{sync}{}", text(&ran));
-        fs::remove_file(dir.path().join("mydb.toml")).expect("it was written");
-        fs::remove_file(dir.path().join("client.py")).expect("it was written");
+        let Some(project) = new_system(&[Feature::Disk], &format!("{sync}{START}")) else { return };
+        project.expect(&format!("run mydb.toml {faults}"), code, &[]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn node_with_a_full_disk_stops_and_names_the_file() {
-    let dir = tempfile::tempdir().expect("a directory");
-    if !has_disks(dir.path()) {
-        return;
-    }
-    let mut command = super::run(dir.path());
-    command.args(["--nemesis", "disk-full", "--nemesis-interval", "3", "--time-limit", "9"]);
-    let ran = command.args(["--seed", "1"]).output().expect("it runs");
-    assert_eq!(ran.status.code(), Some(0), "{}", text(&ran));
-    let log = |node| fs::read_to_string(dir.path().join(format!("latest/nodes/{node}/node.log")));
-    let logs: String = (1..=3).map(|node: u16| log(node).expect("it was written")).collect();
+    let Some(project) = Project::with(&[Feature::Disk]) else { return };
+    project.run("--nemesis disk-full --nemesis-interval 3 --time-limit 9 --seed 1").expect(0, &[]);
+    let log = |node: u16| project.read(format!("store/latest/nodes/{node}/node.log"));
+    let logs: String = (1..=3).map(log).collect();
     let errors: Vec<&str> = logs.lines().filter(|line| line.contains(" ERROR ")).collect();
     let names_the_file =
         |line: &&str| line.contains("/data/") && line.contains("No space left on device");
@@ -377,51 +301,44 @@ fn node_with_a_full_disk_stops_and_names_the_file() {
 #[test]
 #[ignore = "slow"]
 fn disk_behaves_like_a_directory() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(python) = python(dir.path()).filter(|_| has_disks(dir.path())) else { return };
-    describe(dir.path(), &python, "exec python3 {{here}}/server.py");
-    fs::write(dir.path().join("compare.py"), COMPARE).expect("ours");
-    let file = dir.path().join("mydb.toml");
+    let Some(project) = new_system(&[Feature::Disk], START) else { return };
+    project.write("compare.py", COMPARE);
+    let python = machine::python().expect("it was checked");
     let setup = format!("{python} {{{{here}}}}/compare.py 1 {{{{here}}}}/plain");
-    let description = fs::read_to_string(&file).expect("it was written");
-    fs::write(&file, format!("setup = \"{setup}\"\n{description}")).expect("ours");
-    let ran = checker(dir.path(), "run mydb.toml --nemesis power-loss --time-limit 1");
-    assert_ne!(ran.status.code(), Some(255), "{}", text(&ran));
+    project.write("mydb.toml", format!("setup = \"{setup}\"\n{}", project.read("mydb.toml")));
+    let said = project.checker("run mydb.toml --nemesis power-loss --time-limit 1").finish();
+    assert_ne!(said.code, Some(255), "{said}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn errors_are_explained() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let says = |line: &str, code: i32, why: &str| {
-        let output = checker(dir.path(), line);
-        let said = text(&output);
-        assert!(output.status.code() == Some(code) && said.contains(why), "{line}: {said}");
-    };
-    fs::write(dir.path().join("a.toml"), "client = \"etcd\"\nrun = \"{{nmaes}}\"").expect("ours");
-    says("run a.toml", 254, "a.toml:2: unknown name \"nmaes\"; known names: node, number");
-    says("run b.toml", 254, "b.toml: No such file");
-    says("run etdc", 254, "no system \"etdc\"; use etcd, redis, postgres");
-    says("run etcd --set raeds=x", 254, "settings of etcd: fencing, flags, progress, reads");
-    says("run etcd --partitions 2", 254, "--partitions");
-    says("run postgres --nodes 3", 254, "postgres has a single node");
-    says("run postgres --set isolation=none", 254, "promises.append is \"none\"; expected one of");
-    let Some(python) = python(dir.path()) else { return };
-    describe(dir.path(), &python, "exec python3 {{here}}/server.py");
-    fs::remove_file(dir.path().join("client.py")).expect("it was written");
-    let tried = checker(dir.path(), "try mydb.toml");
-    let said = String::from_utf8_lossy(&tried.stderr);
+    let project = Project::new();
+    project.write("a.toml", "client = \"etcd\"\nrun = \"{{nmaes}}\"");
+    for (line, why) in [
+        ("run a.toml", "a.toml:2: unknown name \"nmaes\"; known names: node, number"),
+        ("run b.toml", "b.toml: No such file"),
+        ("run etdc", "no system \"etdc\"; use etcd, redis, postgres"),
+        ("run etcd --set raeds=x", "settings of etcd: fencing, flags, progress, reads"),
+        ("run etcd --partitions 2", "--partitions"),
+        ("run postgres --nodes 3", "postgres has a single node"),
+        ("run postgres --set isolation=none", "promises.append is \"none\"; expected one of"),
+    ] {
+        project.expect(line, 254, &[why]);
+    }
+
+    let Some(project) = new_system(&[], START) else { return };
+    project.remove("client.py");
+    let said = project.checker("try mydb.toml").finish().err;
     assert!(said.starts_with("checker: mydb.toml: client: `") && said.contains("No such file"));
     assert_eq!(said.lines().count(), 2, "one line, and the place of the logs: {said}");
-    fs::write(dir.path().join("client.py"), "for _ in open(0): print('hello', flush=True)")
-        .expect("ours");
-    says("try mydb.toml", 1, "the client printed \"hello\"; expected a JSON object");
-    fs::remove_file(dir.path().join("client.py")).expect("it was written");
-    says("new mydb", 255, "mydb.toml: it exists already");
-    assert!(!dir.path().join("client.py").exists(), "nothing is written");
-    fs::remove_file(dir.path().join("mydb.toml")).expect("it was written");
-    describe(dir.path(), &python, "echo no disk; exit 7");
-    says("run mydb.toml --workload set", 254, "add \"add\" to operations");
-    says("try mydb.toml", 1, "exit status: 7");
-    says("try mydb.toml", 1, "no disk");
+    project.write("client.py", "for _ in open(0): print('hello', flush=True)");
+    project.expect("try mydb.toml", 1, &["the client printed \"hello\"; expected a JSON object"]);
+    project.remove("client.py");
+    project.expect("new mydb", 255, &["mydb.toml: it exists already"]);
+    assert!(!project.exists("client.py"), "nothing is written");
+
+    let Some(project) = new_system(&[], "echo no disk; exit 7") else { return };
+    project.expect("run mydb.toml --workload set", 254, &["add \"add\" to operations"]);
+    project.expect("try mydb.toml", 1, &["exit status: 7", "no disk"]);
 }

@@ -1,50 +1,20 @@
 //! The field `commands`, and the assertions of nodes, clients and commands.
 
-use std::fs;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::time::Instant;
 
 use serde_json::Value as Json;
 
-use super::descriptions::Project;
-use super::machine::{self, Feature};
-use super::{eventually, interrupt, read_json, shared, text, write_script};
+use crate::fixtures::{
+    DRIVER, EMBEDDED, REPORT, SERVER, finish_shrinking, with_commands, write_http_store,
+};
+use crate::shared::{Output, Project, Run, Text, cases, eventually, interrupt};
 
 const MODES: [&str; 2] = ["", " --deterministic"];
 const RUN: &str = "run db.toml --time-limit 3 --nemesis-interval 1 --seed 1";
 
-/// A system without a server, and one whose node does nothing.
-pub const EMBEDDED: &str = "commands = 'commands'";
-pub const SERVER: &str =
-    "commands = 'commands'\nrun = 'exec sleep 1000'\nready = 'true'\nnodes = 1";
-
-/// `report FIELDS` writes an assertion as an old SDK does, which empties its file.
-pub const REPORT: &str = r#"report() { sh -c 'echo "{\"antithesis_assert\":{$0}}" >"$ANTITHESIS_SDK_LOCAL_OUTPUT"' "$1"; }"#;
-
-/// A project with these commands, each with its name and its shell script.
-pub fn project(description: &str, commands: &[(&str, &str)]) -> Option<Project> {
-    if ![Feature::Disk, Feature::Seccomp, Feature::Scheduler].into_iter().all(machine::has) {
-        return None;
-    }
-    let project = Project::new()?;
-    project.describe(&[description]);
-    fs::create_dir(project.dir.join("commands")).expect("ours");
-    for (name, script) in commands {
-        write_script(&project.dir.join("commands").join(name), &format!("{REPORT}\n{script}"));
-    }
-    Some(project)
-}
-
-/// Runs the checker, asserts its exit code, and returns its output.
-pub fn ran(project: &Project, line: &str, code: i32) -> String {
-    let (found, said) = project.checker(line);
-    assert_eq!(found, code, "{line}: {said}");
-    said
-}
-
 /// The type and the name of each event of a command in the latest run; that of a fault is `fault`.
 fn events(project: &Project) -> Vec<(String, String)> {
-    let history = project.read("store/latest/history.jsonl");
+    let history = project.history();
     let events = history.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
     let event = |event: Json| match event["f"].as_str()? {
         "run-command" => {
@@ -54,6 +24,15 @@ fn events(project: &Project) -> Vec<(String, String)> {
         _ => None,
     };
     events.filter_map(event).collect()
+}
+
+cases! {
+    "test_commands.txt" in with_commands(EMBEDDED, &[]);
+    slow singleton_runs_once_and_may_outlast_the_faults,
+    slow killed_commands_are_no_failure_and_leave_out_finally,
+    slow search_whose_finally_never_runs_is_vacuous,
+    slow command_that_fails_in_a_clean_environment_leads_to_the_field_env,
+    slow one_unreadable_assertion_leaves_a_search_vacuous,
 }
 
 #[test]
@@ -71,22 +50,18 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
     let mut commands = Vec::from(names.map(|name| (name, "sleep 0.1")));
     commands.extend([("helper_a", "false"), ("README", "false")]);
     for (description, faults) in [(SERVER, "kill"), (EMBEDDED, "power-loss")] {
-        let Some(project) = project(description, &commands) else { return };
-        ran(
-            &project,
-            &format!(
-                "run db.toml --time-limit 10 --seed 1 --rate 20 --nemesis {faults} --deterministic"
-            ),
-            0,
+        let Some(project) = with_commands(description, &commands) else { return };
+        let line = format!(
+            "run db.toml --time-limit 10 --seed 1 --rate 20 --nemesis {faults} --deterministic"
         );
+        project.expect(&line, 0, &[]);
         let events = events(&project);
 
         let started = Vec::from_iter(
             events.iter().filter(|(kind, _)| kind == "invoke").map(|(_, name)| name.as_str()),
         );
-        assert!(
-            events[0].1.starts_with("first_") && events[1] == ("ok".into(), events[0].1.clone())
-        );
+        assert!(events[0].1.starts_with("first_"));
+        assert_eq!(events[1], ("ok".into(), events[0].1.clone()));
         assert_eq!(started[started.len() - 1..], ["finally_a"]);
         let mut repeated = started[1..started.len() - 1].to_vec();
         repeated.sort();
@@ -116,70 +91,12 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
 #[test]
 #[ignore = "slow"]
 fn spared_commands_run_between_slow_faults() {
-    let Some(project) = project(EMBEDDED, &[("serial_driver_a", "touch a")]) else { return };
-    ran(&project, &format!("{RUN} --deterministic"), 0);
+    let Some(project) = with_commands(EMBEDDED, &[("serial_driver_a", "touch a")]) else { return };
+    project.expect(&format!("{RUN} --deterministic"), 0, &[]);
     let events = events(&project);
     let is_between =
         |events: &[(String, String)]| events[0].0 == "fault" && events[1].0 == "invoke";
     assert!(events.windows(2).filter(|pair| is_between(pair)).count() >= 3, "{events:?}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn singleton_runs_once_and_may_outlast_the_faults() {
-    let Some(project) = project(SERVER, &[("singleton_driver_a", "sleep 20")]) else { return };
-    let said = ran(&project, &format!("{RUN} --nemesis kill --deterministic"), 0);
-    assert!(said.contains("singleton_driver_a: 1 succeeded"), "{said}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn killed_commands_are_no_failure_and_leave_out_finally() {
-    let commands = [
-        ("parallel_driver_a", "touch a; sleep 0.3"),
-        ("eventually_a", "true"),
-        ("finally_a", "false"),
-    ];
-    let Some(project) = project(&format!("{EMBEDDED}\nkill_commands = true"), &commands) else {
-        return;
-    };
-    let said =
-        ran(&project, &format!("{RUN} --rate 0 --nemesis kill,power-loss --deterministic"), 0);
-    assert!(said.contains("finally_a: not run, because a command was killed"), "{said}");
-    assert!(said.contains("eventually_a: 1 succeeded"), "{said}");
-
-    fs::remove_file(project.dir.join("commands/eventually_a")).expect("ours");
-    let said = ran(&project, &format!("{RUN} --rate 0 --nemesis kill --deterministic"), 3);
-    assert!(said.contains("so no finally_ command ran"), "{said}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn search_whose_finally_never_runs_is_vacuous() {
-    let commands = [
-        ("parallel_driver_a", "touch a; sleep 2"),
-        ("eventually_a", "true"),
-        ("finally_a", "true"),
-    ];
-    let Some(project) = project(&format!("{EMBEDDED}\nkill_commands = true"), &commands) else {
-        return;
-    };
-    let search =
-        "search db.toml --seed 1 --seeds 2 --jobs 1 --time-limit 12 --rate 0 --nemesis kill";
-    let said = ran(&project, search, 3);
-    assert!(said.contains("finally_a ran to its end in no seed"), "{said}");
-    ran(&project, "summary", 3);
-}
-
-#[test]
-#[ignore = "slow"]
-fn command_that_fails_in_a_clean_environment_leads_to_the_field_env() {
-    let Some(project) = project(EMBEDDED, &[("parallel_driver_a", "test -n \"$SOME_VARIABLE\"")])
-    else {
-        return;
-    };
-    let said = ran(&project, &format!("{RUN} --nemesis none --deterministic --clean-env"), 1);
-    assert!(said.contains("list that in the field `env`"), "{said}");
 }
 
 #[test]
@@ -190,17 +107,14 @@ fn one_finally_script_adds_an_invariant_to_a_test_with_a_client() {
     let run = "run db.toml --time-limit 2 --rate 30 --keys 1 --concurrency 2 --nemesis none --seed 1 --deterministic";
     for (script, code) in [("test \"$NODES\" = n1", 0), ("printf '<b>\\033[2Jlost\\n'; exit 3", 1)]
     {
-        let Some(project) = project(description, &[("finally_sum", script)]) else { return };
-        let said = ran(&project, run, code);
-        ran(&project, "verify store/latest/history.jsonl", 0);
+        let Some(project) = with_commands(description, &[("finally_sum", script)]) else { return };
+        write_http_store(&project);
+        let said = project.expect(run, code, &[]);
+        project.expect("verify store/latest/history.jsonl", 0, &[]);
         if code == 1 {
-            assert!(
-                said.contains("the command finally_sum failed at ")
-                    && said.contains("exit status: 3"),
-                "{said}"
-            );
-            assert!(said.contains("lost") && !said.contains('\x1b'), "{said}");
-            assert!(!project.read("store/latest/report.html").contains("<b>\x1b"));
+            said.has(&["the command finally_sum failed at ", "exit status: 3", "lost"]);
+            said.lacks(&["\x1b"]);
+            project.read("store/latest/report.html").lacks(&["<b>\x1b"]);
         }
     }
 }
@@ -214,12 +128,10 @@ fn command_without_a_result_gets_one_line_and_no_accusation() {
         ("finally_a", "sleep 1000", 2, "raise `command_timeout`"),
         ("finally_a", "no-such-program", 3, "finally_a could not start a program"),
     ] {
-        let commands = [("parallel_driver_a", "true"), (name, script)];
-        let Some(project) = project(&format!("{SERVER}\ncommand_timeout = 1"), &commands) else {
-            return;
-        };
-        let said = ran(&project, &format!("{RUN} --rate 20 --nemesis none --deterministic"), code);
-        assert!(said.contains(words), "{said}");
+        let commands = [DRIVER, (name, script)];
+        let description = format!("{SERVER}\ncommand_timeout = 1");
+        let Some(project) = with_commands(&description, &commands) else { return };
+        project.expect(&format!("{RUN} --rate 20 --nemesis none --deterministic"), code, &[words]);
     }
 }
 
@@ -227,39 +139,26 @@ fn command_without_a_result_gets_one_line_and_no_accusation() {
 #[ignore = "slow"]
 fn interrupt_kills_a_command_that_does_not_end() {
     let commands = [("singleton_driver_a", "touch started; sleep 1000")];
-    let Some(project) = project(&format!("{SERVER}\ncommand_timeout = 300"), &commands) else {
-        return;
-    };
-    let mut command = shared::checker();
-    command
-        .current_dir(&project.dir)
-        .args("run db.toml --time-limit 600 --nemesis none".split(' '));
-    let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
-    eventually("the command runs", || {
-        project.dir.join("store/latest/nodes/commands/started").exists()
-    });
+    let description = format!("{SERVER}\ncommand_timeout = 300");
+    let Some(project) = with_commands(&description, &commands) else { return };
+    let checker = project.checker("run db.toml --time-limit 600 --nemesis none").start();
+    eventually("the command runs", || project.exists("store/latest/nodes/commands/started"));
     interrupt(&checker);
 
     // After its timeout, the run would be unknown.
-    let output = checker.wait_with_output().expect("it ends");
-    let said = text(&output);
-    assert_eq!(output.status.code(), Some(3), "{said}");
-    assert!(said.contains("singleton_driver_a: 1 killed"), "{said}");
+    Output::of(checker).expect(3, &["singleton_driver_a: 1 killed"]);
 }
 
 #[test]
 fn directory_that_cannot_run_is_refused_in_one_line() {
-    let Some(project) = project(EMBEDDED, &[]) else { return };
-    let refused = |words: &str| {
-        let said = ran(&project, RUN, 254);
-        assert!(said.contains(words) && said.trim_end().lines().count() == 1, "{said}");
-    };
+    let Some(project) = with_commands(EMBEDDED, &[]) else { return };
+    let refused = |words: &str| _ = project.expect(RUN, 254, &[words]).trim_end().has_one_line();
     refused("has none; start the names");
-    write_script(&project.dir.join("commands/finally_a"), "true");
+    project.write_script("commands/finally_a", "true");
     refused("has no driver");
     project.write("commands/parallel_driver_a", "#!/bin/sh\n");
     refused("parallel_driver_a: it is not executable; run `chmod +x`");
-    write_script(&project.dir.join("commands/parallel_driver_a"), "true");
+    project.write_script("commands/parallel_driver_a", "true");
     project.write("commands/parallel_driver_a", "#!/bin/sh\r\ntrue\r\n");
     refused("dos2unix");
     project.describe(&["commands = 'commands'\nrun = 'db'"]);
@@ -277,27 +176,21 @@ fn assertion_survives_later_processes_and_starts_that_empty_its_file() {
         touch ../once; report '{fields},\"condition\":true'; exec sleep 1000"
     );
     let description = SERVER.replace("exec sleep 1000", "exec {{here | quote}}/node");
-    let Some(project) = project(&description, &[("parallel_driver_a", "true")]) else { return };
-    write_script(&project.dir.join("node"), &node);
+    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
+    project.write_script("node", &node);
     // The node has reported before it counts as ready, and so before a kill.
     project.describe(&[&description.replace("ready = 'true'", "ready = 'test -e ../once'")]);
-    ran(&project, &format!("{RUN} --nemesis none --deterministic"), 0);
+    project.expect(&format!("{RUN} --nemesis none --deterministic"), 0, &[]);
 
-    let said = ran(&project, &format!("{RUN} --nemesis kill --deterministic"), 1);
-    assert!(
-        said.contains("assertion failed: <b>sorted (always in db.c:7), reported by n1 at "),
-        "{said}"
-    );
-    let results = read_json(&project.dir.join("store/latest/results.json"));
+    let parts = ["assertion failed: <b>sorted (always in db.c:7), reported by n1 at "];
+    project.expect(&format!("{RUN} --nemesis kill --deterministic"), 1, &parts);
+    let results = project.results();
     assert_eq!(results["findings"][0]["rule"], "assertion");
     let first_fault = &results["faults"][0];
     let failed_ns = results["assertions"][0]["failed_ns"].as_u64();
-    assert!(
-        first_fault["begun_ns"].as_u64() < failed_ns
-            && failed_ns < results["faults"][1]["healed_ns"].as_u64(),
-        "{results}"
-    );
-    assert!(!project.read("store/latest/report.html").contains("<b>sorted"));
+    assert!(first_fault["begun_ns"].as_u64() < failed_ns, "{results}");
+    assert!(failed_ns < results["faults"][1]["healed_ns"].as_u64(), "{results}");
+    project.read("store/latest/report.html").lacks(&["<b>sorted"]);
 }
 
 #[test]
@@ -315,24 +208,13 @@ fn assertions_of_clients_commands_and_dying_nodes_count_in_both_modes() {
             (SERVER, failure, "parallel_driver_a"),
             (&dying, "true", "n1"),
         ] {
-            let Some(project) = project(description, &[("parallel_driver_a", driver)]) else {
-                return;
-            };
-            write_script(
-                &project.dir.join("reporter"),
-                &format!("{REPORT}\n{failure}\nexec \"$@\""),
-            );
-            let said = ran(
-                &project,
-                &format!(
-                    "run db.toml --time-limit 1 --concurrency 1 --rate 5 --nemesis none{mode}"
-                ),
-                1,
-            );
-            assert!(
-                said.contains(&format!("sorted (always), reported by {reporter} at")),
-                "{said}"
-            );
+            let commands = [("parallel_driver_a", driver)];
+            let Some(project) = with_commands(description, &commands) else { return };
+            write_http_store(&project);
+            project.write_script("reporter", &format!("{REPORT}\n{failure}\nexec \"$@\""));
+            let line =
+                format!("run db.toml --time-limit 1 --concurrency 1 --rate 5 --nemesis none{mode}");
+            project.expect(&line, 1, &[&format!("sorted (always), reported by {reporter} at")]);
         }
     }
 }
@@ -349,38 +231,11 @@ fn broken_or_endless_line_is_never_valid_and_hides_no_failure() {
         (format!("(echo '{{oops'; {failure}) {file}"), 1, "sorted"),
         (format!("head -c 3000000 /dev/zero {file}"), 2, "more than 2 MiB of assertions"),
     ] {
-        let commands = [("parallel_driver_a", "true"), ("finally_a", script.as_str())];
-        let Some(project) = project(SERVER, &commands) else { return };
-        let said = ran(
-            &project,
-            &format!("{RUN} --nemesis none --budget log=2m,line=1m --deterministic"),
-            code,
-        );
-        assert!(said.contains(words), "{said}");
+        let commands = [DRIVER, ("finally_a", script.as_str())];
+        let Some(project) = with_commands(SERVER, &commands) else { return };
+        let line = format!("{RUN} --nemesis none --budget log=2m,line=1m --deterministic");
+        project.expect(&line, code, &[words]);
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn one_unreadable_assertion_leaves_a_search_vacuous() {
-    // The first run is the survey.
-    let script = r#"cd "${0%/*}/.." && echo >>runs
-        [ "$(wc -l <runs)" != 2 ] || echo oops >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#;
-    let Some(project) = project(SERVER, &[("parallel_driver_a", "true"), ("finally_a", script)])
-    else {
-        return;
-    };
-    let said = ran(
-        &project,
-        "search db.toml --seed 1 --seeds 3 --jobs 1 --time-limit 3 --nemesis kill",
-        3,
-    );
-    assert!(
-        said.contains("first in 1: finally_a wrote an unreadable assertion")
-            && said.contains("2 valid, 1 vacuous"),
-        "{said}"
-    );
-    ran(&project, "summary", 3);
 }
 
 #[test]
@@ -389,17 +244,15 @@ fn trial_reports_a_failed_assertion() {
     let description = SERVER
         .replace("exec sleep 1000", "exec {{here | quote}}/node")
         .replace("'true'", "'test -e up'");
-    let commands = [("parallel_driver_a", "true"), ("finaly_a", "true"), ("helper_a", "true")];
-    let Some(project) = project(&description, &commands) else { return };
+    let commands = [DRIVER, ("finaly_a", "true"), ("helper_a", "true")];
+    let Some(project) = with_commands(&description, &commands) else { return };
     for (condition, code) in [(true, 0), (false, 1)] {
         let report = format!(r#"report '"message":"sorted","condition":{condition}'"#);
-        write_script(
-            &project.dir.join("node"),
-            &format!("set -eu\n{REPORT}\n{report}\ntouch up; exec sleep 1000"),
-        );
-        let said = ran(&project, "try db.toml", code);
+        let node = format!("set -eu\n{REPORT}\n{report}\ntouch up; exec sleep 1000");
+        project.write_script("node", &node);
+        let said = project.expect("try db.toml", code, &[]);
         assert_eq!(said.contains("assertion failed: sorted"), !condition, "{said}");
-        assert!(said.contains("not those of commands: finaly_a\n"), "{said}");
+        said.has(&["not those of commands: finaly_a\n"]);
     }
 }
 
@@ -409,21 +262,19 @@ fn search_shrinks_a_failed_assertion_and_lists_those_that_no_seed_reached() {
     let driver = r#"report '"message":"full","assert_type":"sometimes","condition":false'
         if [ -e ../written ] && [ ! -e data ]; then report '"message":"data survives","condition":false'; fi
         touch data ../written"#;
-    let Some(project) = project(EMBEDDED, &[("serial_driver_a", driver)]) else { return };
-    let said = ran(&project, "search db.toml --seed 1 --seeds 2 --jobs 1 --time-limit 12", 1);
-    for part in [
+    let Some(project) = with_commands(EMBEDDED, &[("serial_driver_a", driver)]) else { return };
+    let started = Instant::now();
+    let line = "search db.toml --seed 1 --seeds 2 --jobs 1 --time-limit 12";
+    let parts = [
         "invalid in 2 seeds, first in 1: assertion failed: data survives",
         "not reached: full (sometimes)",
-    ] {
-        assert!(said.contains(part), "{part}: {said}");
-    }
-    assert!(said.contains("invalid · 1 of ") || said.contains("out of time"), "{said}");
+    ];
+    let said = project.expect(line, 1, &parts);
+    finish_shrinking(&project, said, started).has(&["invalid · 1 of "]);
 
     // The run has its own copy of the commands.
-    let moved = project.dir.with_file_name("moved");
-    fs::rename(&project.dir, &moved).expect("ours");
-    let project = project.moved_to(&moved);
-    assert!(ran(&project, "run --replay store/latest", 1).contains("repeated exactly"));
+    let project = project.moved_to("moved");
+    project.expect("run --replay store/latest", 1, &["repeated exactly"]);
 }
 
 #[test]
@@ -434,24 +285,18 @@ fn search_continues_from_the_first_pass_of_an_assertion() {
             report "\"message\":\"$(date +%s%N) $(od -An -N4 -tu4 /dev/urandom)\",\"assert_type\":\"reachability\""
         fi; touch ../once; exec sleep 1000"#;
     let description = SERVER.replace("exec sleep 1000", "exec {{here | quote}}/node");
-    let Some(project) = project(&description, &[("parallel_driver_a", "true")]) else { return };
-    write_script(&project.dir.join("node"), &format!("{REPORT}\n{node}"));
+    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
+    project.write_script("node", &format!("{REPORT}\n{node}"));
     let search = "search db.toml --seed 1 --seeds 4 --jobs 1 --time-limit 4 --nemesis kill";
-    assert!(ran(&project, search, 0).contains("assertions: 2 in all"));
-    assert!(
-        ran(&project, &format!("{search} --without feedback"), 0).contains("assertions: 4 in all")
-    );
+    project.expect(search, 0, &["assertions: 2 in all"]);
+    project.expect(&format!("{search} --without feedback"), 0, &["assertions: 4 in all"]);
 }
 
 /// Copies programs of this machine with their libraries, as an image would have them.
-fn unpack_image(root: &Path, programs: &str) {
-    let script = r#"mkdir -p "$0/bin"; for name in $1; do
-        file=$(command -v "$name") && cp -L "$file" "$0/bin/" || exit
-        for library in $(ldd "$file" | grep -o '/[^ ]*'); do cp -L --parents "$library" "$0"; done
-    done"#;
-    let copied = Command::new("sh").args(["-c", script]).arg(root).arg(programs).status();
-    assert!(copied.expect("sh runs").success());
-}
+const UNPACK_IMAGE: &str = r#"root=image:1,2; mkdir -p $root/bin; for name in sh sleep; do
+    file=$(command -v $name) && cp -L "$file" $root/bin/ || exit
+    for library in $(ldd "$file" | grep -o '/[^ ]*'); do cp -L --parents "$library" $root; done
+done"#;
 
 #[test]
 #[ignore = "slow"]
@@ -465,32 +310,27 @@ fn node_runs_in_its_image_with_its_names_and_never_changes_it() {
         ready = 'test -s /var/lib/db/starts'\nrun = '''{node}'''"
     );
     let driver = "test \"$NODES\" = db0,db1 && getent hosts db1 | grep 10.77.0.2";
-    let Some(project) = project(&description, &[("parallel_driver_a", driver)]) else { return };
-    let root = project.dir.join("image:1,2");
-    unpack_image(&root, "sh sleep");
-    let listing = || {
-        let found = Command::new("find").arg(&root).args(["-printf", "%p %s %T@\n"]).output();
-        found.expect("find runs").stdout
-    };
+    let commands = [("parallel_driver_a", driver)];
+    let Some(project) = with_commands(&description, &commands) else { return };
+    project.shell(UNPACK_IMAGE, 0, &[]);
+    let listing = || project.shell(r"find image:1,2 -printf '%p %s %T@\n'", 0, &[]).out;
     let before = listing();
 
     for mode in MODES {
-        ran(&project, &format!("{RUN} --nemesis kill,power-loss,pause{mode}"), 0);
+        project.expect(&format!("{RUN} --nemesis kill,power-loss,pause{mode}"), 0, &[]);
     }
-    assert!(ran(&project, "run --replay store/latest", 0).contains("repeated exactly"));
+    project.expect("run --replay store/latest", 0, &["repeated exactly"]);
     assert_eq!(listing(), before);
 
-    fs::remove_file(root.join("bin/sh")).expect("ours");
-    assert!(project.checker(RUN).1.contains("`root` has no /bin/sh"));
+    project.remove("image:1,2/bin/sh");
+    project.checker(RUN).finish().has(&["`root` has no /bin/sh"]);
     project.describe(&["commands = 'commands'\nroot = 'image:1,2'\nnodes = 1\nrun = 'exec sleep 1000'\nready = 'sleep 0'"]);
     project.write("commands/parallel_driver_a", "#!/bin/sh\n");
-    ran(&project, &format!("{RUN} --nemesis kill --deterministic"), 0);
+    project.expect(&format!("{RUN} --nemesis kill --deterministic"), 0, &[]);
     // The image has no interpreter for the command, which then runs in it.
     project.describe(&["commands = 'commands'\nroot = 'image:1,2'"]);
-    fs::remove_file(root.join("bin/sleep")).expect("ours");
-    assert!(
-        ran(&project, &format!("{RUN} --deterministic"), 3).contains("could not start a program")
-    );
-    fs::remove_dir_all(&root).expect("ours");
-    assert!(project.checker(RUN).1.contains("root: no directory"));
+    project.remove("image:1,2/bin/sleep");
+    project.expect(&format!("{RUN} --deterministic"), 3, &["could not start a program"]);
+    project.remove("image:1,2");
+    project.checker(RUN).finish().has(&["root: no directory"]);
 }

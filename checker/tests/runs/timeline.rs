@@ -1,15 +1,10 @@
 //! A finding explains itself: its capture, its timeline, its cause, and what its replay says.
 
-use std::fs;
-use std::io::{self, Write};
-use std::process::Command;
 use std::time::UNIX_EPOCH;
 
-use super::descriptions::Project;
-use super::machine::{self, Feature};
-use super::repeats::expect;
-use super::search::{RAFT, ran, store};
-use super::{read_json, text};
+use crate::fixtures::{RAFT, with_examples};
+use crate::shared::machine::{self, Feature};
+use crate::shared::{Project, Run, Text};
 
 const RUN: &str =
     "run db.toml --deterministic --seed 1 --rate 60 --keys 2 --concurrency 2 --time-limit 2";
@@ -17,10 +12,7 @@ const REPLAY: &str = "run --replay store/latest";
 const EXACT: &[&str] = &["\n  repeated exactly\n"];
 
 fn project() -> Option<Project> {
-    if ![Feature::Scheduler, Feature::Disk].into_iter().all(machine::has) {
-        return None;
-    }
-    let project = Project::new()?;
+    let project = Project::with_python(&[Feature::Scheduler, Feature::Disk])?;
     project.write("leaky.py", include_str!("descriptions/leaky.py"));
     project.describe(&[
         "store = ['PYTHON', '-S', 'leaky.py', '{{set.habit}}']",
@@ -34,47 +26,31 @@ fn project() -> Option<Project> {
 #[ignore = "slow"]
 fn replay_records_the_lost_write_and_a_bundle_leaves_out_its_bytes() {
     let Some(project) = project() else { return };
-    expect(&project, "", &format!("{RUN} --nemesis power-loss"), 1, &[]);
-    let before = project.read("store/latest/timeline.txt");
-    assert!(
-        before.contains("no record of its messages") && before.contains("INCONSISTENT"),
-        "{before}"
-    );
-    assert_eq!(
-        read_json(&project.dir.join("store/latest/results.json"))["cause"],
-        "violation lost-data"
-    );
+    project.expect(&format!("{RUN} --nemesis power-loss"), 1, &[]);
+    project.read("store/latest/timeline.txt").has(&["no record of its messages", "INCONSISTENT"]);
+    assert_eq!(project.results()["cause"], "violation lost-data");
 
-    expect(&project, "", REPLAY, 1, EXACT);
+    project.expect(REPLAY, 1, EXACT);
     let timeline = project.read("store/latest/timeline.txt");
     let is_lost_write = |line: &str| line.starts_with('*') && line.contains("lost by a power loss");
     assert!(timeline.lines().any(is_lost_write), "{timeline}");
-    assert!(timeline.contains(r"PAYLOAD </script>\x1b[2J\xff"), "{timeline}");
-    assert!(
-        timeline.contains("has a wrong clock")
-            && !timeline.contains("-3600.")
-            && !timeline.contains("-3599."),
-        "{timeline}"
-    );
+    timeline.has(&[r"PAYLOAD </script>\x1b[2J\xff", "has a wrong clock"]);
+    timeline.lacks(&["\x1b", "-3600.", "-3599."]);
     let page = project.read("store/latest/report.html");
-    assert!(page.contains("Where the values went") && page.contains("<b>n1</b> lost"));
-    for text in [&page, &timeline] {
-        assert!(!text.contains('\x1b'));
-    }
-    assert!(!page.contains("<script>alert") && !page.contains("PAYLOAD </script>"));
+    page.has(&["Where the values went", "<b>n1</b> lost"]);
+    page.lacks(&["\x1b", "<script>alert", "PAYLOAD </script>"]);
 
     let omitted = "run/capture.pcapng: has the bytes of messages";
-    expect(&project, "", "bundle store/latest --no-shrink --to plain", 0, &[omitted]);
-    assert!(!project.dir.join("plain/run/capture.pcapng").exists());
+    project.expect("bundle store/latest --no-shrink --to plain", 0, &[omitted]);
+    assert!(!project.exists("plain/run/capture.pcapng"));
     for file in ["plain/run/report.html", "plain/run/timeline.txt"] {
-        let text = project.read(file);
-        assert!(text.contains("lost by a power loss") && !text.contains("PAYLOAD"), "{file}");
+        project.read(file).has(&["lost by a power loss"]).lacks(&["PAYLOAD"]);
     }
 
     let line = "bundle store/latest --no-shrink --include run/capture.pcapng --to whole";
-    expect(&project, "", line, 0, &["repeated exactly"]);
+    project.expect(line, 0, &["repeated exactly"]);
     for file in ["capture.pcapng", "report.html", "timeline.txt"] {
-        assert!(project.read(&format!("whole/run/{file}")).contains("PAYLOAD"), "{file}");
+        project.read(format!("whole/run/{file}")).has(&["PAYLOAD"]);
     }
 }
 
@@ -88,13 +64,13 @@ fn fate_of_a_write_agrees_with_the_files_that_the_next_start_finds() {
         ("renames", "overwritten or deleted"),
         ("syncs-and-renames", "rename of its file undone"),
     ] {
-        expect(&project, "", &format!("{RUN} --nemesis power-loss --set habit={habit}"), 1, &[]);
-        expect(&project, "", REPLAY, 1, EXACT);
+        project.expect(&format!("{RUN} --nemesis power-loss --set habit={habit}"), 1, &[]);
+        project.expect(REPLAY, 1, EXACT);
         let timeline = project.read("store/latest/timeline.txt");
         let (header, rows): (Vec<&str>, Vec<&str>) =
             timeline.lines().partition(|line| line.starts_with('#'));
         assert!(header.iter().any(|line| line.contains("by a power loss")), "{habit}: {header:?}");
-        assert!(timeline.contains(fate), "{habit}: {timeline}");
+        timeline.has(&[fate]);
 
         for (at, write) in rows.iter().enumerate().filter(|(_, row)| row.contains("  disk  ")) {
             let Some(found) = rows[at..].iter().find(|row| row.contains("found {")) else { break };
@@ -111,9 +87,9 @@ fn fate_of_a_write_agrees_with_the_files_that_the_next_start_finds() {
 fn first_line_of_each_start_reaches_the_log_at_once() {
     let Some(project) = project() else { return };
     project.write("leaky.py", include_str!("descriptions/short_lived.py"));
-    project.write("kills.txt", &"kill for 50ms\nwait 200ms\n".repeat(40));
+    project.write("kills.txt", "kill for 50ms\nwait 200ms\n".repeat(40));
     let line = "run db.toml --deterministic --seed 1 --rate 20 --keys 2 --schedule kills.txt";
-    expect(&project, "", line, 0, &[]);
+    project.expect(line, 0, &[]);
 
     let log = project.read("store/latest/nodes/1/node.log");
     let starts = Vec::from_iter(log.lines().filter_map(|line| line.split_once(" started ")));
@@ -131,7 +107,7 @@ fn violation_just_before_the_limit_of_real_time_stands() {
     let Some(project) = project() else { return };
     project.write("leaky.py", include_str!("descriptions/short_lived.py"));
     let line = "run db.toml --deterministic --seed 1 --rate 200 --concurrency 1 --nemesis none --set habit=spins --budget stall=3";
-    expect(&project, "", line, 1, &["invented", "killed at a limit of real time"]);
+    project.expect(line, 1, &["invented", "killed at a limit of real time"]);
 }
 
 #[test]
@@ -139,46 +115,40 @@ fn violation_just_before_the_limit_of_real_time_stands() {
 fn two_crashes_with_one_exit_code_are_two_causes() {
     let Some(project) = project() else { return };
     let line = format!("{RUN} --nemesis none --set habit=crashes --seeds 10");
-    let said = expect(&project, "", &line, 4, &[]);
+    let said = project.expect(&line, 4, &[]);
     let causes = Vec::from_iter(said.lines().filter(|line| line.starts_with("crashed in ")));
     assert_eq!(causes.len(), 2, "{said}");
     for message in ["its log says: fatal: bad record", "its log says: fatal: no space for page"] {
         assert!(causes.iter().any(|cause| cause.contains(message)), "{said}");
     }
-    assert!(
-        !said.contains("\n    2027-01-15T"),
-        "the quoted lines have the clock of the history: {said}"
-    );
+    // The quoted lines have the clock of the history.
+    said.lacks(&["\n    2027-01-15T"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn replay_with_a_further_log_line_has_the_same_history_and_names_the_other_machine() {
     let Some(project) = project() else { return };
-    expect(&project, "", &format!("{RUN} --nemesis power-loss"), 1, &[]);
-    let file = project.dir.join("store/latest/results.json");
-    let mut results = read_json(&file);
-    results["deterministic"]["machine"]["the kernel"] = "2.6.32".into();
-    fs::write(file, results.to_string()).expect("ours");
+    project.expect(&format!("{RUN} --nemesis power-loss"), 1, &[]);
+    project.edit_json("store/latest/results.json", |results| {
+        results["deterministic"]["machine"]["the kernel"] = "2.6.32".into();
+    });
     project.write("setting", "");
 
     let parts = ["same history", "this machine differs: the kernel is ", ", and was 2.6.32\n"];
-    expect(&project, "", REPLAY, 1, &parts);
+    project.expect(REPLAY, 1, &parts);
 }
 
 #[test]
 #[ignore = "slow"]
 fn capture_has_each_fate_and_changes_nothing() {
-    let Some(store) = store() else { return };
+    let Some(project) = with_examples() else { return };
     let options = "--deterministic --nemesis partition,delay,duplicate --rate 30 --seed 1";
-    ran(&["run", RAFT], options, store.path(), 0);
-    let latest = store.path().join("latest");
+    project.expect(&format!("run {RAFT} {options}"), 0, &[]);
 
-    let said =
-        ran(&["run", "--replay", latest.to_str().expect("a plain path")], "", store.path(), 0);
-    assert!(said.contains(EXACT[0]), "{said}");
-    let timeline = fs::read_to_string(latest.join("timeline.txt")).expect("it was written");
-    for part in [
+    project.expect(REPLAY, 0, EXACT);
+    let timeline = project.read("store/latest/timeline.txt");
+    timeline.has(&[
         "[delivered",
         "[dropped]",
         "[late by ",
@@ -186,49 +156,35 @@ fn capture_has_each_fate_and_changes_nothing() {
         "[a copy arrives",
         ", overtaken by #",
         "[synced after ",
-    ] {
-        assert!(timeline.contains(part), "{part}");
-    }
+    ]);
 
-    let mut tshark = Command::new("tshark");
-    tshark
-        .arg("-r")
-        .arg(latest.join("capture.pcapng"))
-        .args(["-Y", r#"udp && frame.comment == "dropped""#]);
+    let mut tshark = project.command("tshark");
+    tshark.words("-r store/latest/capture.pcapng -Y").arg(r#"udp && frame.comment == "dropped""#);
     let Ok(output) = tshark.output() else {
-        // The test harness would hide the output of `eprintln!`.
-        let skipped =
-            writeln!(io::stderr(), "skipped: Wireshark reads a capture (apt-get install tshark)");
-        return skipped.expect("standard error is open");
+        return machine::skip("Wireshark reads a capture (apt-get install tshark)");
     };
     let is_dropped_datagram =
         |line: &&str| line.contains("[dropped]") && line.contains(" 7000>7000 ");
     let count = timeline.lines().filter(is_dropped_datagram).count();
-    assert_eq!(String::from_utf8_lossy(&output.stdout).lines().count(), count, "{}", text(&output));
+    assert_eq!(String::from_utf8_lossy(&output.stdout).lines().count(), count, "{output:?}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn shrinking_names_the_restart_before_the_final_reads_and_keeps_a_crash_in_another_store() {
     let Some(project) = project() else { return };
-    expect(&project, "", &format!("{RUN} --nemesis none --set habit=crashes"), 4, &[]);
-    let cause = read_json(&project.dir.join("store/latest/results.json"))["cause"].clone();
+    project.expect(&format!("{RUN} --nemesis none --set habit=crashes"), 4, &[]);
+    let cause = project.results()["cause"].clone();
     let parts =
         ["crashed · 0 of 0 faults needed", "repeats exactly", cause.as_str().expect("a text")];
-    expect(&project, "", &format!("{REPLAY} --shrink --store other"), 4, &parts);
+    project.expect(&format!("{REPLAY} --shrink --store other"), 4, &parts);
 
     // The run has no fault, so only the restart at its end can lose the writes.
-    expect(&project, "", &format!("{RUN} --nemesis power-loss"), 1, &[]);
-    let file = project.dir.join("store/latest/test.json");
-    let mut plan = read_json(&file);
-    plan["schedule"]["steps"] = serde_json::json!([]);
-    plan["is_shrinking"] = true.into();
-    fs::write(file, plan.to_string()).expect("ours");
-    expect(
-        &project,
-        "",
-        &format!("{REPLAY} --shrink"),
-        1,
-        &["\n  also: ", " s  power-loss before the final reads: n1"],
-    );
+    project.expect(&format!("{RUN} --nemesis power-loss"), 1, &[]);
+    project.edit_json("store/latest/test.json", |plan| {
+        plan["schedule"]["steps"] = serde_json::json!([]);
+        plan["is_shrinking"] = true.into();
+    });
+    let parts = ["\n  also: ", " s  power-loss before the final reads: n1"];
+    project.expect(&format!("{REPLAY} --shrink"), 1, &parts);
 }

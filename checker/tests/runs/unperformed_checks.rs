@@ -1,36 +1,29 @@
 //! Each field of a description that asks for a check, in a test in which that check never happens. The table
 //! is in `docs/reference/descriptions.md`.
 
-use super::search::{changed_raft, ran, store};
-use super::write_script;
+use crate::fixtures::{change_raft, with_examples};
 
 const RUN: &str = "run --deterministic --seed 1 --time-limit 1 --rate 30 --keys 1 --nemesis";
 const SEARCH: &str = "search --seed 1 --seeds 1 --time-limit 2 --nodes 3 --no-shrink --nemesis";
 
 /// Tests a sound Raft store, in whose description `fields` replace those of the same names.
-fn expect(fields: &str, line: &str, faults: &str, code: i32, part: &str) {
-    let Some(store) = store() else { return };
-    let commands = store.path().join("commands");
-    std::fs::create_dir(&commands).expect("ours");
-    write_script(&commands.join("finally_check"), "no-such-program");
-    let file = changed_raft(store.path(), |mut text| {
+fn test_raft(fields: &str, line: &str, faults: &str, code: i32, part: &str) {
+    let Some(project) = with_examples() else { return };
+    project.write_script("commands/finally_check", "no-such-program");
+    change_raft(&project, |mut text| {
         for (name, _) in fields.lines().filter_map(|field| field.split_once('=')) {
             text = text.replace(&format!("\n{name}="), "\n#");
         }
         text + fields
     });
-
-    let (command, options) = line.split_once(' ').expect("it has options");
-    let results = store.path().join("results");
-    let said = ran(&[command, &file], &format!("{options} {faults}"), &results, code);
-    assert!(said.contains(part), "{fields}: {said}");
+    project.expect(&format!("{line} {faults} changed.toml"), code, &[part]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn replica_that_stays_behind_is_a_finding() {
     let digest = "digest = 'echo {{ 16 if number == 3 else 17 }} same'";
-    expect(digest, RUN, "none", 4, r#"n2 at "17", n3 at "16""#);
+    test_raft(digest, RUN, "none", 4, r#"n2 at "17", n3 at "16""#);
 }
 
 #[test]
@@ -41,33 +34,39 @@ fn replica_that_is_never_compared_is_vacuous() {
         ("echo 17 {{node}} same", "must not name the node"),
         ("{% if number == 4 %}echo 17 same{% endif %}", "runs on fewer than two nodes"),
     ] {
-        expect(&format!("digest = '{command}'"), RUN, "none", 3, part);
+        test_raft(&format!("digest = '{command}'"), RUN, "none", 3, part);
     }
-    expect("digest = 'echo 17'", SEARCH, "none", 3, "`digest` prints only one word on n1");
+    test_raft("digest = 'echo 17'", SEARCH, "none", 3, "`digest` prints only one word on n1");
 }
 
 #[test]
 #[ignore = "slow"]
 fn node_without_data_needs_no_digest() {
-    expect("digest = '{% if number > 1 %}echo 17 same{% endif %}'", RUN, "none", 0, "valid");
+    test_raft("digest = '{% if number > 1 %}echo 17 same{% endif %}'", RUN, "none", 0, "valid");
 }
 
 #[test]
 #[ignore = "slow"]
 fn settings_and_workloads_that_no_seed_had_are_named() {
     let lines = "workloads not reached: set\n  settings not reached: transport=tcp\n";
-    expect("vary.transport = ['tcp']\npromises.register = 'sequential'", SEARCH, "none", 0, lines);
+    test_raft(
+        "vary.transport = ['tcp']\npromises.register = 'sequential'",
+        SEARCH,
+        "none",
+        0,
+        lines,
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn alarm_without_a_log_is_named() {
-    let Some(store) = store() else { return };
+    let Some(project) = with_examples() else { return };
     for (output, is_named) in [("exec >/dev/null 2>&1;", true), ("echo started;", false)] {
-        let file = changed_raft(store.path(), |text| {
+        change_raft(&project, |text| {
             text.replace("exec ", &format!("{output} exec ")) + "alarm = ['corrupt']"
         });
-        let said = ran(&["run", &file], &(RUN.replace("run ", "") + " none"), store.path(), 0);
+        let said = project.expect(&format!("{RUN} none changed.toml"), 0, &[]);
         assert_eq!(said.contains("ignored: the field `alarm` at n1 n2 n3"), is_named, "{said}");
     }
 }
@@ -81,6 +80,6 @@ fn operation_command_or_fault_that_never_happens_is_vacuous() {
         ("faults.compact.run = 'no-such-program'", "compact", "faults.compact.run"),
         ("leader = 'http://{{ip}}:6380/leader'", "kill:leader", "leader"),
     ] {
-        expect(fields, RUN, faults, 3, part);
+        test_raft(fields, RUN, faults, 3, part);
     }
 }

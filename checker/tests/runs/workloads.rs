@@ -2,7 +2,6 @@
 //! whose clients take turns, so no test depends on timing.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fs;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -13,7 +12,7 @@ use quorate_harness::internal::workloads::{
     Completion, Generator, Operation, SeenValues, Workload, bank, counter,
 };
 
-use super::{read_json, shared, text};
+use crate::shared::{Project, Text};
 
 const CLIENTS: usize = 4;
 const KEYS: usize = 2;
@@ -139,9 +138,9 @@ impl Store {
     }
 }
 
-struct Toy(Arc<Mutex<Store>>);
+struct ToyClient(Arc<Mutex<Store>>);
 
-impl Client for Toy {
+impl Client for ToyClient {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         let mut store = self.0.lock().expect("no test panicked");
         store.operations += 1;
@@ -170,7 +169,7 @@ fn record(workload: &str, store: Store, file: &Path) {
     let store = Arc::new(Mutex::new(store));
     let (recorder, seen_values) = (Recorder::create(file).expect("a file"), SeenValues::new(KEYS));
     let perform = |process: usize, operation: &Operation| {
-        Process::of(process as u64, Box::new(Toy(store.clone())), &recorder).run(operation)
+        Process::of(process as u64, Box::new(ToyClient(store.clone())), &recorder).run(operation)
     };
     let clients = (0..CLIENTS).map(|client| {
         let generator = Generator::of(workload, 7, client, KEYS, is_reader(client as u64));
@@ -194,19 +193,10 @@ fn record(workload: &str, store: Store, file: &Path) {
     recorder.finish().expect("it is written");
 }
 
-/// Runs the program in `dir`, and asserts its exit code and a part of its output, which it returns.
-fn assert_says(dir: &Path, line: &str, code: i32, why: &str) -> String {
-    let mut command = shared::checker();
-    let output = command.current_dir(dir).args(line.split(' ')).output().expect("it was built");
-    let said = text(&output);
-    assert!(output.status.code() == Some(code) && said.contains(why), "{line}: {why}: {said}");
-    said
-}
-
 fn assert_verdict(workload: &str, store: Store, options: &str, code: i32, why: &str) {
-    let dir = tempfile::tempdir().expect("a directory");
-    record(workload, store, &dir.path().join("history.jsonl"));
-    assert_says(dir.path(), &format!("verify history.jsonl{options}"), code, why);
+    let project = Project::empty("toy");
+    record(workload, store, &project.path("history.jsonl"));
+    project.expect(&format!("verify history.jsonl{options}"), code, &[why]);
 }
 
 fn toy(flaw: Flaw) -> Store {
@@ -248,19 +238,14 @@ fn sequential_registers_may_lag_but_not_go_back() {
     assert_verdict("register", toy(Flaw::None), sequential, 0, "valid");
     assert_verdict("register", toy(Flaw::Lags), "", 1, "stale read");
     assert_verdict("register", toy(Flaw::Lags), sequential, 0, "valid");
-    assert_verdict(
-        "register",
-        toy(Flaw::GoesBack),
-        sequential,
-        1,
-        "not strong-session-serializable",
-    );
+    let violation = "not strong-session-serializable";
+    assert_verdict("register", toy(Flaw::GoesBack), sequential, 1, violation);
 }
 
 #[test]
 fn unsupported_workload_is_refused_with_the_remedy() {
-    let dir = tempfile::tempdir().expect("a directory");
-    assert_says(dir.path(), "run --workload queue", 254, "use register or counter");
+    let project = Project::empty("project");
+    project.expect("run --workload queue", 254, &["use register or counter"]);
     for (fields, why) in [
         ("", "add \"queue\" to workloads"),
         ("workloads = [\"qeue\"]", "workloads contains \"qeue\"; expected any of register"),
@@ -268,42 +253,39 @@ fn unsupported_workload_is_refused_with_the_remedy() {
         ("promises.register = \"weak\"", "expected one of linearizable, sequential"),
     ] {
         let description = format!("run = \"true\"\nclient = [\"true\"]\n{fields}");
-        fs::write(dir.path().join("a.toml"), description).expect("ours");
-        assert_says(dir.path(), "run a.toml --workload queue", 254, why);
+        project.write("a.toml", description);
+        project.expect("run a.toml --workload queue", 254, &[why]);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let dir = dir.path();
-    let Some(python) = super::systems::python(dir) else { return };
+    let Some(project) = Project::with_python(&[]) else { return };
     let workloads = ["queue", "counter", "bank", "lock", "rw-register", "watch"];
     let description = format!(
-        "run = \"exec sleep 1000\"\nnodes = 1\nclient = [{python:?}, \"toy.py\"]\nworkloads = {workloads:?}\n\
+        "run = \"exec sleep 1000\"\nnodes = 1\nclient = ['PYTHON', \"toy.py\"]\nworkloads = {workloads:?}\n\
          promises.rw-register = \"causal\""
     );
-    fs::write(dir.join("toy.toml"), description).expect("ours");
-    fs::write(dir.join("toy.py"), include_str!("workloads_toy.py")).expect("ours");
+    project.describe(&[&description]);
+    project.write("toy.py", include_str!("workloads_toy.py"));
     let run = |line: &str, why: &str| {
-        fs::write(dir.join("state.json"), "{}").expect("ours");
-        assert_says(dir, line, 0, why)
+        project.write("state.json", "{}");
+        project.expect(line, 0, &[why])
     };
-    let tried = run("try toy.toml", "restarted n1");
+    let tried = run("try db.toml", "restarted n1");
     for function in ["drain", "add", "transfer", "release", "txn", "watch"] {
-        assert!(tried.contains(&format!("\n{function} ")), "{tried}");
+        tried.has(&[&format!("\n{function} ")]);
     }
     for workload in workloads {
         let options = "--nemesis none --time-limit 1 --rate 60 --keys 1 --concurrency 2";
-        let said = run(&format!("run toy.toml --workload {workload} {options}"), "valid");
-        let again = said.lines().find_map(|line| line.strip_prefix("  check again: checker "));
-        assert_says(dir, again.expect("a command"), 0, "valid");
-        let test = read_json(&dir.join("store/latest/test.json"));
+        let said = run(&format!("run db.toml --workload {workload} {options}"), "valid");
+        project.expect(said.line_after("  check again: checker "), 0, &["valid"]);
+        let test = project.plan();
         assert_eq!((&test["workload"], &test["format"]), (&workload.into(), &2.into()));
-        let report = fs::read_to_string(dir.join("store/latest/report.html")).expect("a report");
+        let report = project.read("store/latest/report.html");
         let function = Workload::named(workload).expect("a workload").functions[0].name;
-        assert!(report.contains(&format!("<td>{function}</td>")), "{workload}");
+        report.has(&[&format!("<td>{function}</td>")]);
         match workload {
             "lock" => drop(run("run --replay store/latest", " release")),
             "watch" => drop(run("run --replay store/latest", " change")),

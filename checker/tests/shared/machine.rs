@@ -27,6 +27,9 @@ pub enum Feature {
     Scheduler,
 }
 
+/// The features that `checker search` needs.
+pub const FOR_SEARCH: &[Feature] = &[Feature::Disk, Feature::Seccomp, Feature::Scheduler];
+
 /// Whether this machine has `feature`. If not, reports the test as skipped, or panics under [`REQUIRED`].
 pub fn has(feature: Feature) -> bool {
     static MISSING: LazyLock<BTreeMap<Feature, String>> = LazyLock::new(probe);
@@ -35,10 +38,39 @@ pub fn has(feature: Feature) -> bool {
         env::var_os(REQUIRED).is_none(),
         "{REQUIRED} is set, but this machine lacks the feature {feature:?}: {cause}"
     );
-    // The test harness would hide the output of `eprintln!`.
-    writeln!(io::stderr(), "skipped: tests that need the feature {feature:?} ({cause})")
-        .expect("standard error is open");
+    skip(&format!("tests that need the feature {feature:?} ({cause})"));
     false
+}
+
+pub fn has_all(features: &[Feature]) -> bool {
+    features.iter().copied().all(has)
+}
+
+/// Reports that a test leaves out `what`. The test harness would hide the output of `eprintln!`.
+pub fn skip(what: &str) {
+    writeln!(io::stderr(), "skipped: {what}").expect("standard error is open");
+}
+
+/// The path of Python, if this machine has it. A wrapper in its place would start more slowly than
+/// faults are healed.
+pub fn python() -> Option<&'static str> {
+    static PATH: LazyLock<Option<String>> = LazyLock::new(|| {
+        let mut python = Command::new("python3");
+        python.current_dir(env::temp_dir()).args(["-c", "import sys; print(sys.executable)"]);
+        Some(String::from_utf8_lossy(&python.output().ok()?.stdout).trim().to_string())
+    });
+    if PATH.is_none() {
+        eprintln!("left out: needs python3");
+    }
+    PATH.as_deref()
+}
+
+pub fn has_faketime() -> bool {
+    let is_installed = Command::new("faketime").arg("--version").output().is_ok();
+    if !is_installed {
+        eprintln!("left out: needs the package faketime");
+    }
+    is_installed
 }
 
 /// Returns the missing features, each with the system call that failed.

@@ -1,5 +1,17 @@
-//! What the test programs share: the programs under test, and waiting for a condition.
-#![allow(dead_code, reason = "each test program uses a part")]
+//! The fixture of all tests of programs. A test creates a [`Project`], which is a directory; writes
+//! files; runs a command there; and asserts its [`Output`]. A plain test does the same in a text file:
+//! see [`cases`]. This file finds the programs under test. No file here knows a single test.
+#![allow(dead_code, unused_imports, unused_macros, reason = "each test program uses a part")]
+
+pub mod cases;
+pub mod machine;
+pub mod matching;
+mod nodes;
+mod output;
+pub mod page;
+mod project;
+pub mod shell;
+mod turns;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,11 +19,22 @@ use std::sync::Once;
 use std::time::{Duration, Instant, SystemTime};
 use std::{env, fs, thread};
 
+pub(crate) use cases::{cases, tests};
+pub use nodes::{recorded_test, step};
+pub use output::{Output, Run, Text, interrupt};
+pub use project::Project;
+pub use turns::wait_for_turn;
+
 const PROGRAMS: [&str; 3] = ["quorate-node", "kv", "quorate-etcd"];
 
 /// The path of the checker. The other programs are beside it.
 pub fn checker_path() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_checker"))
+}
+
+/// The directory of all programs.
+pub fn programs() -> &'static Path {
+    checker_path().parent().expect("a program is in a directory")
 }
 
 /// The checker, without arguments. A run without `--seed` gets [`seed`].
@@ -43,6 +66,11 @@ pub fn program(name: &str) -> PathBuf {
         }
     });
     checker.with_file_name(name)
+}
+
+/// The path of the node program.
+pub fn node() -> PathBuf {
+    program("quorate-node")
 }
 
 /// The path of an example of the checker. Builds all of them.

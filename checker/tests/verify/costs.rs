@@ -1,15 +1,14 @@
 //! Tests `--max-time-s` for whole files, and `--initial` for transactions.
 
-use std::fmt::Write;
-use std::io::Write as _;
+use std::io::Write;
 use std::process::Stdio;
 
-use super::verify_input;
-use crate::shared;
+use crate::fixtures::{edn, verify_input};
+use crate::shared::{Output, Project, Run, Text};
 
 /// Transactions of one process, one after another.
 fn transactions(steps: &[&str]) -> String {
-    let event = |kind, steps| format!("{{:process 0 :type :{kind} :f :txn :value [{steps}]}}\n");
+    let event = |kind, steps| edn(0, kind, "txn", &format!("[{steps}]"));
     steps.iter().map(|steps| event("invoke", steps) + &event("ok", steps)).collect()
 }
 
@@ -32,8 +31,7 @@ fn transactions_start_with_the_initial_value() {
         ("0", &["[:append :seats 4]"], 254, "lists are empty at first"),
     ] {
         let output = verify_input(["--initial", initial, "-"], transactions(steps).as_bytes());
-        let text = output.out + &output.err;
-        assert!(output.code == Some(code) && text.contains(words), "{initial} {steps:?}: {text}");
+        output.expect(code, &[words]);
     }
     let sessions = b"r(1,0,0,1)\nw(1,5,0,1)\nr(1,5,1,2)\n";
     assert_eq!(verify_input(["--initial", "0", "-"], sessions).code, Some(0));
@@ -46,8 +44,7 @@ fn transactions_start_with_the_initial_value() {
 fn hard_keys_share_the_time_of_the_file_and_hide_no_violation() {
     let mut text = String::new();
     let mut event = |process: usize, kind: &str, f: &str, key: usize, value: &str| {
-        writeln!(text, "{{:process {process} :type :{kind} :f :{f} :value [{key} {value}]}}")
-            .expect("memory");
+        text += &edn(process, kind, f, &format!("[{key} {value}]"));
     };
     for key in 0..400 {
         for (kind, process) in ["invoke", "ok"]
@@ -74,35 +71,21 @@ fn hard_keys_share_the_time_of_the_file_and_hide_no_violation() {
     let output = outputs.find(|output| output.code != Some(2)).expect("a verdict");
     assert_eq!(output.code, Some(1), "{}", output.err);
     assert!(output.out.contains("stale-read") || output.out.contains("lost-write"));
-    assert!(output.out.contains("out of time"));
+    output.out.has(&["out of time"]);
 }
 
 /// The part that has arrived is invalid, and standard input stays open until the program has ended.
 #[test]
 fn input_without_an_end_is_unknown_in_every_output() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let mut command = shared::checker();
-    command.args([
-        "verify",
-        "--max-time-s",
-        "1",
-        "--json",
-        "--proof",
-        "proof",
-        "--report",
-        "page",
-        "-",
-    ]);
-    let command = command.current_dir(dir.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut child = command.spawn().expect("the program is built");
+    let project = Project::empty("endless");
+    let mut command = project.checker("verify --max-time-s 1 --json --proof proof --report page -");
+    let mut child = command.stdin(Stdio::piped()).start();
     let mut input = child.stdin.take().expect("it is piped");
     // On a busy machine, the program may have ended already.
     let _ = input.write_all(transactions(&["[:r :seats 7]"]).as_bytes());
-    let output = child.wait_with_output().expect("it ends");
-    assert_eq!(output.status.code(), Some(2));
-    let file = |name| std::fs::read_to_string(dir.path().join(name)).expect("it was written");
-    for text in [String::from_utf8_lossy(&output.stdout).into(), file("proof"), file("page")] {
-        assert!(text.contains("out of time before the end of the file"), "{text}");
+    let output = Output::of(child).expect(2, &[]);
+    for text in [output.out, project.read("proof"), project.read("page")] {
+        text.has(&["out of time before the end of the file"]);
     }
 }
 

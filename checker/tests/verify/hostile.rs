@@ -6,7 +6,8 @@ use std::process::Command;
 use fastrand::Rng;
 use serde_json::Value as Json;
 
-use super::{Output, verify};
+use crate::fixtures::verify;
+use crate::shared::Output;
 
 const HOSTILE: [char; 16] = [
     '\0', '\x07', '\x08', '\t', '\r', '\x1b', '\x7f', '\u{85}', '\u{9b}', '\u{61c}', '\u{200f}',

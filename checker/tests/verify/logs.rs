@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::io::Write;
-use std::os::unix::fs::symlink;
 
-use super::{Output, verify, verify_input};
+use crate::fixtures::{check, verify, verify_input};
+use crate::shared::{Output, Project, Text};
 
 /// The line of a message in each known pattern, with `LOGGER` and `MESSAGE` to be replaced.
 const PATTERNS: [&str; 10] = [
@@ -62,15 +62,15 @@ fn whole_log(pattern: &str, logger: &str, seen: u32) -> String {
 
 #[track_caller]
 fn assert_verdict(input: impl AsRef<[u8]>, seen: u32) {
-    let Output { code, out, err } = verify_input(["-"], input.as_ref());
+    let Output { code, out, err, .. } = verify_input(["-"], input.as_ref());
     let input = String::from_utf8_lossy(input.as_ref());
     assert_eq!(code, Some(i32::from(seen != 2)), "{out}{err}{input}");
-    assert!(out.contains(" · 4 ops · 1 key · 1 indeterminate"), "{out}{input}");
+    out.has(&[" · 4 ops · 1 key · 1 indeterminate"]);
 }
 
 #[track_caller]
 fn assert_refused(input: impl AsRef<[u8]>, start: &str) {
-    let Output { code, out, err } = verify_input(["-"], input.as_ref());
+    let Output { code, out, err, .. } = verify_input(["-"], input.as_ref());
     let input = String::from_utf8_lossy(input.as_ref());
     assert_eq!((code, &*out, err.lines().count()), (Some(254), "", 1), "{err}{input}");
     assert!(err.starts_with(&format!("checker: -:{start}")), "{err}{input}");
@@ -165,10 +165,8 @@ fn log_of_two_tests_or_without_events_is_refused() {
         let log = whole_log(pattern, "jepsen.util", 2);
         let line_of = |text| 1 + log.lines().position(|line| line.contains(text)).expect("a line");
         let (line, end) = (log.lines().count() + line_of(":write"), line_of("Run complete"));
-        assert_refused(
-            log.repeat(2),
-            &format!("{line}: an event of a second test, as line {end} "),
-        );
+        let second = format!("{line}: an event of a second test, as line {end} ");
+        assert_refused(log.repeat(2), &second);
         let empty = logged(pattern, "jepsen.core", "Running test").repeat(3);
         assert_refused(empty, "3: the log ends without any event");
     }
@@ -225,8 +223,7 @@ fn errors_in_edn_may_have_what_only_clojure_prints() {
              {{:process 0 :error {error} :type :fail :f :write :value 1}}\n\
              {{:process 0 :type :invoke :f :read}} {{:process 0 :type :ok :f :read :value 1}}"
         );
-        let output = verify_input(["-"], history.as_bytes());
-        assert_eq!(output.code, Some(1), "{}", output.err);
+        check("", &history, 1, &[]);
     }
 }
 
@@ -245,8 +242,7 @@ fn gzip_file_is_read_whole_or_not_at_all() {
     let whole = gzip(text.as_bytes());
     for end in 2..whole.len() {
         let error = checker::history::read(&whole[..end], None, &Default::default());
-        let error = error.expect_err("it is cut").to_string();
-        assert!(error.contains(": the gzip file is truncated; "), "{end}: {error}");
+        error.expect_err("it is cut").to_string().has(&[": the gzip file is truncated; "]);
     }
     let mut damaged = whole.clone();
     damaged[whole.len() - 6] ^= 1;
@@ -270,42 +266,30 @@ fn gzip_bomb_is_refused_at_the_limit_of_an_event() {
 
 #[test]
 fn directory_stands_for_its_best_history() {
-    let store = tempfile::tempdir().expect("a directory");
-    let test = store.path().join("shelf/20260301T100000.000Z");
+    let project = Project::empty("store");
+    let test = project.path("shelf/20260301T100000.000Z");
     fs::create_dir_all(&test).expect("a directory");
-    let latest = store.path().join("latest");
-    symlink(&test, &latest).expect("a link");
-    let output = verify([&latest]);
-    assert!(
-        output.err.contains("latest: a directory without any of history.edn, "),
-        "{}",
-        output.err
-    );
-    assert_eq!(output.code, Some(254));
+    project.link(&test, "latest");
+    let latest = project.path("latest");
+    verify([&latest])
+        .expect(254, &[])
+        .err
+        .has(&["latest: a directory without any of history.edn, "]);
+    let log = whole_log(PATTERNS[3], "jepsen.util", 2).into_bytes();
     for (name, contents, chosen, verdict) in [
-        (
-            "jepsen.log",
-            whole_log(PATTERNS[3], "jepsen.util", 2).into_bytes(),
-            "jepsen.log",
-            "valid",
-        ),
+        ("jepsen.log", log, "jepsen.log", "valid"),
         ("history.edn", Vec::new(), "jepsen.log", "valid"),
         ("history.txt.gz", gzip(history_txt(1).as_bytes()), "history.txt.gz", "invalid"),
         ("history.edn", b"[]".to_vec(), "history.edn", "vacuous"),
     ] {
-        fs::write(test.join(name), contents).expect("a file");
+        project.write(test.join(name), contents);
         let out = verify([&latest]).out;
         assert!(out.starts_with(&format!("{}/{chosen}: {verdict} ", latest.display())), "{out}");
     }
-    for (dir, example) in [(store.path(), &latest), (&store.path().join("shelf"), &test)] {
-        let output = verify([dir]);
-        assert!(
-            output.err.ends_with(&format!("such as {}\n", example.display())),
-            "{}",
-            output.err
-        );
-        assert_eq!(output.code, Some(254));
+    for (dir, example) in [(&project.dir, &latest), (&project.path("shelf"), &test)] {
+        let error = verify([dir]).expect(254, &[]).err;
+        assert!(error.ends_with(&format!("such as {}\n", example.display())), "{error}");
     }
     let output = verify(["--proof".as_ref(), test.join("history.edn").as_path(), &latest]);
-    assert!(output.err.contains("would overwrite a history"), "{}", output.err);
+    output.err.has(&["would overwrite a history"]);
 }

@@ -1,9 +1,10 @@
 //! A lost write is explained by the last acknowledged write, the first read that lacks it, and the faults
 //! between them.
 
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
-use super::verify_input;
+use crate::fixtures::{check, edn};
+use crate::shared::{Project, Text};
 
 /// A history without concurrency. Each step is `kill NODE`, or a function with the value of its completion,
 /// and takes two lines. The marks `W` and `R` are ignored; `?` makes the outcome unknown.
@@ -16,14 +17,13 @@ fn history(steps: &str) -> String {
             for what in
                 [format!("kill one: {value}"), format!("healed: kill one: {value}, affected 1")]
             {
-                text += &format!("{{:process :nemesis :type :info :f :kill :value {what:?}}}\n");
+                text += &edn(":nemesis", "info", "kill", &format!("{what:?}"));
             }
             continue;
         }
         let argument = if ["read", "dequeue", "drain"].contains(&f) { "nil" } else { value };
-        for (kind, value) in [("invoke", argument), (outcome, value)] {
-            text += &format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n");
-        }
+        text += &edn(process, "invoke", f, argument);
+        text += &edn(process, outcome, f, value);
     }
     text
 }
@@ -33,14 +33,9 @@ fn history(steps: &str) -> String {
 #[track_caller]
 fn assert_explained(options: &str, steps: &str) -> String {
     let steps = format!("kill n1; {steps}");
-    let verify = |more: &[&str]| {
-        let words = options.split_whitespace().chain(more.iter().copied()).chain(["-"]);
-        let output = verify_input(words, history(&steps).as_bytes());
-        assert_eq!(output.code, Some(1), "{steps}: {}{}", output.out, output.err);
-        output.out
-    };
+    let verify = |more: &str| check(&format!("{options} {more}"), &history(&steps), 1, &[]);
 
-    let json: Json = serde_json::from_str(&verify(&["--json"])).expect("JSON");
+    let json = verify("--json").json();
     let lost = &json.get("consistency").unwrap_or(&json["not_valid"][0]["violations"][0])["lost"];
     for (mark, field) in [('W', "write"), ('R', "read")] {
         let position = steps.split("; ").position(|step| step.starts_with(mark)).expect("a mark");
@@ -49,12 +44,10 @@ fn assert_explained(options: &str, steps: &str) -> String {
     let faults = ["kill one: n2", "healed: kill one: n2, affected 1"];
     assert_eq!(lost["faults"], json!(faults.map(|what| json!({ "time": null, "what": what }))));
 
-    let dir = tempfile::tempdir().expect("a directory");
-    let report = dir.path().join("report.html");
-    let text = verify(&["--report", report.to_str().expect("a plain path")]);
-    assert!(text.contains("faults around it:\n      kill one: n2\n"), "{text}");
-    let report = std::fs::read_to_string(report).expect("it was written");
-    assert!(report.contains("<ul class=\"reasons\"><li><code>kill one: n2<"), "{steps}");
+    let project = Project::empty("report");
+    let text = verify(&format!("--report {}", project.path("report.html").display())).out;
+    text.has(&["faults around it:\n      kill one: n2\n"]);
+    assert!(project.read("report.html").contains("<ul class=\"reasons\"><li><code>kill one: n2<"));
     text
 }
 
@@ -69,7 +62,7 @@ fn overwritten_value_of_a_register_is_not_called_lost() {
         "write 1; read nil; read 1; W write 2; read 2; kill n2; R read nil",
     ] {
         let text = assert_explained("", steps);
-        assert!(text.contains("the write of 2 was lost"), "{text}");
+        text.has(&["the write of 2 was lost"]);
         assert_eq!(text.matches("was lost").count(), 1, "{text}");
     }
     assert_explained("", "write 1; W write 2; kill n2; R read nil; read nil");
@@ -90,8 +83,7 @@ fn losses_of_other_objects_are_explained_alike() {
     assert_explained("--model at-least-once", "W enqueue 1; kill n2; R drain []; drain []");
 
     let steps = "W add 1; read #{1}; kill n2; read #{}; read #{}; R read #{}";
-    let text = assert_explained("--model set-full", steps);
-    assert!(text.contains("line 9") && !text.contains("line 11"), "{text}");
+    assert_explained("--model set-full", steps).has(&["line 9"]).lacks(&["line 11"]);
 }
 
 #[test]
@@ -104,8 +96,7 @@ fn each_unknown_dequeue_explains_one_missing_element() {
         ("total-queue", "drain [2 3]", 1, "may have taken it"),
     ] {
         let text = history(&format!("{start}; {end}"));
-        let output = verify_input(["--model", model, "-"], text.as_bytes());
-        assert!(output.code == Some(code) && output.out.contains(words), "{}", output.out);
+        check(&format!("--model {model}"), &text, code, &[]).out.has(&[words]);
     }
 }
 
@@ -114,22 +105,11 @@ fn aborted_read_shows_the_failed_write_with_its_error() {
     for (f, read, result) in
         [("write", "read", "6"), ("add", "read", "[1 6]"), ("enqueue", "dequeue", "6")]
     {
-        let failed = format!(
-            "{{:process 7 :type :invoke :f :{f} :value 6}}\n{{:process 7 :type :fail :f :{f} :value 6 :error :timeout}}\n"
-        );
+        let failed = edn(7, "invoke", f, "6") + &edn(7, "fail", f, "6 :error :timeout");
         let text = history(&format!("{f} 1")) + &failed + &history(&format!("{read} {result}"));
-        let output = verify_input(["-"], text.as_bytes());
-        assert_eq!(output.code, Some(1), "{f}: {}{}", output.out, output.err);
-        assert!(
-            output.out.contains(r#"failed in line 4, with the error ":timeout". "#),
-            "{}",
-            output.out
-        );
+        let out = check("", &text, 1, &[]).out;
+        out.has(&[r#"failed in line 4, with the error ":timeout". "#, "is `info`"]);
         let is_row = |line: &str| line.split_whitespace().take(4).eq(["7", f, "6", "failed"]);
-        assert!(
-            output.out.lines().any(is_row) && output.out.contains("is `info`"),
-            "{}",
-            output.out
-        );
+        assert!(out.lines().any(is_row), "{out}");
     }
 }

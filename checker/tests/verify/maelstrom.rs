@@ -1,8 +1,7 @@
 //! The histories of Maelstrom: logs, echoes, final reads, and the options in the directory of a test.
 
-use std::fs;
-
-use super::{verify, verify_input};
+use crate::fixtures::{check, edn, verify};
+use crate::shared::Project;
 
 /// Events from rows of process, type, function and the rest of the event.
 fn events(rows: &str) -> String {
@@ -10,16 +9,9 @@ fn events(rows: &str) -> String {
         let [process, kind, f, rest] = row.trim().splitn(4, ' ').collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
-        format!("{{:process {process} :type :{kind} :f :{f} :value {rest}}}\n")
+        edn(process, kind, f, rest)
     };
     rows.split(';').filter(|row| !row.trim().is_empty()).map(event).collect()
-}
-
-#[track_caller]
-fn expect(options: &str, rows: &str, code: i32, words: &str) {
-    let output = verify_input(options.split_whitespace().chain(["-"]), events(rows).as_bytes());
-    let text = output.out + &output.err;
-    assert!(output.code == Some(code) && text.contains(words), "{:?}: {text}", output.code);
 }
 
 fn send(process: u8, message: u8, offset: u8) -> String {
@@ -55,35 +47,36 @@ fn each_anomaly_of_logs_is_named() {
         (String::new(), 3, "vacuous"),
         (poll("[0]"), 254, "expected [[poll"),
     ] {
-        expect("", &(sent.clone() + &rest), code, words);
+        check("", &events(&(sent.clone() + &rest)), code, &[words]);
     }
 }
 
 #[test]
 fn echo_must_be_its_request_alone_or_in_a_reply() {
     let echo = |result: &str| format!(r#"0 invoke echo "a 1"; 0 ok echo {result}"#);
-    expect("", &echo(r#"{:type "echo_ok" :echo "a 1" :in_reply_to 1}"#), 0, "echoed: 1");
-    expect("", &echo(r#""a 1""#), 0, "echoed: 1");
-    expect("", &echo(r#"{:type "a 1" :echo "a 2"}"#), 1, "wrong echo");
-    expect("", &echo("nil"), 1, "wrong echo");
+    check("", &events(&echo(r#"{:type "echo_ok" :echo "a 1" :in_reply_to 1}"#)), 0, &["echoed: 1"]);
+    check("", &events(&echo(r#""a 1""#)), 0, &["echoed: 1"]);
+    check("", &events(&echo(r#"{:type "a 1" :echo "a 2"}"#)), 1, &["wrong echo"]);
+    check("", &events(&echo("nil")), 1, &["wrong echo"]);
 }
 
 #[test]
 fn every_final_read_counts_and_no_other() {
     let rows = "0 invoke broadcast 7; 0 ok broadcast 7; 1 invoke read nil MARK; 1 ok read [] MARK;
                 0 invoke read nil :final? true; 0 ok read [7] :final? true";
-    expect("", &rows.replace("MARK", ":final? true"), 1, "a final read, by process 1");
-    expect("", &rows.replace("MARK", ""), 0, "stale: 1");
+    check("", &events(&rows.replace("MARK", ":final? true")), 1, &["a final read, by process 1"]);
+    check("", &events(&rows.replace("MARK", "")), 0, &["stale: 1"]);
     let counter = rows.replace("broadcast", "add").replace("[]", "0").replace("[7]", "7");
-    expect("--model g-counter", &counter.replace("MARK", ":final? true"), 1, "wrong sum");
-    expect("--model g-counter", &counter.replace("MARK", ""), 0, "final-reads: 1");
+    let history = events(&counter.replace("MARK", ":final? true"));
+    check("--model g-counter", &history, 1, &["wrong sum"]);
+    check("--model g-counter", &events(&counter.replace("MARK", "")), 0, &["final-reads: 1"]);
 }
 
 #[test]
 fn stable_latency_ends_with_the_last_read_that_lacks_the_element() {
     let rows = "0 invoke broadcast 7 :time 0; 0 ok broadcast 7 :time 2000000; 1 invoke read nil :time 52000000;
                 1 ok read [] :time 60000000; 1 invoke read nil :time 90000000; 1 ok read [7] :time 91000000";
-    expect("", rows, 0, "median 50 ms, maximum 50 ms");
+    check("", &events(rows), 0, &["median 50 ms, maximum 50 ms"]);
 }
 
 #[test]
@@ -97,44 +90,34 @@ fn log_of_a_test_chooses_the_model_unless_the_user_does() {
         ("g-set", set, "", 1),
         ("g-set", set, "--model set-full", 0),
     ] {
-        let dir = tempfile::tempdir().expect("a directory");
+        let project = Project::empty("test");
         let log = format!(
             "Running test:\r\n{{:workload :{workload}\r\n :consistency-models (:read-committed)}}\r\n"
         );
-        fs::write(dir.path().join("jepsen.log"), log).expect("ours");
-        fs::write(dir.path().join("history.edn"), events(rows)).expect("ours");
-        let output = verify(options.split_whitespace().chain(dir.path().to_str()));
-        assert_eq!(output.code, Some(code), "{workload} {options}: {}", output.out);
+        project.write("jepsen.log", log);
+        project.write("history.edn", events(rows));
+        verify(options.split_whitespace().chain(project.dir.to_str())).expect(code, &[]);
     }
 }
 
 #[test]
 fn nearby_readings_of_registers_are_named() {
-    expect(
-        "",
-        r#"0 invoke write 4; 0 ok write 4; 1 invoke read nil; 1 ok read "4""#,
-        1,
-        "written as a number",
-    );
-    expect(
-        "",
-        r#"0 invoke write "4"; 0 ok write "4"; 1 invoke read nil; 1 ok read 4"#,
-        1,
-        "written as a string",
-    );
-    expect(
-        "",
-        "1 invoke read nil; 1 ok read 0; 0 invoke write 0; 0 ok write 0",
-        1,
-        "is valid: --initial 0",
-    );
-    expect(
-        "",
+    for (rows, words) in [
+        (
+            r#"0 invoke write 4; 0 ok write 4; 1 invoke read nil; 1 ok read "4""#,
+            "written as a number",
+        ),
+        (
+            r#"0 invoke write "4"; 0 ok write "4"; 1 invoke read nil; 1 ok read 4"#,
+            "written as a string",
+        ),
+        ("1 invoke read nil; 1 ok read 0; 0 invoke write 0; 0 ok write 0", "is valid: --initial 0"),
+    ] {
+        check("", &events(rows), 1, &[words]);
+    }
+    let rows =
         "0 invoke txn [[:write :x 1]]; 0 ok txn [[:write :x 1]]; 0 invoke txn [[:read :x nil]];
-                0 ok txn [[:read :x 2]]",
-        1,
-        "invalid",
-    );
-    let table = "client,op,value,call,return\n,write,1,0,1\n,read,1,2,3\n";
-    assert_eq!(verify_input(["-"], table.as_bytes()).code, Some(0));
+                0 ok txn [[:read :x 2]]";
+    check("", &events(rows), 1, &["invalid"]);
+    check("", "client,op,value,call,return\n,write,1,0,1\n,read,1,2,3\n", 0, &[]);
 }

@@ -6,14 +6,16 @@
 
 use std::ffi::OsStr;
 use std::fs;
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::io;
 
 use serde_json::Value as Json;
 
+use crate::fixtures::{histories, verify, verify_input};
+use crate::shared::{Project, Text, cases};
+
 mod combinations;
 mod costs;
+mod fixtures;
 mod hostile;
 mod logs;
 mod losses;
@@ -26,33 +28,6 @@ mod shared;
 mod spellings;
 mod transactions;
 mod watches;
-
-/// The exit code and the output of the program.
-struct Output {
-    code: Option<i32>,
-    out: String,
-    err: String,
-}
-
-fn verify<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Output {
-    verify_input(arguments, b"")
-}
-
-fn verify_input<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>, input: &[u8]) -> Output {
-    let mut command = shared::checker();
-    command.arg("verify").args(arguments).current_dir(histories());
-    let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = piped.spawn().expect("the program is built");
-    // A program that reads no input may have ended already.
-    let _ = child.stdin.take().expect("it is piped").write_all(input);
-    let output = child.wait_with_output().expect("it ends");
-    let text = |bytes| String::from_utf8(bytes).expect("it speaks UTF-8");
-    Output { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
-}
-
-fn histories() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories")
-}
 
 /// The names of the fixtures, and the verdicts their names promise.
 fn fixtures() -> Vec<(String, String)> {
@@ -82,6 +57,14 @@ fn code_of(verdict: &str) -> i32 {
     }
 }
 
+cases! {
+    "main.txt" in Some(Project::empty("verify"));
+    slow invalid_history_is_refused_with_its_line,
+    quick files_in_other_encodings_are_named,
+    quick bad_arguments_are_254,
+    quick options_for_single_operations_are_refused_for_transactions,
+}
+
 #[test]
 #[ignore = "slow"]
 fn who_reads_no_further_still_gets_the_exit_code() {
@@ -103,21 +86,11 @@ fn every_fixture_has_the_verdict_of_its_name() {
         let bound = (verdict == "unknown").then_some(["--max-configurations", "1"]);
         let output = verify(bound.into_iter().flatten().chain([&*name]));
         if verdict == "unreadable" {
-            assert!(
-                output.err.starts_with(&format!("checker: {name}:")),
-                "{}{}",
-                output.out,
-                output.err
-            );
+            assert!(output.err.starts_with(&format!("checker: {name}:")), "{output}");
             assert_eq!((output.code, &*output.out), (Some(254), ""), "{name}");
             continue;
         }
-        assert!(
-            output.out.starts_with(&format!("{name}: {verdict} · ")),
-            "{}{}",
-            output.out,
-            output.err
-        );
+        assert!(output.out.starts_with(&format!("{name}: {verdict} · ")), "{output}");
         assert_eq!((output.code, &*output.err), (Some(code_of(&verdict)), ""), "{name}");
     }
 }
@@ -166,159 +139,6 @@ fn timeless(output: &str) -> String {
 }
 
 #[test]
-#[ignore = "slow"]
-fn invalid_history_is_refused_with_its_line() {
-    let invoke = r#"{"process":0,"type":"invoke","f":"write","value":1}"#;
-    let ok = r#"{"process":0,"type":"ok","f":"write","value":1}"#;
-    let info = r#"{"process":0,"type":"info","f":"write","value":1}"#;
-    let read = r#"{"process":0,"type":"ok","f":"read","value":1}"#;
-    let other = r#"{"process":0,"type":"ok","f":"write","value":["k",1]}"#;
-    let keyed = r#"{"process":0,"type":"invoke","f":"write","value":["k",1]}"#;
-    let cases = [
-        (format!("{invoke}\n{}", &ok[..20]), "2: EOF while parsing a value, at column 20"),
-        (
-            format!("{invoke}\n\n{invoke}\n"),
-            "3: process 0 invokes an operation before that of line 1 has completed",
-        ),
-        (format!("{invoke}\n{ok}\n{ok}"), "3: process 0 completes an operation without invocation"),
-        (ok.to_string(), "1: process 0 completes an operation without invocation"),
-        (
-            format!("{invoke}\n{read}"),
-            "2: process 0 completes \"read\", but invoked another f in line 1",
-        ),
-        (
-            format!("{invoke}\n{info}\n{invoke}"),
-            "3: process 0 continues after its operation completed as indeterminate in line 2; use \
-             a new process",
-        ),
-        (format!("{keyed}\n{ok}"), "2: expected a pair of key and value, found 1; see --keyed"),
-        (
-            format!("{keyed}\n{}", other.replace("[\"k\"", "[\"l\"")),
-            "2: the key differs from that of the invocation in line 1",
-        ),
-        (
-            invoke.replace("write", "increment"),
-            "1: f is \"increment\"; expected read, write, cas, delete, append, add, enqueue, dequeue, \
-             drain, acquire, release, transfer, broadcast, generate, echo, send, poll, assign, change, watch or txn",
-        ),
-        (
-            [invoke, ok, r#"{"process":0,"type":"invoke","f":"add","value":1}"#].join("\n"),
-            "3: f is add, but the operations before it are on registers",
-        ),
-        (
-            invoke.replace("write", "acquire"),
-            "1: expected no value for acquire, found 1; name a lock in the field `key`",
-        ),
-        (
-            [&invoke.replace(":1}", ":null}"), ok].join("\n").replace("write", "acquire"),
-            "2: expected no value for acquire, found 1; name a lock in the field `key`; see the \
-             invocation in line 1",
-        ),
-        (invoke.replace("write", "cas"), "1: expected [old new] for cas, found 1"),
-        (
-            format!("{invoke}\n{}", ok.replace(":1}", ":2}")),
-            "2: the value differs from that of the invocation in line 1",
-        ),
-        (
-            [invoke, ok].join("\n").replace("write", "add").replacen(":1}", ":2}", 1),
-            "2: completed with another value, 1; see the invocation in line 1",
-        ),
-        (
-            [invoke, ok, invoke].join("\n").replace("write", "add").replacen("{", "{\"key\":7,", 2),
-            "3: no field `key` in a history with keys; see --keyed",
-        ),
-        (
-            [(7, invoke), (8, ok)]
-                .map(|(key, event)| event.replace("{", &format!("{{\"key\":{key},")))
-                .join("\n")
-                .replace("write", "add"),
-            "2: completed with another key, 8; see the invocation in line 1",
-        ),
-        (
-            format!("{invoke}\n{}", ok.replace("\"process\":0,", "")),
-            "2: only some of the events have a process",
-        ),
-        (
-            [invoke, ok, invoke].join("\n").replace("{", "{\"index\":7,"),
-            "2: index 7 after index 7: a file must hold one history, sorted by index",
-        ),
-        (
-            [("0", invoke), ("3000000000", ok), ("1000000000", invoke)]
-                .map(|(time, event)| event.replace("{", &format!("{{\"time\":{time},")))
-                .join("\n"),
-            "3: the time of process 0 goes back from line 2; if its clock was set back, remove the \
-             times",
-        ),
-        (
-            String::from("# How to start it\nclient = \"etcd\"\n"),
-            "1: this is TOML, not a history; if it describes a system, test that with `checker run \
-             FILE.toml`",
-        ),
-        (
-            [invoke, ok]
-                .join("\n")
-                .replace("write", "txn")
-                .replace(":1}", ":[[\"w\",\"x\",1]]}")
-                .replacen(",1]]", ",2]]", 1),
-            "2: the writes differ from those of the invocation",
-        ),
-        (
-            String::from("w(1,2,0,1)\nw(1,3,0,-2)"),
-            "2: transaction -2; expected a number from 0, or -1 for an aborted one",
-        ),
-        (
-            String::from("w(1,2,0,1)\nw(1,3,0,2)\nw(1,4,0,1)"),
-            "3: transaction 1 goes on after another one of session 0",
-        ),
-        (format!("[{invoke},\n{ok}"), "2: the file ends within an array"),
-        (format!("[{invoke}\n{ok}]"), "2: expected a comma or the end of the array after an event"),
-        (
-            String::from("hello"),
-            "1: expected EDN, JSON, CSV, a log of Jepsen, a history.txt or steps of \
-             sessions, found \"hello\"",
-        ),
-        (
-            String::from("[{:process 0, :type :invoke, :f :read}\n"),
-            "1: the collection that starts here has no ']'",
-        ),
-        (
-            String::from("{:process 0, :type :invoke, :f :read}\n{:process 0"),
-            "2: the file ends within a value",
-        ),
-        (
-            String::from("; all is well\n{:process 0, :type :done, :f :read}"),
-            "2: type is :done; expected invoke, ok, fail or info",
-        ),
-        (
-            String::from("INFO  jepsen.util - 0\t:invoke\t:read\tnil\nINFO  jepsen.ut\n"),
-            "2: expected process, type, f and value, as in \"3\\t:ok\\t:read\\tnil\", found \"INFO  \
-             jepsen.ut\"",
-        ),
-        (
-            String::from("0\t:invoke\t:read\tnil\n0\t:ok\t:re"),
-            "2: expected process, type, f and value, as in \"3\\t:ok\\t:read\\tnil\"",
-        ),
-    ];
-    for (history, expected) in cases {
-        let output = verify_input(["-"], history.as_bytes());
-        assert_eq!(output.err, format!("checker: -:{expected}\n"), "{history}");
-        assert_eq!((output.code, &*output.out), (Some(254), ""), "{history}");
-    }
-}
-
-#[test]
-fn files_in_other_encodings_are_named() {
-    for (bytes, what) in [
-        (&b"BZh91AY&SY"[..], "compressed; use: bzcat FILE | checker verify -"),
-        (b"\xff\xfe{\0\"\0", "UTF-16; convert it to UTF-8: iconv -f UTF-16 -t UTF-8 FILE"),
-    ] {
-        let output = verify_input(["-"], bytes);
-        assert_eq!(output.err, format!("checker: -:1: the file is {what}\n"));
-        assert_eq!(output.code, Some(254));
-    }
-}
-
-#[test]
 fn arrays_byte_order_marks_and_events_without_a_process_are_read() {
     let event = |kind: &str, f: &str, value: &str| {
         format!("{{\"type\": \"{kind}\",\n \"f\": \"{f}\", \"value\": {value}}}")
@@ -359,39 +179,6 @@ fn endless_line_of_zeros_is_refused_early() {
 }
 
 #[test]
-fn bad_arguments_are_254() {
-    let output = verify(["nowhere.edn"]);
-    assert_eq!(output.err, "checker: nowhere.edn: No such file or directory (os error 2)\n");
-    assert_eq!(output.code, Some(254));
-    let output = verify(["--proof", "nowhere/proof.json", "text-valid.txt"]);
-    let why = "No such file or directory (os error 2)";
-    assert_eq!(output.err, format!("checker: --proof nowhere/proof.json: {why}\n"));
-    assert_eq!((output.code, &*output.out), (Some(254), ""));
-    let before = fs::read(histories().join("text-valid.txt")).expect("it is there");
-    let output = verify(["--proof", "./text-valid.txt", "text-valid.txt"]);
-    let why = "this would overwrite a history: give another file";
-    assert_eq!(output.err, format!("checker: --proof ./text-valid.txt: {why}\n"));
-    assert_eq!((output.code, &*output.out), (Some(254), ""));
-    assert_eq!(fs::read(histories().join("text-valid.txt")).expect("it is there"), before);
-    let output = verify(["--model", "cas-register", "append-valid.txt"]);
-    let why = "f is append, but --model cas-register has no appends";
-    assert_eq!(output.err, format!("checker: append-valid.txt:1: {why}\n"));
-    assert_eq!((output.code, &*output.out), (Some(254), ""));
-    for arguments in [
-        &[][..],
-        &["-", "-"],
-        &["--initial", "[1", "a.edn"],
-        &["--proof", "a.edn", "a.edn"],
-        &["--keyed", "perhaps", "a.edn"],
-        &["--max-configurations", "0", "a.edn"],
-    ] {
-        let output = verify(arguments);
-        assert_eq!((output.code, &*output.out), (Some(254), ""), "{arguments:?}");
-        assert!(output.err.contains("error: "), "{}", output.err);
-    }
-}
-
-#[test]
 fn write_error_names_the_file() {
     let output = verify(["--proof", "/dev/full", "text-valid.txt"]);
     let why = "No space left on device (os error 28)";
@@ -412,8 +199,8 @@ fn history_without_results_is_vacuous() {
     let written = [&pending[..], b"{:process 0, :type :ok, :f :write, :value 1}"].concat();
     for history in [&b""[..], b"\n ; nothing\n", b"[]", pending, &written] {
         let output = verify_input(["-"], history);
-        assert!(output.out.starts_with("-: vacuous · "), "{}{}", output.out, output.err);
-        assert!(output.out.contains("nothing is proven"), "{}", output.out);
+        assert!(output.out.starts_with("-: vacuous · "), "{output}");
+        output.out.has(&["nothing is proven"]);
         assert_eq!(output.code, Some(3));
     }
 }
@@ -474,15 +261,6 @@ fn switches_change_verdicts_and_are_printed() {
 }
 
 #[test]
-fn options_for_single_operations_are_refused_for_transactions() {
-    for option in [["--model", "set"], ["--nil", "any"]] {
-        let output = verify(option.iter().chain(&["write-skew-invalid.jsonl"]));
-        assert!(output.err.contains("apply to single operations"), "{}{}", output.out, output.err);
-        assert_eq!(output.code, Some(254));
-    }
-}
-
-#[test]
 #[ignore = "slow"]
 fn lost_write_in_a_long_chain_has_a_counterexample_of_three_operations() {
     let mut history = String::new();
@@ -510,7 +288,7 @@ fn extreme_bounds_do_not_prevent_a_proof() {
     for bound in [["--max-configurations", "1"], ["--max-time-s", "18446744073709551615"]] {
         let output = verify([bound[0], bound[1], "double-cas-invalid.edn"]);
         assert_eq!((output.code, &*output.err), (Some(1), ""), "{}", output.out);
-        assert!(output.out.contains("double cas: process 0's"), "{}", output.out);
+        output.out.has(&["double cas: process 0's"]);
     }
 }
 
@@ -524,18 +302,16 @@ fn clock_that_goes_back_is_reported_and_does_not_affect_the_verdict() {
     let history: String =
         lines.map(|(at, line)| line.replace('}', &format!(", :index {at}}}\n"))).collect();
     let output = verify_input(["--initial", "1", "-"], history.as_bytes());
-    assert!(
-        output
-            .out
-            .contains(" · the clock went back 2 times, so only the order of the lines counts")
-    );
-    assert_eq!(output.code, Some(0));
+    output
+        .expect(0, &[])
+        .out
+        .has(&[" · the clock went back 2 times, so only the order of the lines counts"]);
 }
 
 #[test]
 fn json_has_one_object_per_file() {
-    let dir = tempfile::tempdir().expect("a directory for the proof");
-    let proof = dir.path().join("proof.json");
+    let project = Project::empty("proof");
+    let proof = project.path("proof.json");
     let files = ["answers-valid.jsonl", "stale-invalid.jsonl", "nowhere.edn"];
     let flags = ["--json".as_ref(), "--proof".as_ref(), proof.as_os_str()];
     let output = verify(flags.into_iter().chain(files.map(OsStr::new)));
@@ -554,7 +330,7 @@ fn json_has_one_object_per_file() {
     assert_eq!(offending["f"], "read");
     assert_eq!(offending["invoked"]["line"], 8);
 
-    let proofs = objects(&fs::read_to_string(&proof).expect("it was written"));
+    let proofs = objects(&project.read(&proof));
     assert_eq!(proofs.len(), 2);
     let witness = proofs[0]["keys"][0]["witness"].as_array().expect("a witness");
     // All operations except the failed write and the indeterminate read.

@@ -1,8 +1,7 @@
 //! `--model` and `--initial` for objects: weak models, banks, and the names of elle-cli.
 
-use serde_json::Value as Json;
-
-use super::verify_input;
+use crate::fixtures::{edn, verify_input};
+use crate::shared::{Output, Project, Run, Text};
 
 /// The function, and the values of the invocation and of the completion.
 type Operation = [&'static str; 3];
@@ -16,94 +15,84 @@ const TRANSFER: Operation = ["transfer", "{:from 0 :to 1 :amount 2}", "nil"];
 
 /// Checks operations that follow each other, each by a process of its own. Returns all output.
 #[track_caller]
-fn expect(options: &[&str], operations: &[Operation], code: i32, text: &str) -> String {
+fn check_serial(options: &[&str], operations: &[Operation], code: i32, text: &str) -> Output {
     let events = operations.iter().enumerate().map(|(process, [f, invoked, ok])| {
-        let event =
-            |kind, value| format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n");
-        event("invoke", invoked) + &event("ok", ok)
+        edn(process, "invoke", f, invoked) + &edn(process, "ok", f, ok)
     });
-    let output = verify_input(options.iter().chain(&["-"]), events.collect::<String>().as_bytes());
-    let all = output.out + &output.err;
-    assert!(output.code == Some(code) && all.contains(text), "{:?}: {all}", output.code);
-    all
+    let history = String::from_iter(events);
+    verify_input(options.iter().chain(&["-"]), history.as_bytes()).expect(code, &[text])
 }
 
 #[test]
 fn late_element_is_not_lost() {
     let late = [ADD, read("#{}"), read("#{7}")];
-    expect(&[], &late, 1, "valid with --model set-full");
-    expect(&["--model", "set-full"], &late, 0, "stable: 1, stale: 1");
-    expect(&["--model", "jepsen-set"], &late, 0, "set final");
+    check_serial(&[], &late, 1, "valid with --model set-full");
+    check_serial(&["--model", "set-full"], &late, 0, "stable: 1, stale: 1");
+    check_serial(&["--model", "jepsen-set"], &late, 0, "set final");
     let lost = [ADD, read("#{7}"), read("#{}")];
-    assert!(!expect(&[], &lost, 1, "lost element").contains("set-full"));
-    expect(&["--model", "set-full"], &lost, 1, "[…] without 7");
-    let json = expect(&["--model", "g-set", "--json"], &lost, 1, "set-full");
-    let json: Json = serde_json::from_str(&json).expect("one object");
+    check_serial(&[], &lost, 1, "lost element").lacks(&["set-full"]);
+    check_serial(&["--model", "set-full"], &lost, 1, "[…] without 7");
+    let json = check_serial(&["--model", "g-set", "--json"], &lost, 1, "set-full").json();
     assert_eq!(json["counts"]["lost"], 1);
     assert_eq!(json["not_valid"][0]["violations"][0]["operations"][0]["operation"], "add 7");
-    expect(&["--model", "set-full"], &[read("[]"), ADD], 3, "never-read: 1");
-    expect(&["--model", "set-full"], &[ADD, read("[7 7]")], 1, "duplicate element");
-    expect(&["--model", "set-full"], &[ADD, read("[7 8]")], 1, "unexpected element");
+    check_serial(&["--model", "set-full"], &[read("[]"), ADD], 3, "never-read: 1");
+    check_serial(&["--model", "set-full"], &[ADD, read("[7 7]")], 1, "duplicate element");
+    check_serial(&["--model", "set-full"], &[ADD, read("[7 8]")], 1, "unexpected element");
 }
 
 #[test]
 fn total_queue_ignores_order_and_duplicates() {
     let [one, two] = ["1", "2"].map(|element| ["enqueue", element, element]);
     let (model, drain) = (["--model", "total-queue"], |all| ["drain", "nil", all]);
-    expect(&[], &[one, two, drain("[2 1 1]")], 1, "valid with --model total-queue");
-    expect(&model, &[one, two, drain("[2 1 1]")], 0, "duplicated: 1, ok: 2");
-    expect(&model, &[one, two, drain("[2]")], 1, "lost element: 1 was enqueued");
-    expect(&model, &[one, drain("[1 3]")], 1, "unexpected element");
-    expect(&model, &[drain("[]")], 3, "vacuous");
+    check_serial(&[], &[one, two, drain("[2 1 1]")], 1, "valid with --model total-queue");
+    check_serial(&model, &[one, two, drain("[2 1 1]")], 0, "duplicated: 1, ok: 2");
+    check_serial(&model, &[one, two, drain("[2]")], 1, "lost element: 1 was enqueued");
+    check_serial(&model, &[one, drain("[1 3]")], 1, "unexpected element");
+    check_serial(&model, &[drain("[]")], 3, "vacuous");
 }
 
 #[test]
 fn workloads_of_maelstrom_are_checked() {
     let [one, two] = ["1", "[2 3]"].map(|message| ["broadcast", message, message]);
-    expect(&[], &[two, one, read("[]"), read("[1 [2 3] 1]")], 0, "broadcast");
-    expect(&[], &[one, two, read("[1]")], 1, "did not return [2 3]");
+    check_serial(&[], &[two, one, read("[]"), read("[1 [2 3] 1]")], 0, "broadcast");
+    check_serial(&[], &[one, two, read("[1]")], 1, "did not return [2 3]");
     let id = |id| ["generate", "nil", id];
-    expect(&[], &[id("1"), id("\"1\""), id("[1 2]"), id("{:a 1}")], 0, "unique ids");
-    expect(&[], &[id("{:a 1 :b 2}"), id("3"), id("{:b 2 :a 1}")], 1, "duplicate id: process 2");
-    expect(&[], &[id("1")], 3, "vacuous");
-    expect(&[], &[id("1"), read("1")], 254, "generate");
+    check_serial(&[], &[id("1"), id("\"1\""), id("[1 2]"), id("{:a 1}")], 0, "unique ids");
+    let operations = [id("{:a 1 :b 2}"), id("3"), id("{:b 2 :a 1}")];
+    check_serial(&[], &operations, 1, "duplicate id: process 2");
+    check_serial(&[], &[id("1")], 3, "vacuous");
+    check_serial(&[], &[id("1"), read("1")], 254, "generate");
     let (model, down) = (["--model", "pn-counter"], ["add", "-2", "-2"]);
-    expect(&model, &[ADD, read("0"), down, read("5")], 0, "final-reads: 1");
-    expect(&model, &[ADD, down, read("7"), read("5")], 1, "wrong sum: process 2's");
-    expect(&model, &[read("0"), ADD], 3, "vacuous");
+    check_serial(&model, &[ADD, read("0"), down, read("5")], 0, "final-reads: 1");
+    check_serial(&model, &[ADD, down, read("7"), read("5")], 1, "wrong sum: process 2's");
+    check_serial(&model, &[read("0"), ADD], 3, "vacuous");
 }
 
 #[test]
 fn bank_blames_the_first_read_with_another_total() {
     let short = [TRANSFER, read("{0 3 1 5}"), read("{0 3 1 5}")];
-    expect(&[], &short, 0, "bank");
+    check_serial(&[], &short, 0, "bank");
     for initial in ["10", "[5 5]", "{0 5, 1 5}", r#"{"0": 5, "1": 5}"#] {
-        expect(&["--initial", initial], &short, 1, "money vanished: process 1's read found 8");
+        let sentence = "money vanished: process 1's read found 8";
+        check_serial(&["--initial", initial], &short, 1, sentence);
     }
-    expect(&["--initial", "8"], &short, 0, "valid");
-    expect(&["--initial", "7"], &short, 1, "money appeared: process 1's");
-    expect(&["--initial", "much"], &short, 254, "--initial of a bank");
-    expect(
-        &[],
-        &[read("[5 5]"), TRANSFER, read("[3 5]"), read("[3 5]")],
-        1,
-        "vanished: process 2's",
-    );
-    expect(&[], &[read("[5 5]"), TRANSFER, read("[3 7]")], 0, "bank");
-    expect(&[], &[TRANSFER, read("{0 3 1 nil}")], 1, "found nil in account 1");
+    check_serial(&["--initial", "8"], &short, 0, "valid");
+    check_serial(&["--initial", "7"], &short, 1, "money appeared: process 1's");
+    check_serial(&["--initial", "much"], &short, 254, "--initial of a bank");
+    let later = [read("[5 5]"), TRANSFER, read("[3 5]"), read("[3 5]")];
+    check_serial(&[], &later, 1, "vanished: process 2's");
+    check_serial(&[], &[read("[5 5]"), TRANSFER, read("[3 7]")], 0, "bank");
+    check_serial(&[], &[TRANSFER, read("{0 3 1 nil}")], 1, "found nil in account 1");
 }
 
 #[test]
 fn counter_starts_at_its_initial_value() {
-    expect(&["--initial", "-3"], &[read("-3"), ADD, read("4")], 0, "counter");
-    expect(
-        &["--initial", "10"],
-        &[ADD, read("7")],
-        1,
-        "returned 7, but the adds before it make at least 17",
-    );
-    expect(&["--initial", "1", "--model", "jepsen-counter"], &[ADD, read("8")], 0, "reads: 1");
-    expect(&["--initial", "[1]"], &[ADD, read("8")], 254, "whole number");
+    check_serial(&["--initial", "-3"], &[read("-3"), ADD, read("4")], 0, "counter");
+    let sentence = "returned 7, but the adds before it make at least 17";
+    check_serial(&["--initial", "10"], &[ADD, read("7")], 1, sentence);
+    let operations = [ADD, read("8")];
+    check_serial(&["--initial", "1", "--model", "jepsen-counter"], &operations, 0, "reads: 1");
+    check_serial(&["--initial", "[1]"], &[ADD, read("8")], 254, "whole number");
 }
 
 #[test]
@@ -122,21 +111,17 @@ fn names_of_elle_cli_must_fit_the_history() {
     for (own, names) in fitting.iter().enumerate() {
         for name in names.split(' ') {
             for (at, history) in [lists, registers, single, set].iter().enumerate() {
-                expect(&["--model", name], history, if at == own { 0 } else { 254 }, "");
+                check_serial(&["--model", name], history, if at == own { 0 } else { 254 }, "");
             }
         }
     }
-    assert_eq!(
-        expect(&["--model", "comments"], &single, 254, "not implemented").lines().count(),
-        1
-    );
-    expect(&[], &[ADD, ["remove", "7", "7"]], 254, "f is \"remove\"; expected read");
+    check_serial(&["--model", "comments"], &single, 254, "not implemented").has_one_line();
+    check_serial(&[], &[ADD, ["remove", "7", "7"]], 254, "f is \"remove\"; expected read");
 }
 
 #[test]
 fn page_names_the_functions_of_maelstrom() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let page = dir.path().join("page.html");
+    let project = Project::empty("page");
     let ids = [("generate", "nil", "7"), ("generate", "nil", "8"), ("generate", "nil", "7")];
     let messages = [("broadcast", "7", "7"), ("broadcast", "8", "8"), ("read", "nil", "[8]")];
     for (operations, right, wrong) in
@@ -144,9 +129,10 @@ fn page_names_the_functions_of_maelstrom() {
     {
         let lines = operations
             .map(|(f, call, result)| format!("0 :invoke :{f} {call}\n0 :ok :{f} {result}\n"));
-        let arguments = ["--report", page.to_str().expect("it is plain"), "-"];
-        assert_eq!(super::verify_input(arguments, lines.concat().as_bytes()).code, Some(1));
-        let text = std::fs::read_to_string(&page).expect("it was written");
-        assert!(text.contains(right) && !text.contains(wrong), "{right}");
+        project
+            .checker("verify --report page.html -")
+            .feed(lines.concat().as_bytes())
+            .expect(1, &[]);
+        project.read("page.html").has(&[right]).lacks(&[wrong]);
     }
 }

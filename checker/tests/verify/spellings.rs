@@ -6,7 +6,7 @@ use std::process::Command;
 use fastrand::Rng;
 use serde_json::{Value as Json, json};
 
-use super::verify;
+use crate::fixtures::verify;
 
 /// An operation on a register. No two times of a history are equal.
 #[derive(Clone)]

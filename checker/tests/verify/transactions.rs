@@ -3,25 +3,21 @@
 
 use std::collections::HashMap;
 use std::fs::{self, File};
-use std::io::Write;
 use std::path::Path;
-use std::process::Output;
 use std::time::Duration;
 
 use checker::history::{self, Pairing};
 use checker::linearizability::{Bounds, Limit};
 use checker::transactions::{Checked, Level, Status, check};
 
-use crate::shared;
+use crate::shared::{Output, Project, Text, cases};
 
-fn verify(arguments: &[&str], history: &str) -> (Option<i32>, String) {
-    let mut file = tempfile::NamedTempFile::new().expect("a temporary file");
-    file.write_all(history.as_bytes()).expect("it can be written");
-    let mut command = shared::checker();
-    let Output { status, stdout, stderr } =
-        command.arg("verify").args(arguments).arg(file.path()).output().expect("it runs");
-    let text = String::from_utf8([stdout, stderr].concat()).expect("it prints UTF-8");
-    (status.code(), text.replace(&*file.path().to_string_lossy(), "FILE"))
+/// Verifies `history` as the file `FILE`, and asserts the exit code and `parts` of the output.
+#[track_caller]
+fn check_file(options: &str, history: &str, code: i32, parts: &[&str]) -> Output {
+    let project = Project::empty("transactions");
+    project.write("FILE", history);
+    project.expect(&format!("verify {options} FILE"), code, parts)
 }
 
 /// Formats the events of concurrent transactions: each is a process, a type and steps.
@@ -30,6 +26,17 @@ fn events(events: &[(u32, &str, &str)]) -> String {
         format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"txn\",\"value\":{steps}}}\n")
     };
     events.iter().map(line).collect()
+}
+
+/// Transactions with these steps, which all start before the first one ends.
+fn concurrent(steps: &[&str]) -> String {
+    let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, *steps));
+    events(&Vec::from_iter(of("invoke").chain(of("ok"))))
+}
+
+cases! {
+    "transactions.txt" in Some(Project::empty("transactions"));
+    quick wrong_transactions_are_refused_with_their_line,
 }
 
 #[test]
@@ -42,63 +49,16 @@ fn consistency_decides_the_exit_code() {
         ("serializable", 1),
         ("strict-serializable", 1),
     ] {
-        let (found, text) = verify(&["--consistency", level], skew);
-        assert_eq!(found, Some(code), "{level}: {text}");
-        assert!(text.contains("strong-snapshot-isolation"), "{level}: {text}");
-    }
-}
-
-#[test]
-fn wrong_transactions_are_refused_with_their_line() {
-    let append = (0, "invoke", r#"[["append","x",1]]"#);
-    let done = (0, "ok", r#"[["append","x",1]]"#);
-    for (text, expected) in [
-        (
-            events(&[append, done, (1, "invoke", r#"[["append","x",1]]"#)]),
-            "3: 1 is appended to x a second time, first in line 1; each element of a list must be \
-             unique",
-        ),
-        (
-            events(&[append, (1, "invoke", r#"[["w","y",1]]"#)]),
-            "2: found w, but the keys hold lists since line 1",
-        ),
-        (
-            events(&[append, (1, "invoke", r#"[["inc","y",1]]"#)]),
-            "2: unknown step [\"inc\" \"y\" 1]; expected [append KEY ELEMENT], [w KEY VALUE] or [r \
-             KEY RESULT]",
-        ),
-        (events(&[append, append]), "2: process 0 invokes an operation before that of line 1"),
-        (
-            events(&[append, (1, "ok", "[]")]),
-            "2: process 1 completes an operation without invocation",
-        ),
-        (events(&[append, (0, "ok", "null")]), "2: expected a list of steps, found nil"),
-        (
-            events(&[append, done])
-                + r#"{"process":1,"type":"invoke","f":"read","value":["x",null]}"#,
-            "3: f is read, but the history has transactions",
-        ),
-        (
-            String::from(
-                "{\"process\":1,\"type\":\"invoke\",\"f\":\"read\",\"value\":[\"x\",null]}\n",
-            ) + &events(&[append]),
-            "2: a transaction among single operations",
-        ),
-    ] {
-        let (code, found) = verify(&[], &text);
-        assert_eq!(code, Some(254), "{found}");
-        assert!(found.starts_with(&format!("checker: FILE:{expected}")), "{found}");
+        check_file(&format!("--consistency {level}"), skew, code, &["strong-snapshot-isolation"]);
     }
 }
 
 #[test]
 fn levels_that_need_times_are_refused_without_invocations() {
     let completed = events(&[(0, "ok", r#"[["append","x",1]]"#), (1, "ok", r#"[["r","x",[1]]]"#)]);
-    let (code, text) = verify(&["--consistency", "strict-serializable"], &completed);
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("try strong-session-serializable"), "{text}");
-    let (code, text) = verify(&[], &completed);
-    assert_eq!(code, Some(0), "{text}");
+    let parts = ["try strong-session-serializable"];
+    check_file("--consistency strict-serializable", &completed, 254, &parts);
+    check_file("", &completed, 0, &[]);
 }
 
 #[test]
@@ -111,17 +71,13 @@ fn register_written_twice_is_left_undecided_if_no_guess_fits() {
         (0, "invoke", r#"[["r","x",null]]"#),
         (0, "ok", r#"[["r","x",null]]"#),
     ]);
-    let (code, text) = verify(&[], &repeated);
-    assert_eq!(code, Some(2), "{text}");
-    assert!(text.contains("x had the value 1 in line 1 and again in line 3"), "{text}");
+    check_file("", &repeated, 2, &["x had the value 1 in line 1 and again in line 3"]);
 }
 
 #[test]
 fn write_that_its_own_process_misses_is_reported_once() {
-    let (code, text) = verify(&[], "w(1,1,0,1)\nr(1,0,0,2)\n");
-    assert_eq!(code, Some(1), "{text}");
-    assert_eq!(text.matches("known write missed (cyclic-versions in Elle)").count(), 1, "{text}");
-    assert_eq!(text.matches(" in Elle)").count(), 1, "{text}");
+    let text = check_file("", "w(1,1,0,1)\nr(1,0,0,2)\n", 1, &[]);
+    text.has_once(&["known write missed (cyclic-versions in Elle)", " in Elle)"]);
 }
 
 #[test]
@@ -138,11 +94,10 @@ fn reader_of_an_older_write_is_cited_for_a_cycle_of_any_length() {
         text += &format!("r({length},1,{length},{length})\nw(0,2,{length},{length})\n");
         text += &format!("w({reader},1,{length},{length})\n");
         text += &format!("r({reader},1,{reader},{reader})\nr(0,1,{reader},{reader})\n");
-        let (code, text) = verify(&["--consistency", "causal", "--json"], &text);
-        assert_eq!(code, Some(1), "{text}");
+        let text = check_file("--consistency causal --json", &text, 1, &[]);
         let reason =
             format!("because T{} followed both, and read what T1 wrote to key 0", reader + 1);
-        assert!(text.contains(&reason), "{text}");
+        text.has(&[&reason]);
     }
 }
 
@@ -159,9 +114,8 @@ fn omitted_violations_are_counted_for_their_levels() {
     text += &events(&[(0, "invoke", write), (0, "fail", write), (1, "invoke", read)]);
     text += &events(&[(1, "ok", read)]);
     for (level, has_more) in [("read-committed", false), ("snapshot-isolation", true)] {
-        let (code, text) = verify(&["--consistency", level], &text);
-        assert_eq!(code, Some(1), "{text}");
-        assert!(text.contains("aborted read (G1a in Elle)"), "{text}");
+        let options = format!("--consistency {level}");
+        let text = check_file(&options, &text, 1, &["aborted read (G1a in Elle)"]);
         assert_eq!(text.contains("5 violations of this kind in all"), has_more, "{level}: {text}");
         assert!(!text.contains("read skew"), "that cycle is one of the lost updates: {text}");
     }
@@ -175,17 +129,17 @@ fn opposite_orders() -> String {
         r#"[["r","x",1],["r","y",2]]"#,
         r#"[["r","x",2],["r","y",1]]"#,
     ];
-    let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, steps));
-    events(&of("invoke").chain(of("ok")).collect::<Vec<_>>())
+    concurrent(&steps)
 }
 
 #[test]
 fn impossible_order_of_writes_is_explained_by_cases() {
-    let (code, text) = verify(&["--consistency", "serializable"], &opposite_orders());
-    assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains("no order of writes (cyclic-versions in Elle)"), "{text}");
-    assert!(text.contains("Suppose that T1 wrote key x before T2:"), "{text}");
-    assert!(text.contains("Suppose that T2 wrote key x before T1:"), "{text}");
+    let parts = [
+        "no order of writes (cyclic-versions in Elle)",
+        "Suppose that T1 wrote key x before T2:",
+        "Suppose that T2 wrote key x before T1:",
+    ];
+    check_file("--consistency serializable", &opposite_orders(), 1, &parts);
 }
 
 #[test]
@@ -208,32 +162,22 @@ fn history_without_a_read_of_a_changed_key_is_vacuous() {
     {
         let append = format!(r#"[["append","{key}",1]]"#);
         let write = [(1, "invoke", &*append), (1, outcome, &append)];
-        let (code, text) = verify(&[], &events(&[read, write].concat()));
-        assert_eq!(code, Some(expected), "{key} {outcome}: {text}");
+        check_file("", &events(&[read, write].concat()), expected, &[]);
     }
-    let (code, text) = verify(&[], &events(&read));
-    assert_eq!(code, Some(3), "{text}");
+    check_file("", &events(&read), 3, &[]);
 }
 
 #[test]
 fn completions_without_processes_have_no_order() {
     let completed = events(&[(0, "ok", r#"[["r","x",[1]]]"#), (0, "ok", r#"[["append","x",1]]"#)]);
-    let (code, text) = verify(&[], &completed);
-    assert_eq!(code, Some(1), "{text}");
-    let (code, text) = verify(&[], &completed.replace("\"process\":0,", ""));
-    assert_eq!(code, Some(0), "{text}");
+    check_file("", &completed, 1, &[]);
+    check_file("", &completed.replace("\"process\":0,", ""), 0, &[]);
 }
 
 /// Each sentence must be true for the recorded results, even if they contradict each other.
 #[test]
 fn explanation_says_only_what_was_recorded() {
-    let explained = |steps: &[&str]| {
-        let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, *steps));
-        let (code, text) =
-            verify(&["--json"], &events(&of("invoke").chain(of("ok")).collect::<Vec<_>>()));
-        assert_eq!(code, Some(1), "{text}");
-        text
-    };
+    let explained = |steps: &[&str]| check_file("--json", &concurrent(steps), 1, &[]);
     // One read has only the 1, and another one only the 3.
     let text = explained(&[
         r#"[["append","x",1],["append","y",2]]"#,
@@ -242,24 +186,23 @@ fn explanation_says_only_what_was_recorded() {
         r#"[["r","x",[3]]]"#,
         r#"[["r","y",[1,2]]]"#,
     ]);
-    assert!(text.contains("its 1 is in list x that T3 read, without the 3 of T2"), "{text}");
+    text.has(&["its 1 is in list x that T3 read, without the 3 of T2"]);
     let text = explained(&[r#"[["append","x",1],["append","x",2]]"#, r#"[["r","x",[2,1]]]"#]);
     let order =
         "T1 read 2 in list x, but not after an element that T2 had appended there before it";
-    assert!(text.contains(order), "{text}");
+    text.has(&[order]);
     let text = explained(&[
         r#"[["r","x",[]],["append","y",1]]"#,
         r#"[["append","x",2],["append","y",2]]"#,
         r#"[["r","y",[2,1]],["r","x",[2]]]"#,
     ]);
-    assert!(text.contains("T1 missed a write of T2, but wrote after it"), "{text}");
+    text.has(&["T1 missed a write of T2, but wrote after it"]);
 }
 
 #[test]
 fn transaction_that_misses_its_own_write_violates_the_weakest_level_of_sessions() {
     let missed = include_str!("../histories/own-write-missed-invalid.txt");
-    let (code, text) = verify(&["--consistency", "monotonic-atomic-view"], missed);
-    assert_eq!(code, Some(1), "{text}");
+    check_file("--consistency monotonic-atomic-view", missed, 1, &[]);
 }
 
 /// The level that a row of the table names. For histories of sessions, the names are those of the
@@ -343,27 +286,22 @@ fn lost_commits_are_one_finding_with_their_number_and_their_faults() {
     ];
     steps.extend([Some(r#"[["r","x",[1,4]],["r","y",[2]]]"#); 20]);
     for level in ["read-committed", "strict-serializable"] {
-        let (code, text) = verify(&["--consistency", level], &serial(&steps));
-        assert_eq!(code, Some(1), "{text}");
-        for part in [
+        let parts = [
             "\n  lost commit: T1 appended 3 to list x and committed, and T2 read it, but T3, ",
             "T3  line 12, process 0 on n1: r x [1 4], r y [2]\n",
             "Lost in all: 2 committed transactions, in 2 lists.\n    faults around it:\n      power-loss\n",
             "this loss explains ",
-        ] {
-            assert!(text.contains(part), "{part}\n{text}");
-        }
-        assert!(!text.contains("in Elle") && !text.contains(" more\n"), "{text}");
+        ];
+        let text = check_file(&format!("--consistency {level}"), &serial(&steps), 1, &parts);
+        text.lacks(&["in Elle", " more\n"]);
     }
-    let (_, text) = verify(&["--json"], &serial(&steps));
-    let json: serde_json::Value = serde_json::from_str(&text).expect("JSON");
-    assert_eq!(json["consistency"]["lost"]["transactions"], 2);
-    assert!(text.contains(r#""name":"incompatible-order""#), "{text}");
+    let text = check_file("--json", &serial(&steps), 1, &[]);
+    assert_eq!(text.json()["consistency"]["lost"]["transactions"], 2);
+    text.has(&[r#""name":"incompatible-order""#]);
 
     // Another mistake remains a finding of its own.
     steps.push(Some(r#"[["r","z",[9]]]"#));
-    let (_, text) = verify(&[], &serial(&steps));
-    assert!(text.contains("lost commit: ") && text.contains("garbage-read: "), "{text}");
+    check_file("", &serial(&steps), 1, &["lost commit: ", "garbage-read: "]);
 }
 
 #[test]
@@ -380,11 +318,11 @@ fn commit_is_lost_only_if_the_read_cannot_be_merely_stale() {
         (&[one, None, none], true),
         (&[one, two, second], true),
     ] {
-        let (code, text) = verify(&[], &serial(steps));
-        assert_eq!((code, text.contains("lost commit")), (Some(1), is_lost), "{text}");
+        let text = check_file("", &serial(steps), 1, &[]);
+        assert_eq!(text.contains("lost commit"), is_lost, "{text}");
     }
-    let (code, text) = verify(&["--consistency", "serializable"], &serial(&[one, two, second]));
-    assert_eq!(code, Some(0), "the lost transaction may be the last one: {text}");
+    // The lost transaction may be the last one.
+    check_file("--consistency serializable", &serial(&[one, two, second]), 0, &[]);
 }
 
 #[test]
@@ -396,10 +334,8 @@ fn cycle_with_a_write_after_a_write_is_not_a_long_fork() {
         r#"[["append","c",1],["append","d",1]]"#,
         r#"[["r","b",[1,2]],["r","d",[1,2]]]"#,
     ];
-    let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, steps));
-    let (_, text) = verify(&[], &events(&of("invoke").chain(of("ok")).collect::<Vec<_>>()));
-    assert!(text.contains("cycle of missed writes (G-nonadjacent-item in Elle)"), "{text}");
-    assert!(!text.contains("opposite orders"), "{text}");
+    let parts = ["cycle of missed writes (G-nonadjacent-item in Elle)"];
+    check_file("", &concurrent(&steps), 1, &parts).lacks(&["opposite orders"]);
 }
 
 #[test]
@@ -422,9 +358,9 @@ fn commit_to_a_register_is_lost_only_if_the_read_cannot_be_merely_stale() {
         (&[one, two, second, None, first], true),
         (&[one, two, None, replace, third, None], true),
     ] {
-        let (code, text) = verify(&["--consistency", "strict-serializable"], &serial(steps));
+        let text = check_file("--consistency strict-serializable", &serial(steps), 1, &[]);
         let sentence = "lost commit: T1 wrote 2 to register x and committed, but T2, ";
-        assert_eq!((code, text.contains("lost commit")), (Some(1), is_lost), "{text}");
+        assert_eq!(text.contains("lost commit"), is_lost, "{text}");
         assert_eq!(text.contains(sentence), is_lost, "{text}");
         assert_eq!(text.contains("at least 1 committed transaction, in 1 register."), is_lost);
     }
@@ -454,8 +390,8 @@ fn write_to_a_register_is_lost_only_if_the_read_cannot_be_merely_stale() {
     ] {
         let history: String =
             [("write", 1, 1), ("write", 2, 1)].iter().chain(steps).map(event).collect();
-        let (code, text) = verify(&[], &history);
+        let text = check_file("", &history, 1, &[]);
         let words = text.split_whitespace().collect::<Vec<&str>>().join(" ");
-        assert_eq!((code, words.contains("the write of 2 was lost")), (Some(1), is_lost), "{text}");
+        assert_eq!(words.contains("the write of 2 was lost"), is_lost, "{text}");
     }
 }

@@ -1,8 +1,7 @@
 //! Small histories of changes and watches: valid ones, and an invalid one for each violation.
 
-use serde_json::Value as Json;
-
-use super::verify_input;
+use crate::fixtures::{check, edn};
+use crate::shared::{Output, Text};
 
 /// The function, the argument, and the result or the type `fail` or `info`.
 type Operation = [&'static str; 3];
@@ -22,24 +21,19 @@ const fn unknown(writes: &'static str) -> Operation {
 
 /// Checks operations that follow each other, each by a process of its own. Returns all output.
 #[track_caller]
-fn expect(options: &[&str], operations: &[Operation], code: i32, text: &str) -> String {
+fn check_serial(options: &str, operations: &[Operation], code: i32, text: &str) -> Output {
     let events = operations.iter().enumerate().map(|(process, &[f, argument, result])| {
-        let event = |kind, value| {
-            format!("{{:process {process} :type :{kind} :f :{f} :value [k {value}]}}\n")
-        };
+        let event = |kind, value| edn(process, kind, f, &format!("[k {value}]"));
         let is_ok = !matches!(result, "fail" | "info");
         event("invoke", argument)
             + &if is_ok { event("ok", result) } else { event(result, argument) }
     });
-    let output = verify_input(options.iter().chain(&["-"]), events.collect::<String>().as_bytes());
-    let all = output.out + &output.err;
-    assert!(output.code == Some(code) && all.contains(text), "{text}: {:?}: {all}", output.code);
-    all
+    check(options, &String::from_iter(events), code, &[text])
 }
 
 #[track_caller]
-fn expect_after_changes(watch: Operation, code: i32, text: &str) {
-    expect(&[], &[&ACKNOWLEDGED[..], &[watch]].concat(), code, text);
+fn check_after_changes(watch: Operation, code: i32, text: &str) {
+    check_serial("", &[&ACKNOWLEDGED[..], &[watch]].concat(), code, text);
 }
 
 #[test]
@@ -50,18 +44,18 @@ fn stream_may_start_anywhere_lag_and_be_compacted() {
         ("5", "[[:progress 2] [:events [5 c 3]] [:progress 5] [:progress 5]]"),
         ("2", "[[:events [2 a 1]] [:compacted 5]]"),
     ] {
-        expect_after_changes(watch(from, messages), 0, "valid · watch · 4 ops");
+        check_after_changes(watch(from, messages), 0, "valid · watch · 4 ops");
     }
     let again = [A_AT_2, C_AT_5, watch("1", "[[:compacted 3]]"), watch("3", "[[:events [5 c 3]]]")];
-    expect(&[], &again, 0, "compacted: 1, events: 1, never-watched: 1, revisions: 2");
+    check_serial("", &again, 0, "compacted: 1, events: 1, never-watched: 1, revisions: 2");
     let idle = [A_AT_2, ["change", "[[b nil]]", "[2 []]"], watch("1", "[[:events [2 a 1]]]")];
-    expect(&["--model", "watch"], &idle, 0, "valid");
+    check_serial("--model watch", &idle, 0, "valid");
 }
 
 #[test]
 fn history_without_events_is_vacuous() {
     for messages in ["[]", "[[:progress 1]]", "[[:compacted 9]]", "fail", "info"] {
-        expect_after_changes(watch("1", messages), 3, "vacuous");
+        check_after_changes(watch("1", messages), 3, "vacuous");
     }
 }
 
@@ -85,8 +79,7 @@ fn each_violation_of_a_stream_is_named() {
     ] {
         let operations = [&ACKNOWLEDGED[..], &[watch(from, messages)]].concat();
         let sentence = format!("key k: {cause}: process 3's watch from {from} got ");
-        let said = expect(&[], &operations, 1, &sentence);
-        assert!(said.contains(detail) && said.matches("key k: ").count() == 1, "{said}");
+        check_serial("", &operations, 1, &sentence).has(&[detail]).has_once(&["key k: "]);
     }
 }
 
@@ -96,8 +89,8 @@ fn indeterminate_change_takes_effect_whole_and_at_most_once() {
     let whole = watch("1", "[[:events [2 a 1] [2 b 2]]]");
     let [deleted, later] =
         [watch("3", "[[:events [3 c nil]]]"), watch("4", "[[:events [4 c nil]]]")];
-    expect(&[], &[put, delete, whole, deleted, whole, deleted], 0, "valid");
-    expect(&[], &[delete, deleted, delete, later], 0, "valid");
+    check_serial("", &[put, delete, whole, deleted, whole, deleted], 0, "valid");
+    check_serial("", &[delete, deleted, delete, later], 0, "valid");
     for (operations, text) in [
         (&[put, watch("1", "[[:events [2 a 1]]]")][..], "at revision 2, without b=2 of process 0"),
         (&[put, watch("1", "[[:events [2 a 1] [2 b 2] [2 d nil]]]")], "which lacks it"),
@@ -109,24 +102,24 @@ fn indeterminate_change_takes_effect_whole_and_at_most_once() {
         (&[deleted, delete], "no deletion can have that revision"),
         (&[whole, put], "before process 1's change was invoked"),
     ] {
-        expect(&[], operations, 1, text);
+        check_serial("", operations, 1, text);
     }
 }
 
 #[test]
 fn failed_or_later_change_does_not_appear() {
     let (put, delete) = (watch("1", "[[:events [2 a 1]]]"), watch("1", "[[:events [2 a nil]]]"));
-    let said = expect(&[], &[["change", "[[a 1]]", "fail"], put], 1, "failed change");
-    assert!(said.contains("change a=1    failed"), "{said}");
-    expect(&[], &[["change", "[[a nil]]", "fail"], delete], 1, "invented event");
-    expect(&[], &[delete, ["change", "[[a nil]]", "[2 [a]]"]], 1, "was invoked");
+    let said = check_serial("", &[["change", "[[a 1]]", "fail"], put], 1, "failed change");
+    said.has(&["change a=1    failed"]);
+    check_serial("", &[["change", "[[a nil]]", "fail"], delete], 1, "invented event");
+    check_serial("", &[delete, ["change", "[[a nil]]", "[2 [a]]"]], 1, "was invoked");
 }
 
 #[test]
 fn acknowledged_revisions_differ_and_grow() {
-    expect(&[], &[A_AT_2, ["change", "[[b 1]]", "[2 []]"]], 1, "reused revision");
-    let json = expect(&["--json"], &[C_AT_5, A_AT_2], 1, "revision went back: process 1's");
-    let json: Json = serde_json::from_str(&json).expect("one object");
+    check_serial("", &[A_AT_2, ["change", "[[b 1]]", "[2 []]"]], 1, "reused revision");
+    let json =
+        check_serial("--json", &[C_AT_5, A_AT_2], 1, "revision went back: process 1's").json();
     assert_eq!((&json["model"], &json["counts"]["revisions"]), (&"watch".into(), &2.into()));
     assert_eq!(json["not_valid"][0]["violations"][0]["operations"][0]["result"], "revision 5");
 }
@@ -146,8 +139,8 @@ fn malformed_operation_is_refused_with_its_line() {
         (watch("1", "[[:compacted 2] [:progress 2]]"), "record a new watch"),
         (["read", "nil", "nil"], "can have nothing else"),
     ] {
-        expect(&[], &[A_AT_2, operation], 254, why);
+        check_serial("", &[A_AT_2, operation], 254, why);
     }
-    expect(&["--model", "set"], &[A_AT_2], 254, "which has watches");
-    expect(&["--model", "watch"], &[["add", "1", "1"]], 254, "does not fit");
+    check_serial("--model set", &[A_AT_2], 254, "which has watches");
+    check_serial("--model watch", &[["add", "1", "1"]], 254, "does not fit");
 }

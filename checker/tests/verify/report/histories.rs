@@ -1,37 +1,33 @@
 //! The page of `checker verify --report`.
 
 use std::fs::{self, File};
-use std::path::Path;
-use std::process::{Output, Stdio};
+use std::process::Stdio;
 
 use serde_json::{Value as Json, json};
-use tempfile::TempDir;
 
-use super::{sequential, stale};
-use crate::shared;
+use crate::fixtures::{histories, lists, page_of_run, run_dir, sequential, stale};
+use crate::shared::{Output, Project, Run, Text};
 
-/// A directory with the history `h.jsonl`.
-fn dir_with(history: &str) -> TempDir {
-    let dir = tempfile::tempdir().expect("a directory");
-    fs::write(dir.path().join("h.jsonl"), history).expect("it can be written");
-    dir
+/// A project with the history `h.jsonl`.
+fn project_with(history: &str) -> Project {
+    let project = Project::empty("page");
+    project.write("h.jsonl", history);
+    project
 }
 
-/// Runs `checker verify` in `dir`, with `h.jsonl` as standard input.
-fn verify(dir: &Path, arguments: &[&str]) -> Output {
-    let input = File::open(dir.join("h.jsonl")).map_or(Stdio::null(), Stdio::from);
-    let mut command = shared::checker();
-    command.current_dir(dir).arg("verify").args(arguments).stdin(input).output().expect("it runs")
+/// Runs `checker verify` in `project`, with `h.jsonl` as standard input.
+fn verify_in(project: &Project, arguments: &[&str]) -> Output {
+    let input = File::open(project.path("h.jsonl")).map_or(Stdio::null(), Stdio::from);
+    Output::of(project.checker("verify").args(arguments).stdin(input).start())
 }
 
-fn page_in(dir: &Path, arguments: &[&str], code: i32) -> String {
-    let output = verify(dir, &[&["--report", "p.html"], arguments].concat());
-    assert_eq!(output.status.code(), Some(code), "{output:?}");
-    fs::read_to_string(dir.join("p.html")).expect("it was written")
+fn page_in(project: &Project, arguments: &[&str], code: i32) -> String {
+    verify_in(project, &[&["--report", "p.html"], arguments].concat()).expect(code, &[]);
+    project.read("p.html")
 }
 
 fn page(history: &str, code: i32) -> String {
-    page_in(dir_with(history).path(), &["h.jsonl"], code)
+    page_in(&project_with(history), &["h.jsonl"], code)
 }
 
 /// The texts between each `start` and the next `end`.
@@ -81,7 +77,7 @@ fn stale_read_is_drawn_in_the_order_of_its_events_with_or_without_times() {
             ]
         );
         assert!(bars[1].2 < bars[0].3 && bars[0].3 < bars[2].2 && bars[2].3 < bars[3].2);
-        assert!(page.contains("invoked in line 6"));
+        page.has(&["invoked in line 6"]);
         assert_eq!(page.contains(">6<br>+4"), has_times);
     }
 }
@@ -93,33 +89,30 @@ fn clients_keep_their_names_and_times_get_no_invented_unit() {
         json!({ "client": "bob", "op": "read", "value": null, "call": 30, "return": 45 }),
     ];
     let page = page(&format!("{}\n{}\n", records[0], records[1]), 1);
-    assert_eq!(
-        between(&page, r#"<div class="name" title=""#, "\""),
-        ["process ann", "process bob"]
-    );
-    assert!(page.contains("<br>+35<") && page.contains("at 45\"") && !page.contains("(s)"));
-    assert!(page.contains("the verdict is vacuous: --nil any"));
+    let names = between(&page, r#"<div class="name" title=""#, "\"");
+    assert_eq!(names, ["process ann", "process bob"]);
+    page.has(&["<br>+35<", "at 45\""]).lacks(&["(s)"]);
+    page.has(&["the verdict is vacuous: --nil any"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn every_history_of_the_tests_gets_a_page_and_keeps_its_verdict() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let histories = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories");
-    for file in fs::read_dir(histories).expect("a directory") {
+    let project = Project::empty("page");
+    for file in fs::read_dir(histories()).expect("a directory") {
         let file = file.expect("a file").path();
         let name = file.to_str().expect("text");
         if name.ends_with(".expected") || name.contains("-unknown") || file.is_dir() {
             continue;
         }
         let [plain, drawn] = [&[][..], &["--report", "p.html"]].map(|more| {
-            let output = verify(dir.path(), &[&["--json", name], more].concat());
-            let mut line: Json = serde_json::from_slice(&output.stdout).expect("JSON");
+            let output = verify_in(&project, &[&["--json", name], more].concat());
+            let mut line = output.json();
             line["milliseconds"].take();
-            (output.status.code(), line)
+            (output.code, line)
         });
         assert_eq!(plain, drawn);
-        let page = fs::read_to_string(dir.path().join("p.html")).expect("it was written");
+        let page = project.read("p.html");
         assert_eq!(between(&page, r#"<span class="word">"#, "<"), [&plain.1["verdict"]], "{name}");
         let is_marked = page.contains(r#""op marked "#) || page.contains(r#""op offending "#);
         assert_eq!(is_marked, plain.1["verdict"] == "invalid", "{name}");
@@ -145,7 +138,7 @@ fn cycle_is_a_ring_with_a_reason_on_each_edge() {
     }
     let page = page(&ring(100), 1);
     assert_eq!(page.matches("<b>rw</b>").count(), 12);
-    assert!(page.contains("a chain of 89 transactions"));
+    page.has(&["a chain of 89 transactions"]);
 }
 
 #[test]
@@ -162,8 +155,8 @@ fn proof_by_cases_has_a_graph_for_each_case() {
             format!("{}\n", json!({ "process": at, "type": kind, "f": "txn", "value": value }))
         })
     });
-    let dir = dir_with(&events.collect::<String>());
-    let page = page_in(dir.path(), &["--consistency", "serializable", "-"], 1);
+    let project = project_with(&events.collect::<String>());
+    let page = page_in(&project, &["--consistency", "serializable", "-"], 1);
     let cases = between(&page, "<li>Suppose that ", "</li>");
     let captions = between(&page, r#"<p class="reason">If "#, "</p>\n<div class=\"cycle\">");
     assert!(cases.len() >= 2 && cases.len() == captions.len(), "{cases:?} {captions:?}");
@@ -172,8 +165,8 @@ fn proof_by_cases_has_a_graph_for_each_case() {
 
 #[test]
 fn report_of_a_run_has_the_graph_too() {
-    let page = super::page(super::run_dir(&super::lists(json!([]))).path());
-    assert!(page.contains("<b>rw</b> T") && page.contains("<b>realtime</b> T"));
+    let page = page_of_run(&run_dir(&lists(json!([]))));
+    page.has(&["<b>rw</b> T", "<b>realtime</b> T"]);
 }
 
 #[test]
@@ -201,18 +194,18 @@ fn histories_without_a_violation_show_their_first_operations() {
     let write = ("write", json!(1), json!(1));
     let valid = sequential(&[write.clone(), ("read", Json::Null, json!(1))]);
     assert_eq!(bars(&page(&valid, 0))[1].1, "read → 1");
-    assert!(page(&sequential(&vec![write; 300]), 3).contains("The first operations: 200 of 300"));
-    let dir = dir_with(include_str!("../../histories/bounded-unknown.edn"));
-    let page = page_in(dir.path(), &["--max-configurations", "1", "-"], 2);
+    page(&sequential(&vec![write; 300]), 3).has(&["The first operations: 200 of 300"]);
+    let project = project_with(include_str!("../../histories/bounded-unknown.edn"));
+    let page = page_in(&project, &["--max-configurations", "1", "-"], 2);
     assert!(page.contains("see --max-configurations") && !bars(&page).is_empty());
 }
 
 #[test]
 fn several_files_share_a_page_on_which_the_worst_come_first() {
-    let dir = dir_with(&stale("a", "b"));
-    fs::write(dir.path().join("valid"), stale("a", "a")).expect("it can be written");
-    let page = page_in(dir.path(), &[&["valid"; 25][..], &["missing", "-"]].concat(), 1);
-    assert!(page.contains("27 files: 1 invalid, 1 unreadable, 25 valid"));
+    let project = project_with(&stale("a", "b"));
+    project.write("valid", stale("a", "a"));
+    let page = page_in(&project, &[&["valid"; 25][..], &["missing", "-"]].concat(), 1);
+    page.has(&["27 files: 1 invalid, 1 unreadable, 25 valid"]);
     assert_eq!(page.matches("<article").count(), 20);
     assert_eq!(bars(&page).last().expect("a bar").0, "offending ok");
 }
@@ -222,21 +215,21 @@ fn text_of_users_stays_text() {
     let evil = format!("</script><img>\"\u{202e}\u{1b}\0{}", "x".repeat(100_000));
     let history =
         stale(&evil, "b").replace("\"kill leader: n1, n1 leads\"", &json!(evil).to_string());
-    let dir = dir_with("");
+    let project = project_with("");
     let name = "<img>\u{202e}\u{7}.jsonl";
-    fs::write(dir.path().join(name), history).expect("it can be written");
-    let page = page_in(dir.path(), &[name], 1);
+    project.write(name, history);
+    let page = page_in(&project, &[name], 1);
     assert!(page.len() < 50_000, "{} bytes", page.len());
     assert_eq!(page.matches("</script>").count(), 1);
     assert!(!page.contains("<img") && !page.contains(['\u{202e}', '\u{1b}', '\0', '\u{7}']));
-    assert!(page.contains("&lt;img&gt;\\u{202e}"));
+    page.has(&["&lt;img&gt;\\u{202e}"]);
 }
 
 #[test]
 fn file_with_another_purpose_is_refused_before_the_check() {
     let history = stale("a", "b");
-    let dir = dir_with(&history);
-    fs::hard_link(dir.path().join("h.jsonl"), dir.path().join("link.html")).expect("a link");
+    let project = project_with(&history);
+    fs::hard_link(project.path("h.jsonl"), project.path("link.html")).expect("a link");
     for (arguments, why) in [
         ("--report h.jsonl h.jsonl", "a history"),
         ("--report link.html h.jsonl", "a history"),
@@ -248,19 +241,18 @@ fn file_with_another_purpose_is_refused_before_the_check() {
         ("--report . h.jsonl", "Is a directory"),
         ("--report - h.jsonl", "standard output"),
     ] {
-        let output = verify(dir.path(), &arguments.split(' ').collect::<Vec<_>>());
-        let error = String::from_utf8(output.stderr).expect("text");
-        assert!(error.contains(why) && error.lines().count() == 1, "{arguments}: {error}");
-        assert_eq!((output.status.code(), output.stdout.len()), (Some(254), 0), "{arguments}");
-        assert_eq!(fs::read_to_string(dir.path().join("h.jsonl")).expect("a file"), history);
-        assert_eq!(fs::read_dir(dir.path()).expect("a directory").count(), 2, "{arguments}");
+        let output = verify_in(&project, &arguments.split(' ').collect::<Vec<_>>());
+        output.err.has(&[why]).has_one_line();
+        assert_eq!(output.expect(254, &[]).out, "");
+        assert_eq!(project.read("h.jsonl"), history);
+        assert_eq!(fs::read_dir(&project.dir).expect("a directory").count(), 2, "{arguments}");
     }
 }
 
 #[test]
 fn lost_event_is_drawn_with_the_other_changes() {
     let page = page(include_str!("../../histories/watch-lost-invalid.jsonl"), 1);
-    assert!(page.contains("got revision 19 without revision 17"));
+    page.has(&["got revision 19 without revision 17"]);
     let labels: Vec<&str> = bars(&page).into_iter().map(|bar| bar.1).collect();
     assert!(labels.len() == 3 && labels[2].contains("change a=nil"), "{labels:?}");
 }

@@ -1,0 +1,76 @@
+//! A client that builds its datagrams by hand.
+
+use std::net::UdpSocket;
+use std::time::Duration;
+
+use node::wire::{
+    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, GroupId, Keys, NodeId, Packer, Packet, Request,
+    RequestBody, ResponseBody,
+};
+
+use crate::harness::{Cluster, eventually};
+
+/// A client of one node, which can send any datagram, any number of times.
+pub struct Caller {
+    pub socket: UdpSocket,
+    keys: Keys,
+    packer: Packer,
+    number: u64,
+}
+
+impl Caller {
+    /// `to`: the node, which has not verified the address of this client yet.
+    pub fn new(cluster: &Cluster, to: NodeId) -> Caller {
+        let socket = UdpSocket::bind("0.0.0.0:0").expect("a socket");
+        socket.connect(cluster.config.node(to).expect("a member").address).expect("an address");
+        socket.set_read_timeout(Some(Duration::from_millis(300))).expect("it is not zero");
+        let secret = cluster.secret.as_ref().expect("init makes one").bytes();
+        let keys = Keys::new(secret, cluster.config.tag(), CLIENT, cluster.nodes.ids());
+        let packer = Packer::new(&keys, to, 1, 0, DATAGRAM_BYTES);
+        Caller { socket, keys, packer, number: 0 }
+    }
+
+    /// Returns the token of the node to it, so that the node accepts further requests.
+    pub fn verified(mut self) -> Caller {
+        let request = self.seal(GroupId(0), RequestBody::Status);
+        let token = eventually("the node sends a token", || {
+            let challenge = self.exchange(&request[0])?;
+            Packet::open(&challenge, &self.keys).expect("an authentic packet").token
+        });
+        self.packer.present(token);
+        self
+    }
+
+    /// Returns the datagrams of a request.
+    pub fn seal(&mut self, group: GroupId, body: RequestBody<'_>) -> Vec<Vec<u8>> {
+        self.number += 1;
+        let request = Request { client: 7, number: self.number, group, body };
+        self.packer.request(&request).expect("small enough");
+        self.packer.seal(1).map(|run| run.contents.to_vec()).collect()
+    }
+
+    pub fn send(&self, datagram: &[u8]) {
+        self.socket.send(datagram).expect("loopback takes it");
+    }
+
+    /// Sends a datagram and returns the next one that arrives, if one does in time.
+    pub fn exchange(&self, datagram: &[u8]) -> Option<Vec<u8>> {
+        let mut reply = [0; DATAGRAM_BYTES_MAX];
+        self.send(datagram);
+        let size_bytes = self.socket.recv(&mut reply).ok()?;
+        Some(reply[..size_bytes].to_vec())
+    }
+
+    /// Sends a request. Returns the group that the response names, and the leader if it is a redirect.
+    pub fn redirect(&mut self, group: GroupId, body: RequestBody<'_>) -> (GroupId, Option<NodeId>) {
+        let request = self.seal(group, body);
+        let reply = eventually("the node replies", || self.exchange(&request[0]));
+        let packet = Packet::open(&reply, &self.keys).expect("an authentic packet");
+        let response = packet.frames().next().expect("a frame").response().expect("a response");
+        match response.body {
+            ResponseBody::Redirect(leader) => (response.group, leader),
+            ResponseBody::WrongGroup { .. } => (response.group, None),
+            other => panic!("{other:?}"),
+        }
+    }
+}
