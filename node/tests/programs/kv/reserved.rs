@@ -12,6 +12,9 @@ use quorate_core::bytes::put_bytes;
 use super::addresses::done;
 use super::{cluster, cluster_of_groups, kv, ran, serving};
 
+/// The timeout of a request that a mark blocks. `kv` then has 2 s to find the mark, also on a busy machine.
+const BLOCKED_MS: &str = "12200";
+
 /// Writes a backup of format 1 or 2, and returns its path.
 fn write_backup(file: &Path, format: u8, pairs: &[(&[u8], &[u8])]) -> String {
     let mut writer = Writer::create(file).unwrap();
@@ -128,9 +131,8 @@ fn request_during_a_restore_gets_one_line_with_that_cause() {
     let _node = serving(dir.path());
     stop_a_restore(dir.path());
 
-    // `kv` looks for the mark only briefly, so on a busy machine it may miss it.
-    let mut errors = (0..100).map(|_| ran(kv(dir.path(), &["get", "k", "--timeout-ms", "100"])).2);
-    let error = errors.find(|error| error.contains(mark::UNFINISHED)).expect("it names the cause");
+    let (_, _, error) = ran(kv(dir.path(), &["get", "k", "--timeout-ms", BLOCKED_MS]));
+    assert!(error.contains(mark::UNFINISHED), "{error}");
     assert!(error.lines().count() == 1 && !error.contains("too slow"), "{error}");
 }
 
@@ -147,8 +149,8 @@ fn mark_in_any_group_is_named_as_the_cause() {
         client.wait(timeout);
     }
 
-    let mut errors = (0..100).map(|_| ran(kv(dir.path(), &["health", "--timeout-ms", "100"])).2);
-    assert!(errors.any(|error| error.contains("kv restore --unlock")));
+    let (_, _, error) = ran(kv(dir.path(), &["health", "--timeout-ms", BLOCKED_MS]));
+    assert!(error.contains("kv restore --unlock"), "{error}");
     done(dir.path(), &["restore", "--unlock"]);
     done(dir.path(), &["health"]);
 }

@@ -20,8 +20,11 @@ use super::restorer::Restorer;
 use super::verified::Verified;
 use super::{etcd, stream, users};
 
-/// How long a command that has failed looks for the mark.
-const MARK_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long a command that has failed looks for the mark, at least.
+const MARK_TIMEOUT_MIN: Duration = Duration::from_millis(200);
+
+/// A longer timeout means slow links or a busy machine, so the look gets a quarter of the excess, too.
+const ORDINARY_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
 const ANOTHER_CLIENT: &str = "another client writes to this cluster; stop it";
 const MARK_OF_A_USER: &str = "no restore was running: a client had written the key that marks one. That key is \
@@ -91,13 +94,14 @@ impl Kv {
 
     /// Whether a group soon replies that it has the mark. That explains why other requests get no result.
     pub fn is_restoring(&self) -> bool {
-        let pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), MARK_TIMEOUT);
+        let timeout = MARK_TIMEOUT_MIN + self.timeout.saturating_sub(ORDINARY_TIMEOUT_MAX) / 4;
+        let pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), timeout);
         let Ok(mut pipeline) = pipeline else { return false };
         for key in &mark::keys(&self.cluster) {
             pipeline.submit(0, Request::Get { key });
         }
         while pipeline.in_flight() > 0 {
-            if let Some(completion) = pipeline.poll(MARK_TIMEOUT)
+            if let Some(completion) = pipeline.poll(timeout)
                 && let Outcome::Ok(Done::Found(value)) = completion.outcome
                 && mark::owner_in(&value).is_some()
             {
