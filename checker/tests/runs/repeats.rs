@@ -148,14 +148,25 @@ fn valid_replay_of_a_changed_script_tries_further_orders() {
     // This change hides the bug only in the order of the first run.
     let hidden = MOODY.replace("\"forgets\" in HABITS", &format!("DRAWN != '{drawn}'"));
     project.write("moody.py", hidden);
-    let said =
-        project.expect(REPLAY, 1, &["not repaired, or a new finding", "moody.py has changed"]);
+    let said = project.expect(REPLAY, 1, &["  not repaired: ", "moody.py has changed"]);
     assert!(said.starts_with("invalid · "), "{said}");
     let latest_log = project.read("store/latest/nodes/1/node.log");
     assert!(!latest_log.contains(drawn), "the new finding is the latest run");
 
     project.write("moody.py", MOODY.replace("\"forgets\" in HABITS", "False"));
     project.expect(REPLAY, 0, &["no finding in 11 orders of threads, of which 11 valid"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn plain_replay_with_another_cause_is_a_new_finding() {
+    let Some(project) = moody_store() else { return };
+    find(&project, "", "");
+    let said = project.expect(REPLAY, 1, EXACT);
+    assert!(!said.contains("new finding"), "{said}");
+
+    project.write("moody.py", MOODY.replace("sys.argv[1].split(\",\")", "['exits']"));
+    project.expect(REPLAY, 4, &["  a new finding, with another cause than the original run\n"]);
 }
 
 #[test]
