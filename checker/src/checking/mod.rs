@@ -14,8 +14,7 @@ mod objects;
 pub mod output;
 mod register_levels;
 mod registers;
-#[cfg(test)]
-mod round_trip;
+
 mod settings;
 pub mod source;
 mod transactions;

@@ -2,6 +2,8 @@
 //! of its structs, so these cannot grow. They convert to the types that the checker uses.
 
 pub mod cli;
+#[cfg(test)]
+mod round_trip;
 pub mod run;
 pub mod store;
 pub mod verify;

@@ -85,7 +85,7 @@ impl Load {
     /// Fails if a stored load has a value that the command line would refuse.
     pub(super) fn check_bounds(&self) -> Result<(), String> {
         check_range("time_limit_ms", self.time_limit_ms, 86_400_000)?;
-        check_range("concurrency", self.concurrency as u64, 32_000)?;
+
         check_range("keys", self.keys as u64, 100_000)?;
         let fits = |size: &usize| *size <= VALUE_BYTES_MAX as usize;
         let are_sizes_valid =

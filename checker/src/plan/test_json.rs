@@ -184,7 +184,8 @@ impl Plan {
 
     /// As [`Plan::from_json`], for JSON without a version and a format.
     pub(crate) fn from_keys(json: Json) -> Result<Plan, String> {
-        let mut stored: Stored = serde_json::from_value(json).map_err(|error| error.to_string())?;
+        let mut stored: Stored =
+            serde_path_to_error::deserialize(json).map_err(|error| error.to_string())?;
         stored.check_consistency()?;
         stored.resolve_namesakes();
         Ok(stored.into_plan())
@@ -516,6 +517,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
+    use crate::plan::{Policy, check_bounds, smaller};
     use crate::storage::Found;
 
     /// The contents of `test.json` of all samples of releases.
@@ -547,6 +549,52 @@ mod tests {
             assert!(contains(&written, &stored), "{stored}\n{written}");
             assert_eq!(Plan::from_json(written.clone()).expect("it is ours").json(), written);
         }
+    }
+
+    /// The pointers to all numbers in `json`, which is at `pointer`.
+    fn numbers(json: &Json, pointer: String) -> Vec<String> {
+        match json {
+            Json::Number(_) => vec![pointer],
+            Json::Array(all) => all
+                .iter()
+                .zip(0..3)
+                .flat_map(|(one, at)| numbers(one, format!("{pointer}/{at}")))
+                .collect(),
+            Json::Object(all) => {
+                all.iter().flat_map(|(key, one)| numbers(one, format!("{pointer}/{key}"))).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn plan_with_an_extreme_number_is_refused_or_can_be_used() {
+        let mut panics = std::collections::BTreeSet::new();
+        for stored in samples() {
+            for pointer in numbers(&stored, String::new()) {
+                for number in [0, u32::MAX.into(), u64::MAX] {
+                    let mut damaged = stored.clone();
+                    *damaged.pointer_mut(&pointer).expect("it is there") = number.into();
+                    let derive_all = || {
+                        let Some(plan) =
+                            Plan::from_json(damaged).ok().filter(|plan| check_bounds(plan).is_ok())
+                        else {
+                            return;
+                        };
+                        let policy = Policy::of(&plan);
+                        plan.for_nemesis(&policy);
+                        plan.for_clients(std::time::Instant::now());
+                        plan.for_commands();
+                        smaller::duration_ms(&plan);
+                    };
+                    if std::panic::catch_unwind(derive_all).is_err() {
+                        panics.insert(format!("{pointer} = {number}"));
+                    }
+                }
+            }
+        }
+        assert!(panics.is_empty(), "{panics:?}");
     }
 
     #[test]

@@ -69,9 +69,7 @@ pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
 /// As [`rebuild`], but writes the files into the directory `to`.
 pub(crate) fn rebuild_into(dir: &Path, to: &Path, payloads: Payloads) -> Result<PathBuf, Error> {
     // Read first, to fail early: the check of the history may take minutes.
-    let test = Plan::read(dir)?;
-    let described = test.target.description().map_or(Ok(()), |system| system.check_text());
-    described.map_err(|why| Error::malformed(&dir.join(storage::TEST), why))?;
+    let test = Plan::read_checked(dir)?;
     Results::read(dir)?;
     let file = dir.join(storage::HISTORY);
     let name = file.to_string_lossy();

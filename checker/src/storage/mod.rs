@@ -28,7 +28,7 @@ use quorate_terminal::stdio::located;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::Plan;
+use crate::plan::{self, Plan};
 
 mod copy;
 mod determinism;
@@ -185,6 +185,14 @@ impl Plan {
         let file = dir.join(TEST);
         Plan::from_json(read(&file)?).map_err(|why| Error::malformed(&file, why))
     }
+
+    /// As [`Plan::read`], for code that computes with the description, the nodes or the clients.
+    pub fn read_checked(dir: &Path) -> Result<Plan, Error> {
+        let plan = Plan::read(dir)?;
+        let described = plan.target.description().map_or(Ok(()), |system| system.check_text());
+        let checked = described.and_then(|()| plan::check_counts(&plan));
+        checked.map(|()| plan).map_err(|why| Error::malformed(&dir.join(TEST), why))
+    }
 }
 
 /// The version of the checker that has made the run in `dir`, unless it is this one.
@@ -222,7 +230,8 @@ pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
 /// Reads a file of JSON.
 fn read<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
     let text = fs::read(file).map_err(|error| Error::io(file, error))?;
-    serde_json::from_slice(&text).map_err(|error| Error::malformed(file, error))
+    serde_json::from_slice(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
+        .map_err(|error| Error::malformed(file, error))
 }
 
 /// Splits a line into its time, in nanoseconds after `started`, and its text. The time is `None` if

@@ -48,6 +48,11 @@ pub(crate) fn plan_replay(
     remarks.extend(find_description(&mut plan, &mut original, dir)?);
     remarks.extend(restore_passwords(&mut plan, dir)?);
     remarks.extend(take_edits_of_bundle(&mut plan, dir));
+    if replay.node_bin.as_deref().is_some_and(|program| plan.target.node_bin() != Some(program)) {
+        remarks.push(String::from(
+            "--node-bin has no effect: that run has not started nodes of Quorate",
+        ));
+    }
     if let Some(system) = plan.target.description().filter(|system| system.was_edited()) {
         remarks.push(format!(
             "{0} has changed, but the replay uses its stored text; to test the new one: checker run {0} --replay {1}",

@@ -118,6 +118,7 @@ fn values(bytes: &[u8]) -> Json {
 cases! {
     "releases.txt" in with_releases();
     quick messages_of_0_3_are_drawn,
+    quick damaged_plan_gets_one_line_and_no_verdict,
     quick search_of_0_5_is_summarised_from_its_journal,
     quick search_of_2fa2947_is_summarised_from_its_journal,
     quick summary_of_0_6_names_the_schedule_and_its_overlapping_faults,

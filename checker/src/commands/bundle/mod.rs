@@ -36,7 +36,7 @@ pub fn write(
 ) -> Result<(), Error> {
     let refused = |path: &Path, why: String| Error::Bundle(storage::Error::malformed(path, why));
     let (first, verdict) = (
-        Plan::read(dir).map_err(Error::Bundle)?,
+        Plan::read_checked(dir).map_err(Error::Bundle)?,
         Results::read(dir).map_err(Error::Bundle)?.verdict,
     );
     if first.target.is_running() {

@@ -48,9 +48,12 @@ pub fn verify(settings: &Settings) -> io::Result<Verdict> {
     let mut verdicts = Vec::with_capacity(settings.files.len());
     for file in &settings.files {
         let name = file.to_string_lossy();
-        let of_test = file.parent().and_then(|dir| test_options::of_test(settings, dir));
+        let (of_test, error) = match file.parent().map(|dir| test_options::of_test(settings, dir)) {
+            Some(Err(error)) => (None, Some(error)),
+            of_test => (of_test.and_then(Result::ok).flatten(), None),
+        };
         let settings = of_test.as_ref().unwrap_or(settings);
-        let checked = check_file(settings, file, &name);
+        let checked = error.map_or_else(|| check_file(settings, file, &name), Err);
         if let (Some(proofs), Ok(checked)) = (&mut proofs, &checked) {
             proofs.add(checked)?;
         }

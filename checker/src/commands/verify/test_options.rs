@@ -1,26 +1,41 @@
 //! Takes the workload and the consistency models of a test from its directory.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::Path;
 
 use clap::ValueEnum;
+use quorate_consistency::history::ReadError;
 use quorate_consistency::internal::FinalPhase;
 use quorate_consistency::transactions::Level;
 
 use crate::checking::{Model, Settings};
 use crate::plan::Plan;
+use crate::storage::{LEADERS, Results, TEST};
 
 /// Maelstrom logs the options of a test at its start.
 const HEAD_BYTES: u64 = 256 << 10;
 
 /// Returns the settings for the test in `dir`, if it has a workload of Maelstrom or allows late writes, and the user has chosen no
-/// other model.
-pub fn of_test(settings: &Settings, dir: &Path) -> Option<Settings> {
+/// other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
+pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, ReadError> {
+    // Another tool may have a file of the same name.
+    let is_run =
+        || dir.join(TEST).exists() && (dir.join(LEADERS).exists() || Results::read(dir).is_ok());
+    match Plan::read_checked(dir) {
+        Err(error) if settings.model.is_none() && is_run() => {
+            Err(ReadError::Io(io::Error::other(format!("{error}; or state its --model"))))
+        }
+        plan => Ok(with_model(settings, dir, plan.ok().as_ref())),
+    }
+}
+
+fn with_model(settings: &Settings, dir: &Path, plan: Option<&Plan>) -> Option<Settings> {
     let of_jepsen = in_log(dir).map(|test| (test, FinalPhase::Certain));
+    let of_run = plan.map(|plan| (plan.load.workload.name.to_string(), plan.load.consistency));
     let ((workload, level), final_phase) =
-        of_jepsen.or_else(|| Some((in_run(dir)?, FinalPhase::Marked)))?;
-    let model = Model::of_maelstrom(&workload).or_else(|| lagging_model(dir))?;
+        of_jepsen.or(of_run.map(|test| (test, FinalPhase::Marked)))?;
+    let model = Model::of_maelstrom(&workload).or_else(|| lagging_model(plan?))?;
     // The command that a run prints names its model, and must find the same final reads as the run.
     let repeats_run = final_phase == FinalPhase::Marked && settings.model == Some(model);
     if settings.model.is_some() && !repeats_run {
@@ -66,16 +81,10 @@ fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
     Some((workload.to_string(), models.and_then(|models| strongest(models).ok())))
 }
 
-fn lagging_model(dir: &Path) -> Option<Model> {
-    let plan = Plan::read(dir).ok()?;
+fn lagging_model(plan: &Plan) -> Option<Model> {
     plan.target.description()?.check().ok()?;
     if plan.has_eventual_registers() {
         return Some(Model::EventualRegister);
     }
     plan.promised_model().filter(|model| model.allows_lag()).map(Model::Weak)
-}
-
-fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {
-    let test = Plan::read(dir).ok()?;
-    Some((test.load.workload.name.to_string(), test.load.consistency))
 }

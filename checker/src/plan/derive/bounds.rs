@@ -1,4 +1,4 @@
-//! Checks the values of a stored plan before it runs again. A report or a summary needs no such check.
+//! Checks the values of a stored plan before it runs again.
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::faults::{Clock, FaultRequest, Needs, Step};
@@ -9,18 +9,16 @@ use crate::plan::{LoadKind, Plan};
 /// The latest accepted end of a fault. It is later than the end of any load.
 const STEP_MS_MAX: u64 = 1_000_000_000;
 
+/// The start of the year 2200, in seconds since 1970.
+const DATE_S_MAX: u64 = 7_258_118_400;
+
 /// Fails with a reason if `plan` contains a value that `checker run` would not write.
 pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
-    check_range("nodes", plan.target.nodes.into(), NODES_MAX.into())?;
+    check_counts(plan)?;
     check_range("partitions", plan.target.partitions.into(), 64)?;
     check_range("nemesis_interval_ms", plan.faults.interval_ms, 3_600_000)?;
     plan.load.check_bounds()?;
-    if plan.target.ids().len() != usize::from(plan.target.nodes) {
-        return Err(format!(
-            "nodes is {}; expected the number of the running nodes",
-            plan.target.nodes
-        ));
-    }
+
     if plan.load.workload.is_of_maelstrom() != plan.target.maelstrom().is_some()
         || matches!(plan.load.kind, LoadKind::Maelstrom(rules) if rules.rate < 0.0)
     {
@@ -40,6 +38,17 @@ pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
             "final_crash needs simulated disks, and an entry in search.copied_crashes",
         ));
     }
+    if plan.time.determinism().is_some_and(|settings| settings.date_s > DATE_S_MAX) {
+        return Err(format!("expected a date_s up to {DATE_S_MAX}"));
+    }
+    for directive in plan.faults.directives() {
+        let planned_ms = directive
+            .condition()
+            .and_then(|condition| condition.duration_ms().or(condition.within_ms()));
+        if directive.at_ms.max(planned_ms.unwrap_or(0)) > STEP_MS_MAX {
+            return Err(format!("line {}: expected times up to {STEP_MS_MAX} ms", directive.line));
+        }
+    }
     let mut last_ms = 0;
     for (number, step) in plan.faults.schedule.steps.iter().enumerate() {
         check_step(plan, step, last_ms)
@@ -47,6 +56,16 @@ pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
         last_ms = step.at_ms;
     }
     Ok(())
+}
+
+/// The part of [`check_bounds`] without which not even a report can be made.
+pub(crate) fn check_counts(plan: &Plan) -> Result<(), String> {
+    let nodes = plan.target.nodes;
+    check_range("nodes", nodes.into(), NODES_MAX.into())?;
+    if plan.target.running().is_some_and(|cluster| cluster.nodes.len() != usize::from(nodes)) {
+        return Err(format!("nodes is {nodes}; expected the number of the running nodes"));
+    }
+    check_range("concurrency", plan.load.concurrency as u64, 32_000)
 }
 
 /// `key`: the name of the value in the stored plan.
