@@ -109,16 +109,11 @@ mod tests {
             let write =
                 Box::new(WriteTarget { node: 3, path, offset: (number % 2 == 0).then_some(7) });
             let delay_us = if words.ends_with(' ') { 812_034 } else { 0 };
+            let time_ns = (1 << 60) + number;
             for write in [None, Some(write)] {
                 let bytes = vec![0xff; number as usize];
-                capture.frames.push(Frame {
-                    time_ns: (1 << 60) + number,
-                    bytes,
-                    write,
-                    fate,
-                    delay_us,
-                    dissection: None,
-                });
+                let frame = Frame { time_ns, bytes, write, fate, delay_us, dissection: None };
+                capture.frames.push(frame);
             }
         }
         let dir = tempfile::tempdir().expect("a directory");

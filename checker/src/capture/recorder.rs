@@ -334,22 +334,18 @@ mod tests {
         let write = |offset| Event::Written { file, path: "f".into(), offset: Some(offset) };
         let loss = |lost, kept| Event::Outlasted(file, remains(lost, kept));
         let renamed = Remains { is_rename_undone: true, ..remains(10..20, 0..0) };
+        let outlasted = Event::Outlasted(file, renamed);
+        let discarded = Event::Discarded(file, 0..u64::MAX);
         for (events, expected) in [
             (vec![Event::PowerLost(1)], &[Replaced][..]),
             (vec![Event::PowerLost(2)], &[Unsynced]),
             (vec![write(0), loss(0..0, 0..10)], &[Replaced, Survived]),
             (vec![write(0), Event::Synced(file)], &[Replaced, Synced]),
             (vec![write(5), loss(0..5, 5..15)], &[Lost, Survived]),
-            (
-                vec![Event::Discarded(file, 0..u64::MAX), write(20), loss(0..0, 0..30)],
-                &[Replaced, Survived],
-            ),
+            (vec![discarded, write(20), loss(0..0, 0..30)], &[Replaced, Survived]),
             // Its other bytes were on the disk before.
             (vec![loss(0..5, 0..0)], &[Lost]),
-            (
-                vec![Event::Synced(file), write(10), Event::Outlasted(file, renamed)],
-                &[RenameUndone, Lost],
-            ),
+            (vec![Event::Synced(file), write(10), outlasted], &[RenameUndone, Lost]),
             (vec![Event::Erased(1), write(10), Event::Synced(file)], &[Unsynced, Synced]),
         ] {
             let mut recorder = Recorder::new(&Plan::default(), None);

@@ -92,10 +92,7 @@ mod tests {
     #[test]
     fn report_needs_one_directory() {
         let plan = |line: &str| checker(line.split(' ').map(OsString::from));
-        let dir = match plan("checker report store/latest") {
-            Ok(Plan::Report(dir)) => dir,
-            other => panic!("{other:?}"),
-        };
+        let Ok(Plan::Report(dir)) = plan("checker report store/latest") else { panic!("no plan") };
         assert_eq!(dir, PathBuf::from("store/latest"));
         for line in ["checker report", "checker report a b", "checker report --json a"] {
             assert!(plan(line).is_err(), "{line}");
@@ -143,10 +140,8 @@ mod tests {
         assert_eq!(initial("-4"), Some(b"\xff-4".to_vec()));
         for unreadable in ["[1", "", "a b", "007"] {
             let words = ["checker", "verify", "--initial", unreadable, "FILE"].map(OsString::from);
-            assert_eq!(
-                checker(words).expect_err("it is not a value").code(),
-                crate::exit::BAD_ARGUMENTS
-            );
+            let error = checker(words).expect_err("it is not a value");
+            assert_eq!(error.code(), crate::exit::BAD_ARGUMENTS);
         }
     }
 }

@@ -109,9 +109,7 @@ mod tests {
         assert!(describe(&[]).contains("could do the same"));
         let text = describe(&["a is undone"]);
         assert!(text.contains("would not do what that at 1.000 s did: a is undone"), "{text}");
-        assert!(
-            text.contains("undid changes: 1, the last at 1.000 s") && !text.contains("could do"),
-            "{text}"
-        );
+        assert!(text.contains("undid changes: 1, the last at 1.000 s"), "{text}");
+        assert!(!text.contains("could do"), "{text}");
     }
 }

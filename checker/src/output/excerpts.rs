@@ -199,32 +199,21 @@ mod tests {
             error_in_tail(&dated.join("\n"), has_exit_code)
                 .map(|message| stable_words(&message, Path::new("my store/run")))
         };
-        for (lines, has_exit_code, expected) in [
-            (
-                &["fatal: bad record at 0x1f in log-7", "bye"][..],
-                true,
-                Some("fatal bad record at in log"),
-            ),
-            (
-                &["thread 'main' (7) panicked at a.rs:1:5:", "index 9", "note: error"],
-                true,
-                Some("thread panicked at a rs 1 index"),
-            ),
-            (&["panic: nil map", "...", "errors.go:7"], true, Some("panic nil map")),
-            (&["serving", "the log ends at 7"], true, Some("the log ends at")),
-            (&["cannot open my store/run/nodes/1/wal"], true, Some("cannot open wal")),
-            (
-                &["assert a < b", "       ^^^^^", "AssertionError"],
-                true,
-                Some("assert a b AssertionError"),
-            ),
-            (&["fatal: bad sum", "shutting down after an error"], true, Some("fatal bad sum")),
-            (&["Exception in thread x", "FATAL bad log"], true, Some("FATAL bad log")),
-            (&["healthy, errors=0", "cannot reach metrics"], false, None),
-            (&[], true, None),
+        let panic = ["thread 'main' (7) panicked at a.rs:1:5:", "index 9", "note: error"];
+        for (lines, expected) in [
+            (&["fatal: bad record at 0x1f in log-7", "bye"][..], "fatal bad record at in log"),
+            (&panic, "thread panicked at a rs 1 index"),
+            (&["panic: nil map", "...", "errors.go:7"], "panic nil map"),
+            (&["serving", "the log ends at 7"], "the log ends at"),
+            (&["cannot open my store/run/nodes/1/wal"], "cannot open wal"),
+            (&["assert a < b", "       ^^^^^", "AssertionError"], "assert a b AssertionError"),
+            (&["fatal: bad sum", "shutting down after an error"], "fatal bad sum"),
+            (&["Exception in thread x", "FATAL bad log"], "FATAL bad log"),
         ] {
-            assert_eq!(cause(lines, has_exit_code).as_deref(), expected);
+            assert_eq!(cause(lines, true).as_deref(), Some(expected));
         }
+        assert_eq!(cause(&["healthy, errors=0", "cannot reach metrics"], false), None);
+        assert_eq!(cause(&[], true), None);
     }
 
     #[test]

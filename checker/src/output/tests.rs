@@ -46,10 +46,8 @@ fn crash_explains_the_missing_coverage() {
     let mut crashed = record(&[(5, exited(2)), (6, Fact::LoadEnded)]);
     crashed.load.faults.clear();
     assert_one_line(&crashed, "node 2 ended unexpectedly during the load");
-    assert_one_line(
-        &record(&[(6, Fact::LoadEnded), (7, exited(2))]),
-        "unexpectedly after the load",
-    );
+    let later = record(&[(6, Fact::LoadEnded), (7, exited(2))]);
+    assert_one_line(&later, "unexpectedly after the load");
 }
 
 #[test]
@@ -64,10 +62,8 @@ fn overload_is_named_only_if_it_can_explain_the_verdict() {
 #[test]
 fn waiver_of_a_valid_run_is_listed() {
     let record = record(&[(2, disk_failed(1)), (3, exited(1)), (4, exited(1))]);
-    assert_one_line(
-        &record,
-        "n1 ended 2 times after a failure of its disk, first after the disk-error at 2.0 s",
-    );
+    let line = "n1 ended 2 times after a failure of its disk, first after the disk-error at 2.0 s";
+    assert_one_line(&record, line);
 }
 
 #[test]
@@ -85,8 +81,6 @@ fn log_of_a_crashed_node_is_not_part_of_the_main_reason() {
     let exit =
         Fact::NodeExited { node: 2, exit: Default::default(), log_tail: String::from("a\nb") };
     let lines = lines(&record(&[(5, exit)]));
-    assert_eq!(
-        (lines[0].lines().count(), &*lines[1]),
-        (1, "the last lines of nodes/2/node.log:\na\nb")
-    );
+    assert_eq!(lines[0].lines().count(), 1);
+    assert_eq!(lines[1], "the last lines of nodes/2/node.log:\na\nb");
 }

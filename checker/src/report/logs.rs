@@ -124,15 +124,8 @@ mod tests {
     fn times_are_relative_to_the_start_of_the_run() {
         let log = of(&format!("{}  INFO a\nno date\n{}  WARN b=\"c\"\n", at(9), at(12)));
         let found: Vec<_> = log.last.iter().map(|line| (line.time_ns, &line.text[..])).collect();
-        let second = 1_000_000_000;
-        assert_eq!(
-            found,
-            [
-                (Some(-second), "INFO a"),
-                (Some(-second), "no date"),
-                (Some(2 * second), "WARN b=\"c\"")
-            ]
-        );
+        let line = |time_s: i64, text| (Some(time_s * 1_000_000_000), text);
+        assert_eq!(found, [line(-1, "INFO a"), line(-1, "no date"), line(2, "WARN b=\"c\"")]);
         assert_eq!((log.warnings_count, log.warnings.len()), (1, 0), "shown once");
     }
 

@@ -266,15 +266,13 @@ mod tests {
         let found: Vec<_> =
             spans.iter().rev().map(|span| texts.read(span).expect("texts")).collect();
         let found: Vec<(&str, &str)> = found.iter().map(|(a, b)| (&a[..], &b[..])).rev().collect();
-        assert_eq!(
-            found,
-            [
-                ("read k", "\"x y\""),
-                ("cas k a nil", "mismatch, found b"),
-                ("write k c", "indeterminate"),
-                ("write k d", "indeterminate: no reply"),
-            ]
-        );
+        let expected = [
+            ("read k", "\"x y\""),
+            ("cas k a nil", "mismatch, found b"),
+            ("write k c", "indeterminate"),
+            ("write k d", "indeterminate: no reply"),
+        ];
+        assert_eq!(found, expected);
         let times: Vec<_> =
             spans.iter().map(|span| (span.started, span.ended, span.line)).collect();
         assert_eq!(times, [(10, 30, 1), (20, 40, 3), (50, 70, 6), (60, 70, 7)]);

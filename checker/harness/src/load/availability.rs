@@ -260,12 +260,7 @@ mod tests {
     const TIMEOUT: Completion = Completion::Indeterminate(String::new());
 
     /// Completes a write at a node.
-    fn write(
-        tracker: &mut Tracker,
-        node: u16,
-        times: std::ops::Range<u64>,
-        completion: &Completion,
-    ) {
+    fn write(tracker: &mut Tracker, node: u16, times: Range<u64>, completion: &Completion) {
         let function = register::write(0, String::new()).function;
         let node = Some(NodeId(node));
         let reply = Reply {

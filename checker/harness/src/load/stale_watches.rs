@@ -74,12 +74,8 @@ mod tests {
     #[test]
     fn node_is_stale_until_it_advances_or_refuses() {
         let mut progress = WatchProgress::default();
-        progress.add(
-            &WATCH.call("change", 0, json!([["a", "1"]])),
-            &Completion::Ok(json!([9, []])),
-            NodeId(1),
-            0,
-        );
+        let change = WATCH.call("change", 0, json!([["a", "1"]]));
+        progress.add(&change, &Completion::Ok(json!([9, []])), NodeId(1), 0);
         let shows = |revision| Completion::Ok(json!([["progress", revision]]));
         let refusal = Completion::NotExecuted(String::new());
         for (completion, count) in [

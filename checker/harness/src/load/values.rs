@@ -247,10 +247,8 @@ mod tests {
         small.perform(0, &write(0, "0.1".into()));
         assert!((100..=900).contains(&lock(&stored).len()));
         assert_eq!(small.perform(0, &cas(0, Some("0.1"), "0.2")), Completion::DONE);
-        assert_eq!(
-            small.perform(0, &cas(0, Some("0.1"), "0.3")),
-            Completion::Mismatch(Some("0.2".into()))
-        );
+        let mismatch = Completion::Mismatch(Some("0.2".into()));
+        assert_eq!(small.perform(0, &cas(0, Some("0.1"), "0.3")), mismatch);
         assert_eq!(small.perform(0, &read(0)), Completion::ok("0.2"));
         lock(&stored).truncate(50);
         assert!(small.perform(0, &read(0)).to_string().contains("0.2, wrong from byte 50 of"));

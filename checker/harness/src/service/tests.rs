@@ -136,12 +136,8 @@ fn refused_probe_goes_on_to_each_node_before_another_job_has_its_turn() {
         let now_ns = (1_000 + 30 * number) * MS;
         let next = prober.next(&service, &demand, &|place| place, now_ns);
         let NextProbe::Send(probe @ Probe { function, key }) = next else { panic!("{next:?}") };
-        let attempt = Attempt {
-            function,
-            keys: Vec::from_iter(key),
-            sender: Sender::Probe,
-            node: Some(node),
-        };
+        let keys = Vec::from_iter(key);
+        let attempt = Attempt { function, keys, sender: Sender::Probe, node: Some(node) };
         service.record(now_ns, Event::Invoked(0, attempt));
         service.record(now_ns, Event::Completed(0, Some(node), Evidence::Failed("no leader")));
         prober.finish(number, false, now_ns);
@@ -187,11 +183,8 @@ fn without_reserved_clients_only_many_failures_or_one_long_wait_prove_an_outage(
         let service = service_of(&format!("0-1 write ok; 900 lost 1; {events}"));
         let proof = Proof { has_reserved_clients: false, ..RESERVED };
         let outage = service.claimed(proof, 0, 9_000 * MS).pop().expect(events);
-        assert_eq!(
-            (outage.proven_ns / MS, outage.suspect_ns / MS),
-            (proven_ms, suspect_ms),
-            "{events}"
-        );
+        assert_eq!(outage.proven_ns / MS, proven_ms, "{events}");
+        assert_eq!(outage.suspect_ns / MS, suspect_ms, "{events}");
     }
 }
 

@@ -10,6 +10,7 @@ use quorate_harness::internal::faults::{
 
 use crate::nemesis::{Network, Nodes};
 
+#[derive(Default)]
 struct SlowRun {
     random: Rng,
     now_ms: u64,
@@ -102,8 +103,7 @@ fn lines_start_in_their_order_and_no_wait_is_shortened() {
         let (schedule, heals) = steps_of(&text);
         let mut nodes = Nodes::of(&network, random.u64(..));
         nodes.leader.1 = 4;
-        let mut run =
-            SlowRun { random: random.fork(), now_ms: 0, seen: Vec::new(), missed: Vec::new() };
+        let mut run = SlowRun { random: random.fork(), ..SlowRun::default() };
         let actions = schedule.round(0..schedule.steps.len(), &heals, &[]);
         assert!(execute(&schedule, &actions, &mut nodes, &network.proxy, &mut run).unwrap());
 

@@ -115,7 +115,7 @@ impl RunClock for VirtualClock<'_> {
 
 /// A cluster that records its faults.
 pub struct Nodes<'a> {
-    proxy: &'a Proxy,
+    network: &'a Network,
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
     full: BTreeSet<NodeId>,
@@ -140,24 +140,21 @@ pub struct Nodes<'a> {
 impl Nodes<'_> {
     pub fn of(network: &Network, seed: u64) -> Nodes<'_> {
         let mut random = Rng::with_seed(seed);
-        let ids: Vec<NodeId> = network.sockets.iter().map(|(id, _)| *id).collect();
-        let (proxy, leader) = (&network.proxy, (ids[random.usize(0..ids.len())], 1));
-        let (down, paused, clocks, true_clock, stuck_change, until_failure, actions) =
-            Default::default();
+        let leader = network.sockets[random.usize(0..network.sockets.len())].0;
         Nodes {
-            proxy,
-            down,
-            paused,
+            network,
+            down: BTreeSet::new(),
+            paused: BTreeSet::new(),
             full: BTreeSet::new(),
             exhausted: BTreeSet::new(),
-            clocks,
-            true_clock,
-            stuck_change,
-            leader,
+            clocks: BTreeMap::new(),
+            true_clock: None,
+            stuck_change: None,
+            leader: (leader, 1),
             random,
-            until_failure,
+            until_failure: None,
             absent: None,
-            actions,
+            actions: Vec::new(),
         }
     }
 
@@ -169,8 +166,9 @@ impl Nodes<'_> {
 
     /// Records an action. Fails once, after `until_failure` actions.
     fn act(&mut self, what: &'static str, node: NodeId) -> io::Result<()> {
-        let links = self.proxy.links().into_iter();
-        let cut = links.filter(|link| self.proxy.link_faults(*link) == LinkFaults::CUT);
+        let proxy = &self.network.proxy;
+        let cut =
+            proxy.links().into_iter().filter(|link| proxy.link_faults(*link) == LinkFaults::CUT);
         let cut: Vec<String> = cut.map(|link| link.to_string()).collect();
         self.actions.push((what, node, cut.join(" ")));
         if self.absent == Some(node) && matches!(what, "kill" | "pause" | "resume") {
@@ -190,10 +188,8 @@ impl Cluster for Nodes<'_> {
 
     fn kill(&mut self, node: NodeId) -> io::Result<()> {
         self.act("kill", node)?;
-        assert!(
-            self.down.insert(node) || self.exhausted.contains(&node),
-            "{node:?} is down already"
-        );
+        let was_up = self.down.insert(node);
+        assert!(was_up || self.exhausted.contains(&node), "{node:?} is down already");
         self.paused.remove(&node);
         Ok(())
     }
@@ -264,10 +260,8 @@ impl Cluster for Nodes<'_> {
     }
 
     fn clock_is_off(&mut self, node: NodeId) -> bool {
-        assert!(
-            !self.down.contains(&node) && !self.paused.contains(&node),
-            "{node:?} cannot reply"
-        );
+        let replies = !self.down.contains(&node) && !self.paused.contains(&node);
+        assert!(replies, "{node:?} cannot reply");
         self.clocks.contains_key(&node) && self.true_clock != Some(node)
     }
 
@@ -277,17 +271,28 @@ impl Cluster for Nodes<'_> {
     }
 }
 
-/// Executes a plan on a healthy cluster and returns its events.
-fn run(
-    network: &Network,
-    nodes: &mut Nodes<'_>,
-    plan: &Plan,
-    until_ms: u64,
-) -> (io::Result<()>, Vec<Event>) {
+/// Executes a plan to its end, and returns its events. No action may fail.
+fn run(nodes: &mut Nodes<'_>, steps: &[Step]) -> Vec<Event> {
+    let (result, events) = run_until(u64::MAX, nodes, steps);
+    result.expect("nothing fails");
+    events
+}
+
+fn run_until(until_ms: u64, nodes: &mut Nodes<'_>, steps: &[Step]) -> (io::Result<()>, Vec<Event>) {
     let mut events = Vec::new();
+    let result = run_with(until_ms, nodes, steps, |event| events.push(event));
+    (result, events)
+}
+
+fn run_with(
+    until_ms: u64,
+    nodes: &mut Nodes<'_>,
+    steps: &[Step],
+    mut report: impl FnMut(Event),
+) -> io::Result<()> {
+    let network = nodes.network;
     let mut clock = VirtualClock { network, now_ms: 0, until_ms };
-    let report = &mut |event| events.push(event);
-    (execute(plan, nodes, &network.proxy, &mut clock, report), events)
+    execute(&Plan { steps: steps.to_vec() }, nodes, &network.proxy, &mut clock, &mut report)
 }
 
 /// Asserts that each fault took effect at most once and was healed, in this order.
@@ -309,7 +314,12 @@ fn assert_lives(events: &[Event]) {
     assert!(events.is_sorted_by_key(|event| event.at_ms));
 }
 
-fn step(at_ms: u64, heal_ms: u64, fault: Fault, order: &[u16]) -> Step {
+/// A step that prefers n1, then n2, then n3.
+fn step(at_ms: u64, heal_ms: u64, fault: Fault) -> Step {
+    step_in(&[1, 2, 3], at_ms, heal_ms, fault)
+}
+
+fn step_in(order: &[u16], at_ms: u64, heal_ms: u64, fault: Fault) -> Step {
     Step { at_ms, heal_ms, fault, order: order.iter().map(|id| NodeId(*id)).collect() }
 }
 
@@ -331,7 +341,7 @@ fn everything_is_healed_after_success_interrupt_and_failure() {
         // One third of the plans is completed, one third is interrupted, and one third fails.
         let until_ms = if round % 3 == 1 { random.u64(0..40_000) } else { u64::MAX };
         nodes.until_failure = (round % 3 == 2).then(|| random.u32(0..12));
-        let (result, events) = run(&network, &mut nodes, &plan, until_ms);
+        let (result, events) = run_until(until_ms, &mut nodes, &plan.steps);
         assert!(nodes.is_well() && network.is_clear(), "round {round} of {plan}");
         assert_eq!(result.is_err(), round % 3 == 2 && nodes.until_failure.is_none(), "{result:?}");
         assert_lives(&events);
@@ -353,8 +363,7 @@ fn node_without_a_process_never_stops_a_plan() {
     for absent in 1..=3 {
         let (network, plan) = (Network::of(3, random.u64(..)), draw(random.u64(..), &options));
         let mut nodes = Nodes { absent: Some(NodeId(absent)), ..Nodes::of(&network, 1) };
-        let (result, events) = run(&network, &mut nodes, &plan, u64::MAX);
-        result.expect("the plan goes on");
+        let events = run(&mut nodes, &plan.steps);
         assert_lives(&events);
         let began = events.iter().filter(|event| matches!(event.kind, EventKind::Started { .. }));
         assert_eq!(began.count(), plan.steps.len());
@@ -372,56 +381,43 @@ fn panic_in_the_event_handler_leaves_no_fault_behind() {
         Fault::Kill(Target::One),
         Fault::RestartAll,
     ];
-    let steps = (0..).zip(faults).map(|(at, fault)| step(at, 1_000, fault, &[1, 2, 3]));
-    let plan = Plan { steps: steps.collect() };
-    let mut clock = VirtualClock { network: &network, now_ms: 0, until_ms: u64::MAX };
+    let steps = Vec::from_iter((0..).zip(faults).map(|(at, fault)| step(at, 1_000, fault)));
     // The handler would also panic at an event of healing, and a panic during a panic aborts the
     // program.
-    let listener = &mut |event: Event| {
+    let listener = |event: Event| {
         let is_healed = matches!(event.kind, EventKind::Healed { .. });
         assert!(event.step < 3 && !is_healed, "planned panic");
     };
-    let ended = catch_unwind(AssertUnwindSafe(|| {
-        execute(&plan, &mut nodes, &network.proxy, &mut clock, listener)
-    }));
+    let ended = catch_unwind(AssertUnwindSafe(|| run_with(u64::MAX, &mut nodes, &steps, listener)));
     assert!(ended.is_err());
     assert!(nodes.is_well() && network.is_clear());
 }
 
 /// Returns the time of the first event of `step` that `is_wanted` accepts.
 fn time_ms(events: &[Event], step: usize, is_wanted: fn(&EventKind) -> bool) -> u64 {
-    events
-        .iter()
-        .find(|event| event.step == step && is_wanted(&event.kind))
-        .expect("an event")
-        .at_ms
+    let event = events.iter().find(|event| event.step == step && is_wanted(&event.kind));
+    event.expect("an event").at_ms
 }
 
 #[test]
 fn disk_fault_waits_for_the_end_of_another_of_its_kind() {
     let network = Network::of(3, 1);
     let slow = Fault::Disk { fault: DiskFault::Slow, target: Target::One };
-    let plan =
-        Plan { steps: vec![step(0, 1_000, slow, &[1, 2, 3]), step(500, 900, slow, &[1, 2, 3])] };
-    let (_, events) = run(&network, &mut Nodes::of(&network, 1), &plan, u64::MAX);
+    let events = run(&mut Nodes::of(&network, 1), &[step(0, 1_000, slow), step(500, 900, slow)]);
     assert_eq!(time_ms(&events, 1, |kind| matches!(kind, EventKind::Started { .. })), 1_000);
 }
 
 #[test]
 fn unfinished_change_stays_active_for_five_seconds_after_the_other_faults() {
     let network = Network::of(3, 1);
-    let remove = step(0, 1_000, Fault::Remove(Target::One), &[1, 2, 3]);
-    let plan =
-        Plan { steps: vec![remove, step(500, 8_000, Fault::Pause(Target::One), &[2, 1, 3])] };
+    let remove = step(0, 1_000, Fault::Remove(Target::One));
+    let steps = [remove, step_in(&[2, 1, 3], 500, 8_000, Fault::Pause(Target::One))];
     for (stuck_change, healed_ms) in [(None, 1_000), (Some(NodeId(1)), 13_000)] {
         let mut nodes = Nodes { stuck_change, ..Nodes::of(&network, 1) };
-        let (_, events) = run(&network, &mut nodes, &plan, u64::MAX);
+        let events = run(&mut nodes, &steps);
         assert_eq!(time_ms(&events, 0, |kind| matches!(kind, EventKind::Healed { .. })), healed_ms);
-        assert_eq!(
-            nodes.actions.iter().filter(|(what, ..)| *what == "kill").count(),
-            1,
-            "one new disk"
-        );
+        let kills = nodes.actions.iter().filter(|(what, ..)| *what == "kill");
+        assert_eq!(kills.count(), 1, "one new disk");
     }
 }
 
@@ -433,11 +429,10 @@ fn node_that_may_still_run_is_ended_to_get_its_new_disk_and_a_killed_node_is_not
     for (other, count) in
         [(full, 1), (Fault::Kill(Target::One), 1), (Fault::Memory(Target::One), 2)]
     {
-        let remove = step(500, 1_000, Fault::Remove(Target::One), &[1, 2, 3]);
-        // A full disk spares a removed node, but one that started earlier can still be full.
-        let plan = Plan { steps: vec![remove, step(600, 2_000, other, &[1, 2, 3])] };
+        let remove = step(500, 1_000, Fault::Remove(Target::One));
         let mut nodes = Nodes::of(&network, 1);
-        run(&network, &mut nodes, &plan, u64::MAX).0.expect("nothing fails");
+        // A full disk spares a removed node, but one that started earlier can still be full.
+        run(&mut nodes, &[remove, step(600, 2_000, other)]);
         let kills = nodes.actions.iter().filter(|(what, node, _)| (*what, node.0) == ("kill", 1));
         assert_eq!(kills.count(), count, "{:?}", nodes.actions);
     }
@@ -446,11 +441,9 @@ fn node_that_may_still_run_is_ended_to_get_its_new_disk_and_a_killed_node_is_not
 #[test]
 fn pause_that_ends_during_a_full_disk_resumes_its_node() {
     let network = Network::of(3, 1);
-    let full =
-        step(500, 2_000, Fault::Disk { fault: DiskFault::Full, target: Target::One }, &[1, 2, 3]);
-    let plan = Plan { steps: vec![step(0, 1_000, Fault::Pause(Target::One), &[1, 2, 3]), full] };
+    let full = step(500, 2_000, Fault::Disk { fault: DiskFault::Full, target: Target::One });
     let mut nodes = Nodes::of(&network, 1);
-    run(&network, &mut nodes, &plan, u64::MAX).0.expect("nothing fails");
+    run(&mut nodes, &[step(0, 1_000, Fault::Pause(Target::One)), full]);
     assert!(nodes.is_well(), "{:?}", nodes.actions);
 }
 
@@ -459,15 +452,13 @@ fn fault_affects_the_current_leader() {
     let network = Network::of(3, 1);
     let mut nodes = Nodes::of(&network, 1);
     nodes.leader = (NodeId(3), 1);
-    let steps = vec![
-        step(0, 1_000, Fault::Partition(Shape::OneWayIn), &[1, 2, 3]),
-        step(2_000, 3_000, Fault::Kill(Target::Leader), &[1, 2, 3]),
+    let steps = [
+        step(0, 1_000, Fault::Partition(Shape::OneWayIn)),
+        step(2_000, 3_000, Fault::Kill(Target::Leader)),
         // The leader is down at that time, so the fault waits until it is back.
-        step(2_500, 9_000, Fault::Pause(Target::Leader), &[3, 1, 2]),
+        step_in(&[3, 1, 2], 2_500, 9_000, Fault::Pause(Target::Leader)),
     ];
-    let (result, events) = run(&network, &mut nodes, &Plan { steps }, u64::MAX);
-    result.expect("nothing fails");
-    let began = events.into_iter().filter_map(|event| match event.kind {
+    let began = run(&mut nodes, &steps).into_iter().filter_map(|event| match event.kind {
         EventKind::Started { nodes, links, leader } => Some((event.at_ms, nodes, links, leader)),
         _ => None,
     });
@@ -487,8 +478,7 @@ fn actions(count: u16, fault: Fault) -> Vec<(&'static str, NodeId, String)> {
     let mut nodes = Nodes::of(&network, 1);
     nodes.leader = (NodeId(count), 1);
     let order: Vec<u16> = (1..=count).collect();
-    let plan = Plan { steps: vec![step(0, 2_000, fault, &order)] };
-    run(&network, &mut nodes, &plan, u64::MAX).0.expect("nothing fails");
+    run(&mut nodes, &[step_in(&order, 0, 2_000, fault)]);
     assert!(network.is_clear());
     nodes.actions
 }
@@ -534,24 +524,22 @@ fn overlapping_faults_heal_one_by_one() {
     let mut nodes = Nodes::of(&network, 1);
     let link_faults = LinkFaults { duplicate: 500, ..LinkFaults::NONE };
     let fault = Fault::LinkFaults { kind: Kind::Duplicate, target: Target::All, link_faults };
-    let steps = vec![
-        step(0, 2_000, Fault::Partition(Shape::One), &[1, 2, 3]),
-        step(500, 1_000, Fault::Partition(Shape::Halves), &[1, 2, 3]),
-        step(500, 3_000, fault, &[1, 2, 3]),
-        step(500, 4_000, Fault::RestartAll, &[1, 2, 3]),
-        step(600, 1_500, Fault::Kill(Target::Minority), &[1, 2, 3]),
+    let steps = [
+        step(0, 2_000, Fault::Partition(Shape::One)),
+        step(500, 1_000, Fault::Partition(Shape::Halves)),
+        step(500, 3_000, fault),
+        step(500, 4_000, Fault::RestartAll),
+        step(600, 1_500, Fault::Kill(Target::Minority)),
     ];
-    let plan = Plan { steps };
     let link = Link::between(NodeId(1), NodeId(2));
     let mut seen = Vec::new();
-    let mut clock = VirtualClock { network: &network, now_ms: 0, until_ms: u64::MAX };
-    let report = &mut |event: Event| {
+    let report = |event: Event| {
         if let EventKind::Healed { affected } = event.kind {
             let link_faults = network.proxy.link_faults(link);
             seen.push((event.at_ms, link_faults.cut, link_faults.duplicate, affected > 0));
         }
     };
-    execute(&plan, &mut nodes, &network.proxy, &mut clock, report).expect("nothing fails");
+    run_with(u64::MAX, &mut nodes, &steps, report).expect("nothing fails");
     let wanted = [
         (1_000, true, 500, true),
         (2_000, false, 500, true),
@@ -572,30 +560,22 @@ fn clock_fault_counts_only_if_a_change_was_seen() {
     let mut nodes = Nodes::of(&network, 1);
     nodes.true_clock = Some(NodeId(3));
     let clock = |target| Fault::Clock { target, percent: 400, jump_ms: 0 };
-    let steps = vec![
-        step(0, 1_000, clock(Target::All), &[1, 2, 3]),
-        step(2_000, 3_000, clock(Target::One), &[3, 1, 2]),
+    let slow = Fault::Clock { target: Target::All, percent: 50, jump_ms: 9 };
+    let steps = [
+        step(0, 1_000, clock(Target::All)),
+        step_in(&[3, 1, 2], 2_000, 3_000, clock(Target::One)),
         // A paused node cannot show its clock until it resumes.
-        step(4_000, 4_500, Fault::Pause(Target::One), &[1, 2, 3]),
-        step(
-            4_100,
-            5_000,
-            Fault::Clock { target: Target::All, percent: 50, jump_ms: 9 },
-            &[2, 3, 1],
-        ),
+        step(4_000, 4_500, Fault::Pause(Target::One)),
+        step_in(&[2, 3, 1], 4_100, 5_000, slow),
     ];
-    let mut clock = VirtualClock { network: &network, now_ms: 0, until_ms: u64::MAX };
-    let mut seen = Vec::new();
-    let report = &mut |event: Event| match event.kind {
-        EventKind::TookEffect => seen.push((event.step, None)),
-        EventKind::Healed { affected } => seen.push((event.step, Some(affected))),
-        EventKind::Started { .. } | EventKind::Triggered(_) => {}
-    };
-    execute(&Plan { steps }, &mut nodes, &network.proxy, &mut clock, report)
-        .expect("nothing fails");
+    let seen = run(&mut nodes, &steps).into_iter().filter_map(|event| match event.kind {
+        EventKind::TookEffect => Some((event.step, None)),
+        EventKind::Healed { affected } => Some((event.step, Some(affected))),
+        EventKind::Started { .. } | EventKind::Triggered(_) => None,
+    });
     let wanted =
         [(0, None), (0, Some(2)), (1, Some(0)), (2, None), (3, None), (2, Some(1)), (3, Some(2))];
-    assert_eq!(seen, wanted);
+    assert_eq!(Vec::from_iter(seen), wanted);
     assert!(nodes.is_well());
 }
 
@@ -616,8 +596,8 @@ fn fault_without_datagrams_has_no_effect() {
     {
         let network = Network { quiet_ms: 1_500, ..Network::of(3, 1) };
         let fault = Fault::LinkFaults { kind: Kind::Loss, target: Target::All, link_faults };
-        let steps = [0, 2_000].map(|at_ms| step(at_ms, at_ms + 1_000, fault, &[1, 2, 3])).to_vec();
-        let (_, events) = run(&network, &mut Nodes::of(&network, 1), &Plan { steps }, u64::MAX);
+        let steps = [0, 2_000].map(|at_ms| step(at_ms, at_ms + 1_000, fault));
+        let events = run(&mut Nodes::of(&network, 1), &steps);
         assert_lives(&events);
         assert!(matches!(affected(&events)[..], [(0, 1..), (1, 0)]), "{link_faults}: {events:?}");
     }
@@ -626,9 +606,9 @@ fn fault_without_datagrams_has_no_effect() {
 #[test]
 fn paused_node_is_not_affected_by_another_pause() {
     let network = Network::of(3, 1);
-    let one = step(0, 3_000, Fault::Pause(Target::One), &[1, 2, 3]);
-    let steps = vec![one, step(1_000, 2_000, Fault::Pause(Target::All), &[1, 2, 3])];
-    let (_, events) = run(&network, &mut Nodes::of(&network, 1), &Plan { steps }, u64::MAX);
+    let one = step(0, 3_000, Fault::Pause(Target::One));
+    let steps = [one, step(1_000, 2_000, Fault::Pause(Target::All))];
+    let events = run(&mut Nodes::of(&network, 1), &steps);
     assert_eq!(affected(&events), [(1, 2), (0, 1)]);
 }
 
@@ -651,7 +631,7 @@ fn overlapping_faults_of_all_kinds_act_in_the_same_order() {
         nodes.leader.1 = 3;
         nodes.stuck_change = (seed % 7 == 0).then_some(NodeId(1));
         nodes.true_clock = (seed % 6 == 1).then_some(NodeId(2));
-        let (result, events) = run(&network, &mut nodes, &plan, 14_000);
+        let (result, events) = run_until(14_000, &mut nodes, &plan.steps);
         result.expect("nothing fails");
         let [events, actions] = [format!("{events:?}"), format!("{:?}", nodes.actions)];
         text += &format!("seed {seed}: events {}, actions {}\n", digest(&events), digest(&actions));

@@ -310,11 +310,8 @@ mod tests {
             ("/usr/local/bin/db", "b", true),
             ("../db", "b", true),
         ] {
-            assert_eq!(
-                build("a", name, "1").difference(&build(machine, name, "2")).is_some(),
-                differs,
-                "{name}"
-            );
+            let difference = build("a", name, "1").difference(&build(machine, name, "2"));
+            assert_eq!(difference.is_some(), differs, "{name}");
         }
         assert_eq!(build("a", "db", "1").difference(&build("b", "/opt/db", "1")), None);
         assert!(build("a", "db-1", "1").difference(&build("b", "db-2", "2")).is_some());
@@ -331,9 +328,7 @@ mod tests {
 
         fs::write(dir.path().join("new"), "broken").expect("ours");
         fs::rename(dir.path().join("new"), dir.path().join("recover.py")).expect("ours");
-        assert_eq!(
-            earlier.compare(&Build::default(), &base),
-            Comparison::Other(String::from("recover.py has changed"))
-        );
+        let changed = Comparison::Other(String::from("recover.py has changed"));
+        assert_eq!(earlier.compare(&Build::default(), &base), changed);
     }
 }

@@ -577,13 +577,10 @@ mod tests {
 
     #[test]
     fn elections_name_their_seeds_unless_all_have_counted_them() {
-        assert_eq!(
-            first_line(&[Some(3), Some(0)]),
-            "covered: 2 seeds · at least 3 elections · 0 restarts"
-        );
-        assert_eq!(
-            first_line(&[Some(3), None]),
-            "covered: 2 seeds · at least 3 elections in the 1 seed that saw a leader · 0 restarts"
-        );
+        let of_all = "covered: 2 seeds · at least 3 elections · 0 restarts";
+        assert_eq!(first_line(&[Some(3), Some(0)]), of_all);
+        let of_one =
+            "covered: 2 seeds · at least 3 elections in the 1 seed that saw a leader · 0 restarts";
+        assert_eq!(first_line(&[Some(3), None]), of_one);
     }
 }

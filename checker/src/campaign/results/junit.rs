@@ -271,9 +271,8 @@ mod tests {
             let plan = Plan::default().with(serde_json::json!({ "schedule_name": name }));
             let junit = file.add_suite(&plan);
             junit.start(&[Row::made(1, State::NotRun)]).expect("ours");
-            junit
-                .write(|name| Suite::of_rows(name, &[Row::made(1, verdict.into())]))
-                .expect("ours");
+            let rows = [Row::made(1, verdict.into())];
+            junit.write(|name| Suite::of_rows(name, &rows)).expect("ours");
         }
         let xml = fs::read_to_string(&path).expect("it was written");
         for part in [r#"tests="2" failures="1""#, r#""a.txt · seed 1""#, r#""b.txt · seed 1""#] {

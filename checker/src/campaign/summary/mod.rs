@@ -324,6 +324,7 @@ mod tests {
 
     use quorate_harness::internal::faults::kinds::kill::KILL;
     use quorate_harness::internal::load::{FaultRecord, Totals};
+    use serde_json::json;
 
     use super::*;
     use crate::exit_code::BAD_ARGUMENTS;
@@ -331,40 +332,21 @@ mod tests {
     fn leave(store: &Path, name: &str, verdict: Verdict, faults: &[(&str, u64, u64)]) {
         let dir = store.join("kill").join(name);
         fs::create_dir_all(dir.join("nodes")).expect("a directory");
-        let (seed, nodes, partitions, nemesis) = (7, 3, 4, vec![KILL]);
-        let test = Plan::default().with(serde_json::json!({"seed": seed, "nodes": nodes, "partitions": partitions, "nemesis": nemesis}));
+        let test = json!({"seed": 7, "nodes": 3, "partitions": 4, "nemesis": [KILL]});
+        let test = Plan::default().with(test);
         fs::write(dir.join("test.json"), test.json().to_string()).expect("a file");
         let faults = faults.iter().map(|&(what, affected, ms)| {
             let mut fault = FaultRecord::new(KILL, what.to_string(), 0);
             (fault.affected, fault.write_outage_ns) = (affected, ms * 1_000_000);
             fault
         });
+        let sample = Results::read(Path::new("tests/releases/d4d5065/run")).expect("a valid run");
         let results = Results {
-            final_restarts: None,
-            supervised_exits: Default::default(),
-            cause: None,
-            causes: Vec::new(),
-            findings: Vec::new(),
-            outages: None,
-            service_outages: None,
-            expectations: Vec::new(),
-            narration: Vec::new(),
-            commands: Vec::new(),
-            assertions: Vec::new(),
             verdict,
             exit_code: verdict.code(),
-            reasons: Vec::new(),
-            waivers: Vec::new(),
-            ended_early: false,
-            stopped_at_first: false,
-            replay: String::new(),
-            seed,
-            begun_at: String::new(),
             totals: Totals { invoked: 100, indeterminate: 2, ..Totals::default() },
-            final_reads: 0,
-            replicas_compared: true,
             faults: faults.collect(),
-            history: serde_json::Value::Null,
+            ..sample
         };
         fs::write(dir.join("results.json"), results.json(&[]).to_string()).expect("a file");
     }
@@ -401,8 +383,7 @@ mod tests {
         let set = ["reads=serializable", "flags=--a\n--b"].map(String::from);
         let system =
             Some(quorate_systems::described::Source::read("etcd", &set).expect("it is built in"));
-        let test =
-            Plan::default().with(serde_json::json!({"workload": "append"})).with_system(system);
+        let test = Plan::default().with(json!({"workload": "append"})).with_system(system);
         let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
         let text = Summary::read(store.path(), false).expect("a run").to_string();

@@ -255,10 +255,8 @@ mod tests {
             let tally = through_a_stall(EVERY_10_MS, in_flight);
             assert!((299..=301).contains(&tally.submitted), "{}", tally.submitted);
             assert!(slower(&tally, 10 * MS).abs_diff(slow) <= 2, "one every 10 ms for 1 s");
-            assert!(
-                slower(&tally, 500 * MS).abs_diff(half_as_slow) <= 2,
-                "half of them wait for half of the stall"
-            );
+            let waited = slower(&tally, 500 * MS);
+            assert!(waited.abs_diff(half_as_slow) <= 2, "half of them wait for half of the stall");
             assert_eq!(tally.overdue, 0, "all operations were sent in the end");
         }
         let sent_late =

@@ -122,15 +122,17 @@ mod tests {
 
     use super::*;
 
+    fn parse(text: &str) -> Result<Selected, String> {
+        Selected::parse(text, &[], &Roles::default())
+    }
+
     #[test]
     fn kinds_are_aimed_and_left_out() {
-        let selected = Selected::parse("all,-clock,power-loss:all,-cpu", &[], &Roles::default())
-            .expect("a list");
+        let selected = parse("all,-clock,power-loss:all,-cpu").expect("a list");
         assert_eq!(selected.kinds.len(), ALL.len() - 2);
         assert!(selected.is_all && !selected.kinds.contains(&clock::CLOCK));
         assert_eq!(selected.requests, ["power-loss:all".parse().expect("a request")]);
-        let twice = Selected::parse("pause,kill:one, kill:leader,kill:one", &[], &Roles::default())
-            .expect("a list");
+        let twice = parse("pause,kill:one, kill:leader,kill:one").expect("a list");
         assert_eq!((twice.kinds, twice.requests.len()), (vec![kill::KILL, pause::PAUSE], 3));
     }
 
@@ -142,10 +144,7 @@ mod tests {
             kinds.retain(|kind| kind.name == "bandwidth");
             assert!(matches!(kinds[..], [kind] if !kind.limits_rate), "{text}");
         }
-        assert!(
-            Selected::parse("bandwidth", &[], &Roles::default()).expect("a list").kinds[0]
-                .limits_rate
-        );
+        assert!(parse("bandwidth").expect("a list").kinds[0].limits_rate);
     }
 
     #[test]
@@ -157,12 +156,11 @@ mod tests {
             ("all,-klil", "found \"klil\""),
             ("kill,none", "alone"),
         ] {
-            let error = Selected::parse(text, &[], &Roles::default()).err().expect(text);
+            let error = parse(text).err().expect(text);
             assert!(error.contains(words), "{error}");
         }
         let check = |text, nodes, finds| {
-            Selected::parse(text, &[], &Roles::default())?
-                .check_aims(&Vec::from_iter((1..=nodes).map(NodeId)), finds)
+            parse(text)?.check_aims(&Vec::from_iter((1..=nodes).map(NodeId)), finds)
         };
         assert!(check("kill:leader", 3, false).is_err_and(|why| why.contains("kill:one")));
         assert!(check("partition:bridge", 2, true).is_err());

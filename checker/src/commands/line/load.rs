@@ -201,11 +201,8 @@ mod tests {
             ("etcd --workload set --value-size 100..1KiB", Some(100..=1_024), Some(0)),
         ] {
             let load = campaign(options).expect(options).test.load;
-            assert_eq!(
-                (load.value_bytes, load.background_bytes_max),
-                (sizes, background),
-                "{options}"
-            );
+            assert_eq!(load.value_bytes, sizes, "{options}");
+            assert_eq!(load.background_bytes_max, background, "{options}");
         }
         for size in ["3m", "2..1", "1g", "..", "99999999999999999999", "9 --workload counter"] {
             assert!(matches!(campaign(&format!("--value-size {size}")), Err(254)), "{size}");

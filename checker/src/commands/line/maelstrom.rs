@@ -370,11 +370,8 @@ mod tests {
                     assert_eq!(campaign.is_none(), is_refused, "{line}");
                     let Some(campaign) = campaign else { continue };
                     let promises = campaign.test.target.profile().promises;
-                    assert_eq!(
-                        promises.get(workload),
-                        workload.starts_with("txn-").then_some(&model),
-                        "{line}"
-                    );
+                    let expected = workload.starts_with("txn-").then_some(&model);
+                    assert_eq!(promises.get(workload), expected, "{line}");
                 }
             }
         }

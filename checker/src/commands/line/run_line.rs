@@ -362,10 +362,8 @@ mod tests {
         let expected = [(7, 3, paths[0].as_str()), (8, 5, paths[1].as_str()), (9, 3, "b.txt")];
         for ((campaign, path), (seed, nodes, name)) in campaigns.iter().zip(&paths).zip(expected) {
             let plan = campaign.test.requested(campaign.seed);
-            assert_eq!(
-                plan.command,
-                format!("checker run quorate --seed {seed} --schedule {path}")
-            );
+            let command = format!("checker run quorate --seed {seed} --schedule {path}");
+            assert_eq!(plan.command, command);
             assert_eq!((plan.target.nodes, plan.schedule_name.as_deref()), (nodes, Some(name)));
         }
 

@@ -240,13 +240,8 @@ pub(crate) mod tests {
         let mut first = planned.faults.schedule.steps[0].clone();
         first.order.reverse();
 
-        assert!(
-            as_happened(&planned, std::slice::from_ref(&first))
-                .faults
-                .schedule
-                .faults()
-                .eq([&first])
-        );
+        let plan = as_happened(&planned, std::slice::from_ref(&first));
+        assert!(plan.faults.schedule.faults().eq([&first]));
     }
 
     #[test]
@@ -255,10 +250,7 @@ pub(crate) mod tests {
 
         let plan = as_happened(&storm(0), &[further]);
         let [step] = &plan.faults.schedule.steps[..] else { panic!("{:?}", plan.faults.schedule) };
-        assert!(
-            step.at_ms > 5_000
-                && step.heal_ms < plan.load.time_limit_ms
-                && plan.faults.is_in_sweep(step)
-        );
+        assert!(step.at_ms > 5_000 && step.heal_ms < plan.load.time_limit_ms);
+        assert!(plan.faults.is_in_sweep(step));
     }
 }

@@ -124,17 +124,14 @@ mod tests {
 
     #[test]
     fn role_is_an_aim_unless_its_name_has_another_meaning() {
-        assert!(
-            outages(&planned("run", "--nemesis pause:APP", 1).plan)[0].starts_with("pause app")
-        );
+        let plan = planned("run", "--nemesis pause:APP", 1).plan;
+        assert!(outages(&plan)[0].starts_with("pause app"));
         let Planned { plan, remarks } = planned("run", "--nemesis kill:leader", 1);
         assert!(outages(&plan).is_empty());
         assert!(remarks.concat().contains("rename the role, or aim at n1"), "{remarks:?}");
 
-        assert_eq!(
-            campaign_of("run", "tests/plans/roles.toml --nemesis kill:web").err(),
-            Some(254)
-        );
+        let unknown_role = campaign_of("run", "tests/plans/roles.toml --nemesis kill:web");
+        assert_eq!(unknown_role.err(), Some(254));
         let error = FaultRequest::parse("kill:web", &plan.target.roles(), str::parse).unwrap_err();
         assert!(error.contains("the roles are leader (n1), main-db (n2), app (n3 n4)"), "{error}");
     }

@@ -274,14 +274,11 @@ mod tests {
         ] {
             let nemesis = vec![KILL, kind];
             let mut plan = of(&nemesis, false).with(json!({ "nodes": nodes }));
-            assert_eq!(
-                omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default()).is_ok(),
-                is_possible,
-                "{nodes} {kind}"
-            );
+            let omit =
+                |plan: &mut Plan| omit_impossible_faults(plan, &Mode::Run, &Machine::default());
+            assert_eq!(omit(&mut plan).is_ok(), is_possible, "{nodes} {kind}");
             plan = plan.with(json!({ "is_all": true }));
-            omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default())
-                .expect("other faults are left out");
+            omit(&mut plan).expect("other faults are left out");
             assert_eq!(plan.faults.kinds == nemesis, is_possible, "{nodes} {kind}");
         }
     }
@@ -292,10 +289,8 @@ mod tests {
             let mut all = of(ALL, true);
             let machine = Machine { obstacle_to_disks: disks.err(), ..Machine::default() };
             omit_impossible_faults(&mut all, &Mode::Run, &machine).expect("it is lenient");
-            assert_eq!(
-                all.faults.kinds.iter().filter(|kind| kind.needs == Needs::Disks).count(),
-                count
-            );
+            let of_disks = all.faults.kinds.iter().filter(|kind| kind.needs == Needs::Disks);
+            assert_eq!(of_disks.count(), count);
             assert!(draws(&all, "voters"));
         }
     }
@@ -323,10 +318,8 @@ mod tests {
             plan.faults.requests = vec![kind.into()];
             plan.faults.schedule = draw(1, &plan.options(&IDS));
             let read = Plan::from_json(plan.json()).expect("it was just written");
-            assert_eq!(
-                [read.faults.kinds[0].needs, read.faults.requests[0].kind.needs],
-                [kind.needs; 2]
-            );
+            assert_eq!(read.faults.kinds[0].needs, kind.needs);
+            assert_eq!(read.faults.requests[0].kind.needs, kind.needs);
         }
     }
 

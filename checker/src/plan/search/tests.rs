@@ -7,10 +7,12 @@ use quorate_harness::internal::faults::kinds::kill::KILL;
 use quorate_harness::internal::faults::kinds::partition::PARTITION;
 use quorate_harness::internal::faults::{Aim, Cause, Step, Target, Trigger};
 use quorate_lab::internal::MessageEvent;
+use tempfile::TempPath;
 
 use super::*;
 use crate::commands::line::tests::campaign_of;
-use crate::plan::Failover;
+use crate::plan::{Failover, Replay};
+use crate::storage::{RunDir, plan_replay};
 
 /// The failover of a system that shows all events.
 pub(in crate::plan) fn failover(time_ms: u64) -> Failover {
@@ -30,6 +32,17 @@ fn seeds(options: &str, first: u64) -> Vec<Plan> {
     plans(options, Some(failover(300)), first, 100)
 }
 
+/// A file with this description. It is removed on drop.
+fn description(text: &str) -> TempPath {
+    let file = tempfile::Builder::new().suffix(".toml").tempfile().expect("a file");
+    std::fs::write(&file, text).expect("ours");
+    file.into_temp_path()
+}
+
+fn steps(seed: &Plan) -> &[Step] {
+    &seed.faults.schedule.steps
+}
+
 fn distinct<T: Ord>(seeds: &[Plan], of: impl Fn(&Plan) -> T) -> BTreeSet<T> {
     seeds.iter().map(of).collect()
 }
@@ -47,8 +60,8 @@ fn each_first_seed_leads_to_a_seed_that_tests_the_claims() {
     assert_eq!(seed_for_claims("--nemesis none", 2), None);
     for first in [0, 2, 1_000, u64::MAX] {
         let seed = seed_for_claims("--nemesis kill", first).expect("it has claims");
-        let steps = plans("--nemesis kill", None, seed, 1)[0].faults.schedule.steps.clone();
-        assert!(steps.iter().any(|step| step.awaits_progress), "{first}");
+        let plan = plans("--nemesis kill", None, seed, 1).remove(0);
+        assert!(steps(&plan).iter().any(|step| step.awaits_progress), "{first}");
     }
 }
 
@@ -63,10 +76,7 @@ fn no_draw_weakens_the_test_of_a_claim() {
             for claim in plan.claims() {
                 let is_test =
                     |step: &Step| step.awaits_progress && claim.request.is_met_by(&step.fault);
-                assert!(
-                    plan.faults.schedule.steps.iter().any(is_test),
-                    "{options} --seed {seed}: {claim}"
-                );
+                assert!(steps(&plan).iter().any(is_test), "{options} --seed {seed}: {claim}");
             }
         }
     }
@@ -77,24 +87,17 @@ fn no_draw_weakens_the_test_of_a_claim() {
 fn seeds_differ_in_all_that_no_option_fixes() {
     let varied = seeds("etcd", 1);
     assert_eq!(distinct(&varied, |seed| seed.target.nodes), [3, 5].into());
-    assert!(
-        distinct(&varied, |seed| seed.load.workload.name).is_superset(&["register", "set"].into())
-    );
-    assert!(!distinct(&varied, |seed| seed.load.workload.name).contains("lock"));
+    let workloads = distinct(&varied, |seed| seed.load.workload.name);
+    assert!(workloads.is_superset(&["register", "set"].into()));
+    assert!(!workloads.contains("lock"));
     assert!(distinct(&varied, |seed| seed.faults.kinds.clone()).len() > 20);
     assert!(distinct(&varied, |seed| (seed.load.keys, seed.load.concurrency)).len() > 10);
     assert!(distinct(&varied, |seed| seed.load.value_bytes.is_some()).len() > 1);
     assert!(distinct(&varied, |plan| plan.faults.has_storm()).len() > 1);
 
     let fixed = seeds("etcd --nodes 4 --workload lock --keys 9 --rate 7 --concurrency 3", 1);
-    let all = |seed: &Plan| {
-        (
-            seed.target.nodes,
-            seed.load.workload.name,
-            seed.load.keys,
-            seed.load.rate,
-            seed.load.concurrency,
-        )
+    let all = |Plan { target, load, .. }: &Plan| {
+        (target.nodes, load.workload.name, load.keys, load.rate, load.concurrency)
     };
     assert_eq!(distinct(&fixed, all), [(4, "lock", 9, 7, 3)].into());
     let has_further_keys = |seed: &Plan| {
@@ -122,9 +125,7 @@ fn links_are_limited_in_one_style_which_has_large_values_and_a_node_that_catches
     let [seed] = &seeds[..] else { panic!("{} seeds", seeds.len()) };
     assert_eq!(style(seed), "narrow links");
     assert!(seed.load.background_bytes_max > Some(32 << 10));
-    let [_, limit, absence] = &seed.faults.schedule.steps[..] else {
-        panic!("{:?}", seed.faults.schedule)
-    };
+    let [_, limit, absence] = steps(seed) else { panic!("{:?}", steps(seed)) };
     assert!(limit.at_ms < absence.at_ms && absence.heal_ms < limit.heal_ms);
 
     let named = rotation("--nemesis bandwidth --rate 15", None);
@@ -138,11 +139,9 @@ fn links_are_limited_in_one_style_which_has_large_values_and_a_node_that_catches
 
 #[test]
 fn fault_of_a_description_occurs_only_in_its_workloads() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("own.toml");
     let text = "run = 'true'\nclient = 'redis'\nworkloads = ['register', 'set']\n\
                 [faults.compact]\nrun = 'true'\nworkloads = ['register']";
-    std::fs::write(&file, text).expect("ours");
+    let file = description(text);
     let mut seeds = seeds(&format!("{} --nemesis compact", file.display()), 1);
     seeds.retain(|seed| !seed.faults.kinds.is_empty());
     assert_eq!(distinct(&seeds, |seed| seed.load.workload.name), ["register"].into());
@@ -151,11 +150,8 @@ fn fault_of_a_description_occurs_only_in_its_workloads() {
 #[test]
 #[ignore = "slow"]
 fn spaced_seed_has_each_fault_of_a_description_and_a_short_one_does_not() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("own.toml");
     let faults = String::from_iter((1..=12).map(|n| format!("faults.f{n}.run = 'true'\n")));
-    std::fs::write(&file, format!("run = 'true'\nclient = 'redis'\nnodes = 1\n{faults}"))
-        .expect("ours");
+    let file = description(&format!("run = 'true'\nclient = 'redis'\nnodes = 1\n{faults}"));
 
     for seed in rotation(&file.display().to_string(), None) {
         let own = seed.faults.kinds.iter().filter(|kind| kind.needs == Needs::Commands).count();
@@ -182,13 +178,9 @@ fn every_seed_can_be_replayed_from_its_files() {
     {
         for seed in seeds(options, u64::MAX - 100) {
             let dir = tempfile::tempdir().expect("a directory");
-            crate::storage::RunDir::at(dir.path()).write_plan(&seed).expect("ours");
-            let replay = crate::storage::plan_replay(&crate::plan::Replay::of(dir.path()), |_| {
-                Machine::default()
-            })
-            .expect(options)
-            .plan;
-            assert_eq!(replay.faults.schedule, seed.faults.schedule);
+            RunDir::at(dir.path()).write_plan(&seed).expect("ours");
+            let replay = plan_replay(&Replay::of(dir.path()), |_| Machine::default());
+            assert_eq!(replay.expect(options).plan.faults.schedule, seed.faults.schedule);
             assert!(seed.faults.schedule.end_ms() < seed.load.time_limit_ms, "the end is calm");
         }
     }
@@ -196,16 +188,12 @@ fn every_seed_can_be_replayed_from_its_files() {
 
 #[test]
 fn system_that_need_not_survive_the_loss_of_all_nodes_gets_no_quick_kills() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("memory.toml");
-    std::fs::write(&file, "run = 'true'\nclient = 'redis'\nunfair = 'restart-all,power-loss'")
-        .expect("ours");
+    let file = description("run = 'true'\nclient = 'redis'\nunfair = 'restart-all,power-loss'");
     let seeds = seeds(&file.to_string_lossy(), 1);
     let with_kills = Vec::from_iter(seeds.iter().filter(|seed| seed.faults.kinds.contains(&KILL)));
     assert!(!with_kills.is_empty());
-    assert!(
-        with_kills.iter().all(|seed| !seed.faults.has_storm() && seed.faults.interval_ms >= 5_000)
-    );
+    let is_spaced = |seed: &Plan| !seed.faults.has_storm() && seed.faults.interval_ms >= 5_000;
+    assert!(with_kills.into_iter().all(is_spaced));
 }
 
 /// The runs of the first 35 seeds, which are a whole rotation of each system.
@@ -215,22 +203,21 @@ fn rotation(options: &str, failover: Option<Failover>) -> Vec<Plan> {
 
 #[test]
 fn one_rotation_has_the_rarer_kinds() {
-    let seeds = rotation("etcd", Some(failover(300)));
-    for name in ["loss", "reorder", "reset", "clock", "cpu", "disk-full"] {
-        assert!(
-            seeds.iter().any(|seed| seed.faults.kinds.iter().any(|kind| kind.name == name)),
-            "{name}"
-        );
-    }
+    let kinds = kind_names(&rotation("etcd", Some(failover(300))));
+    let rarer = ["loss", "reorder", "reset", "clock", "cpu", "disk-full"];
+    assert!(kinds.is_superset(&rarer.into()), "{kinds:?}");
 }
 
 fn style(seed: &Plan) -> String {
     seed.faults.search().and_then(|search| search.style.clone()).expect("each seed has one")
 }
 
+fn kind_names(seeds: &[Plan]) -> BTreeSet<&'static str> {
+    seeds.iter().flat_map(|seed| &seed.faults.kinds).map(|kind| kind.name).collect()
+}
+
 fn triggers(seeds: &[Plan]) -> Vec<Trigger> {
-    let steps = seeds.iter().flat_map(|seed| &seed.faults.schedule.steps);
-    steps.filter_map(|step| step.trigger).collect()
+    seeds.iter().flat_map(steps).filter_map(|step| step.trigger).collect()
 }
 
 #[test]
@@ -255,10 +242,8 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         "spaced faults",
     ];
     assert_eq!(Vec::from_iter(distinct(&seeds, style)), styles);
-    assert_eq!(
-        Vec::from_iter(distinct(&seeds, |seed| seed.load.workload.name)),
-        ["append", "bank", "counter", "queue", "register", "rw-register", "set", "watch"]
-    );
+    let names = ["append", "bank", "counter", "queue", "register", "rw-register", "set", "watch"];
+    assert_eq!(distinct(&seeds, |seed| seed.load.workload.name), names.into());
     let setting =
         |seed: &Plan| seed.target.description().map(|it| it.set["snapshot_count"].clone());
     assert_eq!(distinct(&seeds, setting).len(), 3);
@@ -267,11 +252,8 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         let has_large_values = seed.load.background_bytes_max.is_some();
         let is_large_data = style(seed) == "large data";
         assert_eq!(has_large_values, is_large_data || style(seed) == "narrow links");
-        assert!(
-            !is_large_data
-                || seed.faults.kinds.contains(&ERROR)
-                || seed.faults.kinds.contains(&FULL)
-        );
+        let has_failing_disks = [ERROR, FULL].iter().any(|kind| seed.faults.kinds.contains(kind));
+        assert!(!is_large_data || has_failing_disks);
         let has_write_once_keys =
             seed.faults.search().is_some_and(|it| it.write_once_interval.is_some());
         let needs_one_key = ["contention", "slow leader"].contains(&style(seed).as_str());
@@ -279,8 +261,7 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         assert!(!needs_one_key || seed.load.keys == 1);
         assert!(style(seed) != "catch-up" || setting(seed).as_deref() == Some("10"));
     }
-    let kinds =
-        BTreeSet::from_iter(seeds.iter().flat_map(|seed| &seed.faults.kinds).map(|kind| kind.name));
+    let kinds = kind_names(&seeds);
     assert!(kinds.is_superset(&["compact", "defragment", "rejoin"].into()), "{kinds:?}");
 
     let with_fencing = rotation("etcd --set fencing=on", None);
@@ -331,19 +312,15 @@ fn triggers_wait_only_for_what_the_survey_has_seen() {
 fn suspended_node_of_a_storm_after_events_sleeps_until_the_others_have_written() {
     let mut seeds = rotation("--nemesis pause --nodes 3", Some(failover(300)));
     seeds.retain(|seed| ["relay", "event storms"].contains(&style(seed).as_str()));
-    let steps = seeds.iter().flat_map(|seed| &seed.faults.schedule.steps);
-    let suspensions = Vec::from_iter(steps.filter(|step| step.fault.isolates()));
+    let suspensions =
+        Vec::from_iter(seeds.iter().flat_map(steps).filter(|step| step.fault.isolates()));
     assert!(suspensions.len() > 20);
-    assert!(
-        suspensions.iter().all(|step| step.trigger.is_some_and(|it| it.until_writes.is_some()))
-    );
+    assert!(suspensions.iter().all(|step| step.trigger.unwrap().until_writes.is_some()));
 }
 
 #[test]
 fn shell_command_for_the_leader_runs_only_where_faults_aim_at_it() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("db.toml");
-    std::fs::write(&file, "run = 'true'\nclient = ['true']\nleader = 'true'").expect("ours");
+    let file = description("run = 'true'\nclient = ['true']\nleader = 'true'");
     let asking = |options: &str| {
         let mut seeds = rotation(&format!("{} {options}", file.display()), Some(failover(300)));
         seeds.retain(|seed| seed.target.profile().finds_leader);
@@ -355,13 +332,11 @@ fn shell_command_for_the_leader_runs_only_where_faults_aim_at_it() {
 
 #[test]
 fn bank_is_drawn_only_if_the_system_promises_snapshot_isolation() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let file = dir.path().join("db.toml");
     for (level, has_bank) in [("read-committed", false), ("serializable", true)] {
         let text = format!(
             "run = 'true'\nclient = 'redis'\nworkloads = ['append', 'bank']\npromises.append = '{level}'"
         );
-        std::fs::write(&file, text).expect("ours");
+        let file = description(&text);
         let seeds = rotation(&file.to_string_lossy(), None);
         assert_eq!(seeds.iter().any(|seed| seed.load.workload.name == "bank"), has_bank);
     }
@@ -370,10 +345,8 @@ fn bank_is_drawn_only_if_the_system_promises_snapshot_isolation() {
 #[test]
 fn first_seeds_have_an_orderly_stop_and_a_stall_unless_nodes_may_forget() {
     let faults = |options: &str| {
-        let steps = plans(options, Some(failover(300)), 1, 3)
-            .into_iter()
-            .flat_map(|plan| plan.faults.schedule.steps);
-        String::from_iter(steps.map(|step| step.fault.to_string()))
+        let seeds = plans(options, Some(failover(300)), 1, 3);
+        String::from_iter(seeds.iter().flat_map(steps).map(|step| step.fault.to_string()))
     };
     let all = faults("");
     assert!(all.contains("terminate all") && all.contains(", syncs of "), "{all}");
@@ -392,10 +365,8 @@ fn each_style_tests_copies_for_the_crashes_that_the_test_allows() {
     assert_eq!(distinct(&seeds, style), styles);
 
     let crashes = |options| plans(options, None, 1, 1)[0].faults.copied_crashes().to_vec();
-    assert_eq!(
-        crashes("--nemesis kill:n2 --disk strict"),
-        [crate::plan::Crash { node: 2, kind: KILL }]
-    );
+    let kill = crate::plan::Crash { node: 2, kind: KILL };
+    assert_eq!(crashes("--nemesis kill:n2 --disk strict"), [kill]);
     assert_eq!(crashes("--nemesis partition --disk strict"), []);
     assert_eq!(crashes("tests/plans/memory.toml"), []);
 }
@@ -407,9 +378,7 @@ fn disk_fails_during_slow_syncs_if_the_test_leaves_the_aim_open() {
         seeds.find(|seed| style(seed) == "failing disks")
     };
     let seed = failing("").expect("it has an early turn");
-    let [slow, error, next, ..] = &seed.faults.schedule.steps[..] else {
-        panic!("{:?}", seed.faults.schedule)
-    };
+    let [slow, error, next, ..] = steps(&seed) else { panic!("{:?}", steps(&seed)) };
     assert_eq!([slow, error].map(|step| step.fault.kind().name), ["disk-slow", "disk-error"]);
     assert!(slow.at_ms < error.at_ms && error.at_ms < slow.heal_ms);
     assert!(seed.faults.search().unwrap().calms_ms[0] <= next.at_ms, "the node recovers first");
@@ -429,7 +398,6 @@ fn slow_leader_gets_consecutive_faults() {
     let mut pauses = seeds[0].faults.schedule.steps.clone();
     pauses.retain(|step| step.fault.kind().name == "pause");
     assert!(!pauses.is_empty());
-    assert!(
-        pauses.iter().all(|step| step.trigger.unwrap().stays && step.heal_ms > step.at_ms + 300)
-    );
+    assert!(pauses.iter().all(|step| step.trigger.unwrap().stays));
+    assert!(pauses.iter().all(|step| step.heal_ms > step.at_ms + 300));
 }

@@ -84,10 +84,8 @@ mod tests {
 
     #[test]
     fn text_stays_text_and_other_bytes_become_digits() {
-        assert_eq!(
-            preview(b"SET k1 <b>8.17</b>\r\n\x1b[2J", None, 80),
-            r"SET k1 <b>8.17</b>\r\n\x1b[2J"
-        );
+        let text = b"SET k1 <b>8.17</b>\r\n\x1b[2J";
+        assert_eq!(preview(text, None, 80), r"SET k1 <b>8.17</b>\r\n\x1b[2J");
         let binary = [&[0, 0, 1, 0xff, 4][..], b"8.17", &[0; 20], &[0x1b]].concat();
         assert_eq!(preview(&binary, None, 80), "000001ff 04 '8.17' 00*20 1b");
         assert_eq!(preview(b"a long name\x002.3\0", None, 80), "'a long name' 00 '2.3' 00");

@@ -199,16 +199,13 @@ mod tests {
             |time_ms: i64| Row { time_ns: time_ms * 1_000_000, ..message("ack", Fate::Copied) };
         let mut rows = Vec::from_iter((0..100).map(ack));
         for (at, column) in [(70, 1), (50, 2)] {
-            rows.insert(
-                at,
-                Row::new(rows[at].time_ns - 1, Kind::Log, Some(column), String::from("leads")),
-            );
+            let line =
+                Row::new(rows[at].time_ns - 1, Kind::Log, Some(column), String::from("leads"));
+            rows.insert(at, line);
         }
         mark(&mut rows, Vec::new());
-        assert_eq!(
-            Vec::from_iter((0..rows.len()).filter(|at| !rows[*at].is_routine)),
-            [0, 49, 50, 71]
-        );
+        let shown = Vec::from_iter((0..rows.len()).filter(|at| !rows[*at].is_routine));
+        assert_eq!(shown, [0, 49, 50, 71]);
     }
 
     #[test]

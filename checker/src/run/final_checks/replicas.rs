@@ -159,10 +159,8 @@ mod tests {
     #[test]
     fn learner_is_reported() {
         let learner = Some(vec![Replica { votes: false, ..replica(7, "a") }]);
-        assert!(
-            facts(&[[learner, node(7, "a")]])
-                .contains(&Fact::ReplicaDoesNotVote { node: 1, group: 0 })
-        );
+        let found = facts(&[[learner, node(7, "a")]]);
+        assert!(found.contains(&Fact::ReplicaDoesNotVote { node: 1, group: 0 }), "{found:?}");
     }
 
     #[test]

@@ -64,10 +64,8 @@ mod tests {
 
     fn text(shape: Shape, order: &[u16]) -> String {
         let links = shape.cuts(&Vec::from_iter(order.iter().copied().map(NodeId)));
-        describe(
-            order,
-            links.iter().filter_map(|link| link.nodes()).map(|(from, to)| (from.0, to.0)).collect(),
-        )
+        let pairs = links.iter().filter_map(|link| link.nodes());
+        describe(order, pairs.map(|(from, to)| (from.0, to.0)).collect())
     }
 
     #[test]

@@ -285,26 +285,19 @@ mod tests {
 
     #[test]
     fn reads_and_single_keys_get_lines_unless_all_writes_are_out_too() {
-        for (outage, expected) in [
-            (
-                "1000-1001 probe read k1 fail; 1002-3000 probe read k1 ok; 1100-2000 probe read k0 ok",
-                &[
-                    "reads stop",
-                    "reads of some keys stop",
-                    "reads return after 1.00 s",
-                    "reads of k1 return after 2.00 s",
-                ][..],
-            ),
-            (
-                "1000-3000 probe read k1 ok; 1000-3000 probe write k1 ok",
-                &["writes stop", "writes return after 2.00 s"],
-            ),
-        ] {
+        let lines = |outage: &str| {
             let mut state = State::default();
             let service = service_of(&format!("0-1 read k1 ok; 0-1 write k1 ok; {outage}"));
             state.add_outages(&service, 4_000 * MS);
-            let lines = state.take_until(u64::MAX);
-            assert_eq!(Vec::from_iter(lines.iter().map(|line| &line[12..])), expected);
-        }
+            Vec::from_iter(state.take_until(u64::MAX).iter().map(|line| line[12..].to_string()))
+        };
+        let reads =
+            "1000-1001 probe read k1 fail; 1002-3000 probe read k1 ok; 1100-2000 probe read k0 ok";
+        let stops = ["reads stop", "reads of some keys stop"];
+        let returns = ["reads return after 1.00 s", "reads of k1 return after 2.00 s"];
+        assert_eq!(lines(reads), [stops, returns].concat());
+
+        let both = "1000-3000 probe read k1 ok; 1000-3000 probe write k1 ok";
+        assert_eq!(lines(both), ["writes stop", "writes return after 2.00 s"]);
     }
 }

@@ -209,14 +209,14 @@ impl Known {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::internal::load::Recorder;
+
     use super::*;
 
     #[test]
     fn narration_has_each_new_leader_but_neither_an_old_reply_nor_an_old_term() {
         let dir = tempfile::tempdir().expect("a directory");
-        let recorder =
-            quorate_harness::internal::load::Recorder::create(&dir.path().join("history"))
-                .expect("ours");
+        let recorder = Recorder::create(&dir.path().join("history")).expect("ours");
         let narrator = Arc::new(Narrator::new(true, false, false));
         let leaders = Leaders::new(recorder.started(), Some(narrator.clone()));
         for (node, at_s, term) in [(2, 1, "3"), (2, 0, "2"), (3, 2, "3"), (3, 3, "4"), (3, 4, "4")]
@@ -228,12 +228,8 @@ mod tests {
             leaders.add(NodeId(node), requested, Some(vec![claim]));
         }
         let lines = narrator.finish(&recorder);
-        assert!(
-            lines
-                .iter()
-                .map(|line| &line[12..])
-                .eq(["n2 leads, with term 3", "n3 leads, with term 4"])
-        );
+        let texts = Vec::from_iter(lines.iter().map(|line| &line[12..]));
+        assert_eq!(texts, ["n2 leads, with term 3", "n3 leads, with term 4"]);
     }
 
     #[test]

@@ -254,10 +254,8 @@ mod tests {
         let text = "valkey --pass valkey; login db://ann:Tr0ub4dor@host; echo Tr0ub4dor";
         learn_from_text(text, Syntax::Shell);
         let masked = mask(text);
-        assert!(
-            masked.starts_with("valkey --pass HIDDEN_") && !masked.contains("Tr0ub4dor"),
-            "{masked}"
-        );
+        assert!(masked.starts_with("valkey --pass HIDDEN_"), "{masked}");
+        assert!(!masked.contains("Tr0ub4dor"), "{masked}");
         assert!(mask("long Tr0ub… line").starts_with("long HIDDEN_"));
         assert_eq!(mask("long Tr0ub … b4dor line").matches(PLACEHOLDER).count(), 2);
         assert_eq!(mask(&masked), masked);

@@ -227,11 +227,8 @@ mod tests {
             "CREATE USER a IDENTIFIED BY 'X'",
             "ALTER ROLE a PASSWORD 'X'",
         ] {
-            assert_eq!(
-                literals(&form.replace('X', "s3@cr:et"), Syntax::Shell),
-                ["s3@cr:et"],
-                "{form}"
-            );
+            let text = form.replace('X', "s3@cr:et");
+            assert_eq!(literals(&text, Syntax::Shell), ["s3@cr:et"], "{form}");
         }
     }
 

@@ -72,22 +72,16 @@ fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
         };
         let mut run = record(&[]);
         run.load.claimed_outages.push(gap.clone());
-        assert_eq!(
-            policies.each_ref().map(|policy| judged(policy, &run).0.code()),
-            expected,
-            "{gap:?}"
-        );
+        let codes = policies.each_ref().map(|policy| judged(policy, &run).0.code());
+        assert_eq!(codes, expected, "{gap:?}");
 
         // A stated failover turns each outage that is proven into a failure.
         for (policy, code) in policies.iter().zip(expected) {
             let stated = Policy { states_failover: true, ..policy.clone() };
             let is_proven = proven_ns > 3 * SECOND + recovery_ns;
             let (verdict, rules) = judged(&stated, &run);
-            assert_eq!(
-                (verdict.code(), rules.contains(&"long-outage")),
-                (if is_proven { 4 } else { code }, is_proven),
-                "{gap:?}"
-            );
+            assert_eq!(verdict.code(), if is_proven { 4 } else { code }, "{gap:?}");
+            assert_eq!(rules.contains(&"long-outage"), is_proven, "{gap:?}");
         }
 
         run.add_at_end(Fact::ProgressStalled { outage: gap, error: String::new() });

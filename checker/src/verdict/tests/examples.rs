@@ -9,6 +9,10 @@ use crate::verdict::record::CheckerPart;
 /// Facts about a node, each with the verdict of a run that is otherwise valid.
 pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
     let text = String::new;
+    let bottleneck = quorate_lab::internal::Bottleneck { rate_kbit: 1, queue_bytes: 1 };
+    let error = text();
+    let congested =
+        Fact::LinksCongested { since_ns: 0, waited_ns: 9, bottleneck, moved_bytes: 1, error };
     vec![
         (Fact::CheckerFailed { part: CheckerPart::Records, error: text() }, Unproven),
         (Fact::NodesFrozen, Unproven),
@@ -19,16 +23,7 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::NodeSilent { node, since_ns: 0, error: text(), log_tail: text() }, Crashed),
         (Fact::NodeNotReady { node, fatal_message: None, error: text() }, Crashed),
         (Fact::WritesStalled { since_ns: 0, error: text() }, Crashed),
-        (
-            Fact::LinksCongested {
-                since_ns: 0,
-                waited_ns: 9,
-                bottleneck: quorate_lab::internal::Bottleneck { rate_kbit: 1, queue_bytes: 1 },
-                moved_bytes: 1,
-                error: text(),
-            },
-            Crashed,
-        ),
+        (congested, Crashed),
         (Fact::ProtocolError { error: text() }, Crashed),
         (Fact::FinalReadFailed { node, failure: failure("read") }, Crashed),
         (Fact::FinalWriteFailed { node: None, failure: failure("write") }, Crashed),
@@ -56,10 +51,15 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
     ]
 }
 
+/// The outcome of a run with kills, these facts and this verdict on its history.
+fn outcome(facts: &[(u64, Fact)], verdict: Verdict) -> Outcome {
+    decide(&policy("kill"), &record(facts), history(verdict))
+}
+
 #[test]
 fn verdict_of_a_good_run_is_that_of_its_history() {
     for verdict in [Valid, Vacuous, Unknown, Invalid, Unproven] {
-        assert_eq!(decide(&policy("kill"), &record(&[]), history(verdict)).verdict, verdict);
+        assert_eq!(outcome(&[], verdict).verdict, verdict);
     }
 }
 
@@ -84,10 +84,7 @@ fn disk_failure_allows_only_its_own_node_to_exit_and_only_until_it_has_recovered
             [(2, disk_failed(2)), (4, Fact::DiskRecovered { node: 2 }), (time_s, exited(node))];
         assert_eq!(judged(&policy("kill"), &record(&facts)).0, expected, "n{node} at {time_s} s");
     }
-    assert_eq!(
-        decide(&policy("kill"), &record(&[(2, disk_failed(2))]), history(Invalid)).verdict,
-        Invalid
-    );
+    assert_eq!(outcome(&[(2, disk_failed(2))], Invalid).verdict, Invalid);
 }
 
 #[test]
@@ -98,12 +95,8 @@ fn doubt_weakens_only_a_later_violation() {
         (Fact::BudgetExceeded { what: String::new() }, Unknown),
     ] {
         for (seen_s, expected) in [(4, Invalid), (6, weakened)] {
-            let record = record(&[(5, doubt.clone()), (seen_s, Fact::ViolationSeen)]);
-            assert_eq!(
-                decide(&policy("kill"), &record, history(Invalid)).verdict,
-                expected,
-                "{doubt:?}"
-            );
+            let facts = [(5, doubt.clone()), (seen_s, Fact::ViolationSeen)];
+            assert_eq!(outcome(&facts, Invalid).verdict, expected, "{doubt:?}");
         }
     }
 }
@@ -155,27 +148,20 @@ fn default_kinds_count_as_unnamed() {
 #[test]
 fn after_an_interrupt_only_what_needs_no_preparation_accuses() {
     for (fact, verdict) in facts(2).into_iter().filter(|(_, verdict)| verdict.is_accusation()) {
-        let verdict_at = |time_s| {
-            judged(&policy("kill"), &record(&[(5, Fact::LoadInterrupted), (time_s, fact.clone())]))
-                .0
-        };
+        let verdict_at =
+            |time_s| outcome(&[(5, Fact::LoadInterrupted), (time_s, fact.clone())], Valid).verdict;
         let stands = verdict == Invalid
             || matches!(fact, Fact::NodeExited { .. } | Fact::ProtocolError { .. });
         assert_eq!(verdict_at(4), verdict, "{fact:?}");
         assert_eq!(verdict_at(6), if stands { verdict } else { Vacuous }, "{fact:?}");
     }
-    let interrupted = record(&[(5, Fact::LoadInterrupted)]);
-    assert!(decide(&policy("kill"), &interrupted, history(Invalid)).has_evidence());
+    assert!(outcome(&[(5, Fact::LoadInterrupted)], Invalid).has_evidence());
 }
 
 #[test]
 fn of_all_facts_a_search_tolerates_only_a_node_that_stays_down() {
     for (fact, _) in facts(2) {
-        let outcome = decide(&policy("kill"), &record(&[(5, fact.clone())]), history(Valid));
-        assert_eq!(
-            outcome.lacks_only_coverage(),
-            matches!(fact, Fact::NodeGivenUp { .. }),
-            "{fact:?}"
-        );
+        let is_tolerated = outcome(&[(5, fact.clone())], Valid).lacks_only_coverage();
+        assert_eq!(is_tolerated, matches!(fact, Fact::NodeGivenUp { .. }), "{fact:?}");
     }
 }

@@ -12,6 +12,14 @@ fn idle(fault: Fault) -> InjectedFault {
     changed(fault, |injected| injected.record.affected = 0)
 }
 
+fn hit(variant: &str, aim: &str) -> InjectedFault {
+    good(fault(variant, aim))
+}
+
+fn missed(variant: &str, aim: &str) -> InjectedFault {
+    idle(fault(variant, aim))
+}
+
 /// The policy of a run that has this kind only through `all`.
 fn unnamed(kind: Kind) -> Policy {
     let mut policy = policy(kind.name);
@@ -30,27 +38,11 @@ fn assert_gap(requests: &str, faults: &[InjectedFault], reason: &str, remedy: Re
 
 #[test]
 fn every_requested_kind_and_aim_must_happen() {
-    assert_eq!(
-        gaps(
-            &policy("kill,pause:one"),
-            &[good(fault("kill", "leader")), good(fault("pause", "one"))]
-        ),
-        []
-    );
+    assert_eq!(gaps(&policy("kill,pause:one"), &[hit("kill", "leader"), hit("pause", "one")]), []);
     let inject = |text| Remedy::Inject(request(text));
-    assert_gap(
-        "kill,pause",
-        &[good(fault("pause", "one"))],
-        "no kill fault was injected",
-        inject("kill"),
-    );
+    assert_gap("kill,pause", &[hit("pause", "one")], "no kill fault was injected", inject("kill"));
     let reason = "no power-loss:all fault was injected";
-    assert_gap(
-        "power-loss:all",
-        &[good(fault("power-loss", "one"))],
-        reason,
-        inject("power-loss:all"),
-    );
+    assert_gap("power-loss:all", &[hit("power-loss", "one")], reason, inject("power-loss:all"));
     let blind = changed(fault("kill", "leader"), |one| one.found_leader = false);
     assert_gap("kill:leader", &[blind], "no kill:leader fault was injected", inject("kill:leader"));
     let mut empty = policy("kill");
@@ -103,39 +95,21 @@ fn shortage_of_the_whole_run_explains_the_others() {
 fn fault_without_effect_must_be_repeated_with_one() {
     let (reason, repeat) =
         ("a fault had no effect: kill one", Remedy::Repeat(fault("kill", "one")));
-    assert_gap(
-        "kill",
-        &[good(fault("kill", "leader")), idle(fault("kill", "one"))],
-        reason,
-        repeat.clone(),
-    );
-    assert_gap("kill", &[idle(fault("kill", "one")), idle(fault("kill", "one"))], reason, repeat);
-    assert_eq!(
-        gaps(&policy("kill"), &[idle(fault("kill", "one")), good(fault("kill", "one"))]),
-        []
-    );
-    assert_eq!(
-        gaps(
-            &policy("power-loss"),
-            &[good(fault("power-loss", "all")), idle(fault("power-loss", "one"))]
-        ),
-        []
-    );
-    assert_eq!(gaps(&policy("power-loss"), &[idle(fault("power-loss", "one"))]).len(), 1);
+    assert_gap("kill", &[hit("kill", "leader"), missed("kill", "one")], reason, repeat.clone());
+    assert_gap("kill", &[missed("kill", "one"), missed("kill", "one")], reason, repeat);
+    assert_eq!(gaps(&policy("kill"), &[missed("kill", "one"), hit("kill", "one")]), []);
+    let losses = [hit("power-loss", "all"), missed("power-loss", "one")];
+    assert_eq!(gaps(&policy("power-loss"), &losses), []);
+    assert_eq!(gaps(&policy("power-loss"), &[missed("power-loss", "one")]).len(), 1);
 }
 
 #[test]
 fn leader_is_hit_only_by_a_fault_that_has_an_effect() {
     let reason = "no fault affected a leader, although some were aimed at it";
-    let skipped = [good(fault("replace", "one")), idle(fault("replace", "leader"))];
+    let skipped = [hit("replace", "one"), missed("replace", "leader")];
     assert_gap("member", &skipped, reason, Remedy::Repeat(fault("replace", "leader")));
-    assert_eq!(
-        gaps(
-            &policy("power-loss"),
-            &[good(fault("power-loss", "one")), idle(fault("power-loss", "leader"))]
-        ),
-        []
-    );
+    let losses = [hit("power-loss", "one"), missed("power-loss", "leader")];
+    assert_eq!(gaps(&policy("power-loss"), &losses), []);
 }
 
 #[test]

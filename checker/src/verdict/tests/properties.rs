@@ -66,13 +66,12 @@ fn has_minimum_coverage(record: &RunRecord) -> bool {
             && load.faults.iter().map(|kill| kill.ok_during.of(function)).sum::<u64>() >= 5
             && load.faults.iter().any(|kill| kill.ok_at_start.of(function) > 0)
     };
+    let has_effect_and_write =
+        |kill: &InjectedFault| kill.record.affected > 0 && kill.writes.first_ok_ns.is_some();
     ["read", "write", "cas"].iter().all(is_tested)
         && load.availability.overlapping >= 5
         && load.unwritten_keys.is_empty()
-        && load
-            .faults
-            .iter()
-            .all(|kill| kill.record.affected > 0 && kill.writes.first_ok_ns.is_some())
+        && load.faults.iter().all(has_effect_and_write)
         && (1..=3).all(|node| record.has(&Fact::FinalReadsDone { node }))
         && record.has(&Fact::FinalWritesDone)
         && record.has(&Fact::ReplicasCompared)
@@ -107,10 +106,8 @@ fn selected(
 fn valid_implies_the_minimum_coverage() {
     for_random_runs(|policy, record, history, _| {
         let is_valid = decide(policy, &record, history).verdict == Verdict::Valid;
-        assert!(
-            !is_valid || (history.verdict == Verdict::Valid && has_minimum_coverage(&record)),
-            "{record:#?}"
-        );
+        let may_be_valid = history.verdict == Verdict::Valid && has_minimum_coverage(&record);
+        assert!(!is_valid || may_be_valid, "{record:#?}");
         is_valid
     });
 }

@@ -141,10 +141,8 @@ mod tests {
         let cuts = shape.cuts(&nodes(count));
         let hears =
             |from: &NodeId, to: NodeId| *from == to || !cuts.contains(&Link::between(*from, to));
-        nodes(count)
-            .into_iter()
-            .map(|to| nodes(count).into_iter().filter(|from| hears(from, to)).collect())
-            .collect()
+        let senders = |to| nodes(count).into_iter().filter(|from| hears(from, to)).collect();
+        nodes(count).into_iter().map(senders).collect()
     }
 
     #[test]

@@ -173,18 +173,9 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
     let mut clients = Vec::from_iter((0..load.clients).chain(0..PROBE_CLIENTS).map(new_client));
     // As in a run, the first fault waits until the system has served.
     for function in FUNCTIONS {
-        service.record(
-            0,
-            Event::Invoked(
-                0,
-                Attempt {
-                    function,
-                    keys: Vec::from_iter(0..system.keys),
-                    sender: Sender::Load(0),
-                    node: None,
-                },
-            ),
-        );
+        let keys = Vec::from_iter(0..system.keys);
+        let attempt = Attempt { function, keys, sender: Sender::Load(0), node: None };
+        service.record(0, Event::Invoked(0, attempt));
         service.record(0, Event::Completed(0, None, Evidence::Served));
     }
 
@@ -192,11 +183,8 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
         let now_ns = now_ms * MS;
         let mut calls = Vec::new();
         for (number, client) in clients.iter_mut().enumerate() {
-            let Some((_, is_served, probe)) =
-                client.pending.take_if(|(end_ms, ..)| *end_ms <= now_ms)
-            else {
-                continue;
-            };
+            let ended = client.pending.take_if(|(end_ms, ..)| *end_ms <= now_ms);
+            let Some((_, is_served, probe)) = ended else { continue };
             let evidence = if is_served { Evidence::Served } else { Evidence::Failed("out") };
             service.record(now_ns, Event::Completed(number as u64, Some(client.node), evidence));
             let is_pinned = number < load.clients && number % 2 == 1;
@@ -266,20 +254,11 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
         for (number, function, key, probe) in calls {
             let sender =
                 if number < load.clients { Sender::Load(number as u64) } else { Sender::Probe };
-            service.record(
-                now_ns,
-                Event::Invoked(
-                    number as u64,
-                    Attempt {
-                        function,
-                        keys: Vec::from_iter(key),
-                        sender,
-                        node: Some(clients[number].node),
-                    },
-                ),
-            );
+            let node = clients[number].node;
+            let attempt = Attempt { function, keys: Vec::from_iter(key), sender, node: Some(node) };
+            service.record(now_ns, Event::Invoked(number as u64, attempt));
             let (mut end_ms, mut is_served) =
-                system.reply(function, key, clients[number].node, now_ms, load.timeout_ms);
+                system.reply(function, key, node, now_ms, load.timeout_ms);
             if system.is_serial && is_served && FAULT_MS.contains(&now_ms) {
                 busy_until_ms = busy_until_ms.max(now_ms) + system.latency_ms;
                 end_ms = busy_until_ms.min(now_ms + load.timeout_ms);
@@ -375,10 +354,8 @@ fn differences(systems: usize, probes: Probes) -> Vec<String> {
             let load = Load::draw(random);
             let measured = simulate(&system, load, &policy, random);
             if let Err(why) = compare(&system, load, &measured) {
-                differences.push(format!(
-                    "{seed}: {why}\n  {system:?}\n  {load:?}\n  {:?}",
-                    measured.outages
-                ));
+                let outages = measured.outages;
+                differences.push(format!("{seed}: {why}\n  {system:?}\n  {load:?}\n  {outages:?}"));
             }
         }
     }
@@ -388,12 +365,8 @@ fn differences(systems: usize, probes: Probes) -> Vec<String> {
 #[test]
 fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load() {
     let differences = differences(60, Probes::Reserved);
-    assert!(
-        differences.is_empty(),
-        "{} differences:\n{}",
-        differences.len(),
-        differences[..differences.len().min(8)].join("\n")
-    );
+    let first = differences[..differences.len().min(8)].join("\n");
+    assert!(differences.is_empty(), "{} differences:\n{first}", differences.len());
 }
 
 #[test]
@@ -435,9 +408,9 @@ fn probes_do_not_overload_a_system_that_copes_with_its_load() {
         let rate = random.u64(0..=500 / system.latency_ms);
         let load = Load { rate, timeout_ms, ..Load::draw(random) };
         policy.probed_places = system.keys;
-        let measured = simulate(&system, load, &policy, random);
-        if measured.breaks_rule || measured.has_doubt || measured.expectation != LineResult::Held {
-            let Measured { breaks_rule, has_doubt, expectation, .. } = measured;
+        let Measured { breaks_rule, has_doubt, expectation, .. } =
+            simulate(&system, load, &policy, random);
+        if breaks_rule || has_doubt || expectation != LineResult::Held {
             accused.push(format!(
                 "{seed}: {system:?} {load:?}: {breaks_rule}, {has_doubt}, {expectation}"
             ));

@@ -5,7 +5,7 @@ use quorate_harness::internal::faults::Condition;
 use quorate_harness::internal::faults::Condition::*;
 use quorate_harness::internal::nodes::Ballot;
 use quorate_harness::internal::service::{
-    Attempt, Demand, Event, Evidence, Function, Sender, Service,
+    Attempt, Count, Demand, Event, Evidence, Function, Sender, Service,
 };
 
 use super::*;
@@ -52,67 +52,44 @@ fn follow(
     (lines.results[0].outcome, lines.results[0].measured())
 }
 
-fn assert_lines(policy: &Policy, rows: &[(Condition, &str, LineResult, &str)]) {
-    for &(condition, events, outcome, words) in rows {
+/// Asserts the outcome of a line, and `words` of its measurement, for each row of events.
+fn assert_line(policy: &Policy, condition: Condition, rows: &[(&str, LineResult, &str)]) {
+    for &(events, outcome, words) in rows {
         let (found, measured) = follow(policy, condition, events, |_| None);
-        assert!(
-            found == outcome && measured.contains(words),
-            "{condition}: {events}: {found}: {measured}"
-        );
+        assert_eq!(found, outcome, "{condition}: {events}: {measured}");
+        assert!(measured.contains(words), "{condition}: {events}: {measured}");
     }
 }
 
 #[test]
 fn line_with_within_needs_each_key_and_fails_only_on_evidence() {
-    let within = WritesWithin { ms: 1_000 };
     let both = "1200-1210 write k0 k1 ok";
-    let one_out = format!(
-        "{}; {}",
-        tries("write k0 ok", 1_050..9_000),
-        tries("probe write k1 fail", 1_100..9_000)
-    );
+    let k0_served = tries("write k0 ok", 1_050..9_000);
+    let one_out = format!("{k0_served}; {}", tries("probe write k1 fail", 1_100..9_000));
     let all_out = tries("probe write k0 fail", 1_010..3_000);
     let later = format!("{both}; {}", tries("probe write k0 fail", 5_000..7_000));
-    assert_lines(
-        &policy(),
-        &[
-            (within, both, Held, "the first write succeeded after 0.210 s"),
-            (within, "1200-1210 write k0 ok; 5000-5010 probe write k1 ok", Held, "after 0.210 s"),
-            (within, "1010-1610 write k0 ok; 1700-2300 probe write k1 ok", Held, "after 0.610 s"),
-            (within, "1200-1210 write k0 ok", Untested, "too few writes"),
-            (within, "3000-3010 write k0 k1 ok", Untested, "no write was tried"),
-            (within, "990-1100 write k0 k1 ok", Untested, "no write was tried"),
-            (within, "1010-2500 write k0 k1 ok", Failed, "the first write succeeded after 1.500 s"),
-            (
-                within,
-                &format!("{all_out}; 3000-3001 write k0 k1 ok"),
-                Failed,
-                "succeeded after 2.001 s",
-            ),
-            (within, &all_out, Failed, "no new write succeeded in 4.0"),
-            // Only the request may have been lost.
-            (
-                within,
-                "1010-2010 probe write k0 fail; 2020-2021 write k0 k1 ok",
-                Untested,
-                "too few writes",
-            ),
-            (within, &one_out, Failed, "no write of k1 succeeded for 4.0"),
-            (within, &later, Failed, "or more, from 4.000 s after the line on"),
-            (
-                ReadsWithin { ms: 1_000 },
-                &format!("{later}; 1200-1300 read k0 k1 ok"),
-                Held,
-                "first read",
-            ),
-            (
-                ReadsWithin { ms: 1_000 },
-                &format!("{both}; {}", tries("probe read k0 fail", 1_010..9_000)),
-                Failed,
-                "no new read",
-            ),
-        ],
-    );
+    let writes = [
+        (both, Held, "the first write succeeded after 0.210 s"),
+        ("1200-1210 write k0 ok; 5000-5010 probe write k1 ok", Held, "after 0.210 s"),
+        ("1010-1610 write k0 ok; 1700-2300 probe write k1 ok", Held, "after 0.610 s"),
+        ("1200-1210 write k0 ok", Untested, "too few writes"),
+        ("3000-3010 write k0 k1 ok", Untested, "no write was tried"),
+        ("990-1100 write k0 k1 ok", Untested, "no write was tried"),
+        ("1010-2500 write k0 k1 ok", Failed, "the first write succeeded after 1.500 s"),
+        (&format!("{all_out}; 3000-3001 write k0 k1 ok"), Failed, "succeeded after 2.001 s"),
+        (&all_out, Failed, "no new write succeeded in 4.0"),
+        // Only the request may have been lost.
+        ("1010-2010 probe write k0 fail; 2020-2021 write k0 k1 ok", Untested, "too few writes"),
+        (&one_out, Failed, "no write of k1 succeeded for 4.0"),
+        (&later, Failed, "or more, from 4.000 s after the line on"),
+    ];
+    assert_line(&policy(), WritesWithin { ms: 1_000 }, &writes);
+
+    let reads = [
+        (&*format!("{later}; 1200-1300 read k0 k1 ok"), Held, "first read"),
+        (&format!("{both}; {}", tries("probe read k0 fail", 1_010..9_000)), Failed, "no new read"),
+    ];
+    assert_line(&policy(), ReadsWithin { ms: 1_000 }, &reads);
 }
 
 #[test]
@@ -122,19 +99,13 @@ fn only_client_must_fail_several_times_to_fail_a_line() {
     let within = WritesWithin { ms: 1_000 };
     let two_wrong_nodes =
         "1010-2010 probe write k0 fail; 2010-3010 probe write k0 fail; 3010-3020 write k0 k1 ok";
-    assert_lines(
-        &policy,
-        &[
-            (within, two_wrong_nodes, Untested, "too few"),
-            (
-                Every { function: Function::Writes, ms: 500, for_ms: 3_000 },
-                &format!("{two_wrong_nodes}; {}", tries("write k0 ok", 3_100..4_000)),
-                Untested,
-                "too few",
-            ),
-            (within, &tries("probe write k0 fail", 1_010..9_000), Failed, "no new write"),
-        ],
-    );
+    let all_out = tries("probe write k0 fail", 1_010..9_000);
+    assert_line(&policy, within, &[(two_wrong_nodes, Untested, "too few")]);
+    assert_line(&policy, within, &[(&all_out, Failed, "no new write")]);
+
+    let every = Every { function: Function::Writes, ms: 500, for_ms: 3_000 };
+    let then_served = format!("{two_wrong_nodes}; {}", tries("write k0 ok", 3_100..4_000));
+    assert_line(&policy, every, &[(&then_served, Untested, "too few")]);
 }
 
 #[test]
@@ -146,42 +117,32 @@ fn lines_with_a_duration_count_only_what_happens_in_it() {
             tries("probe write k0 fail", 2_000..until_ms)
         )
     };
-    assert_lines(
-        &policy(),
-        &[
-            (
-                NoWrites { ms: 1_000 },
-                "990-1100 write ok; 1200-1300 write fail; 1900-2100 write ok",
-                Held,
-                "0 of 2 writes",
-            ),
-            (
-                NoWrites { ms: 1_000 },
-                "1200-1300 write ok",
-                Failed,
-                "1 write succeeded, the first after 0.300 s",
-            ),
-            (NoWrites { ms: 1_000 }, "1200-1300 write mismatch", Untested, "no write was tried"),
-            (
-                NoReads { ms: 1_000 },
-                "1100-1101 write ok; 1200-1300 probe read fail",
-                Held,
-                "0 of 1 read",
-            ),
-            (NoReads { ms: 1_000 }, "1200-1300 read ok", Failed, "1 read succeeded"),
-            (every, &gap(2_900), Held, "without a longer outage"),
-            (every, &gap(3_500), Failed, "no write succeeded for 1.500 s, from 1.000 s after"),
-            (every, &tries("write k0 ok", 1_100..6_000), Untested, "too few"),
-            (every, &tries("write k0 k1 ok", 3_000..6_000), Untested, "too few"),
-            (
-                Writes { count: 2 },
-                "1100-1101 write ok; 9000-9001 write ok",
-                Held,
-                "2 writes succeeded in 8.0",
-            ),
-            (Writes { count: 2 }, "1100-1101 write ok", Untested, "1 write succeeded in 30."),
-        ],
-    );
+    let gaps = [
+        (&*gap(2_900), Held, "without a longer outage"),
+        (&gap(3_500), Failed, "no write succeeded for 1.500 s, from 1.000 s after"),
+        (&tries("write k0 ok", 1_100..6_000), Untested, "too few"),
+        (&tries("write k0 k1 ok", 3_000..6_000), Untested, "too few"),
+    ];
+    assert_line(&policy(), every, &gaps);
+
+    let writes = [
+        ("990-1100 write ok; 1200-1300 write fail; 1900-2100 write ok", Held, "0 of 2 writes"),
+        ("1200-1300 write ok", Failed, "1 write succeeded, the first after 0.300 s"),
+        ("1200-1300 write mismatch", Untested, "no write was tried"),
+    ];
+    assert_line(&policy(), NoWrites { ms: 1_000 }, &writes);
+
+    let reads = [
+        ("1100-1101 write ok; 1200-1300 probe read fail", Held, "0 of 1 read"),
+        ("1200-1300 read ok", Failed, "1 read succeeded"),
+    ];
+    assert_line(&policy(), NoReads { ms: 1_000 }, &reads);
+
+    let counts = [
+        ("1100-1101 write ok; 9000-9001 write ok", Held, "2 writes succeeded in 8.0"),
+        ("1100-1101 write ok", Untested, "1 write succeeded in 30."),
+    ];
+    assert_line(&policy(), Writes { count: 2 }, &counts);
 }
 
 #[test]
@@ -189,33 +150,23 @@ fn lines_about_the_leader_compare_nodes_and_terms() {
     let same = SameLeader { ms: 1_000 };
     let new = NewLeaderWithin { ms: 1_000 };
     let stays: fn(u64) -> Option<(u16, u64)> = |_| Some((1, 1));
+    let early = |ms| Some(if ms < 1_500 { (1, 1) } else { (2, 2) });
+    let late = |ms| Some(if ms < 2_500 { (1, 1) } else { (2, 2) });
     for (condition, leader_at, outcome, words) in [
         (same, stays, Held, "n1 kept the lead"),
-        (same, |ms| Some(if ms < 1_500 { (1, 1) } else { (2, 2) }), Failed, "n2 replaced n1"),
+        (same, early, Failed, "n2 replaced n1"),
         (same, |ms| Some((1, ms / 1_500)), Failed, "n1 needed a new election"),
         (same, |_| None, Failed, "no node led"),
         (new, stays, Failed, "no node replaced n1 within 1.000 s"),
-        (
-            new,
-            |ms| Some(if ms < 1_500 { (1, 1) } else { (2, 2) }),
-            Held,
-            "n2 replaced n1 after 0.500 s",
-        ),
-        (
-            new,
-            |ms| Some(if ms < 2_500 { (1, 1) } else { (2, 2) }),
-            Failed,
-            "n2 replaced n1 after 1.500 s",
-        ),
+        (new, early, Held, "n2 replaced n1 after 0.500 s"),
+        (new, late, Failed, "n2 replaced n1 after 1.500 s"),
         (new, |ms| Some((1, 1 + ms / 1_500)), Held, "n1 was elected again"),
         (new, |ms| Some(if ms < 1_500 { (1, 2) } else { (2, 1) }), Failed, "no node replaced n1"),
         (new, |ms| (ms < 1_000).then_some((1, 1)), Failed, "n1 lost the lead, and no node took it"),
     ] {
         let (found, measured) = follow(&policy(), condition, "1200-1201 write ok", leader_at);
-        assert!(
-            found == outcome && measured.contains(words),
-            "{condition}: {words}: {found}: {measured}"
-        );
+        assert_eq!(found, outcome, "{condition}: {words}: {measured}");
+        assert!(measured.contains(words), "{condition}: {words}: {measured}");
     }
 }
 
@@ -239,21 +190,16 @@ fn probes_need_a_claim_a_written_fault_or_a_line() {
         (&seed, ActiveFaults { await_progress: true, ..claimed }, None, Some((5, true))),
     ] {
         let found = demand(policy, faults, None, before, 5 * MS);
-        assert_eq!(
-            found.map(|demand| (demand.since_ns / MS, demand.age_ns_max.is_some())),
-            expected,
-            "{faults:?}"
-        );
+        let found = found.map(|demand| (demand.since_ns / MS, demand.age_ns_max.is_some()));
+        assert_eq!(found, expected, "{faults:?}");
     }
 }
 
 #[test]
 fn progress_stalls_after_the_recovery_timeout_unless_a_node_was_restarted() {
     let reads = tries("probe read k1 fail", 1_000..32_000);
-    let service = service_of(&format!(
-        "0-1 write ok; 1000 lost 1; {}; {reads}",
-        tries("read k0 ok", 0..32_000)
-    ));
+    let served = tries("read k0 ok", 0..32_000);
+    let service = service_of(&format!("0-1 write ok; 1000 lost 1; {served}; {reads}"));
     let deadlines =
         |restarted_ns| Deadlines { timeout_ns: 30_000 * MS, restarted_ns, now_ns: 32_000 * MS };
     let outage = stalled_progress(&policy(), &service, deadlines(0)).expect("k1 is out");
@@ -272,10 +218,7 @@ fn fault_awaits_a_second_of_service_on_all_keys() {
         (&format!("1100-1101 write k0 ok; {one_out}; 4000-4001 write k1 ok"), 5_100, true),
     ] {
         let service = service_of(&format!("0-1 write ok; 1000 lost 1; {events}"));
-        let writes = quorate_harness::internal::service::Count {
-            first_ok_ns: Some(1_100 * MS..1_101 * MS),
-            ..Default::default()
-        };
+        let writes = Count { first_ok_ns: Some(1_100 * MS..1_101 * MS), ..Default::default() };
         assert_eq!(has_progress(&policy(), &service, &writes, now_ms * MS), expected, "{now_ms}");
     }
 }
@@ -285,10 +228,8 @@ fn load_shows_a_stall_only_by_three_failures_since_the_heal() {
     let mut availability = quorate_harness::internal::load::Availability::default();
     availability.writes.served = 3;
     for (until_ms, expected) in [(2_300, false), (2_500, true)] {
-        let service = service_of(&format!(
-            "0-1 write ok; 1000 fault; 1900 heal; {}",
-            tries("write fail", 1_000..until_ms)
-        ));
+        let failures = tries("write fail", 1_000..until_ms);
+        let service = service_of(&format!("0-1 write ok; 1000 fault; 1900 heal; {failures}"));
         let parts = failing_parts(&policy(), &availability, None, &service, 3_000 * MS);
         assert_eq!(Vec::from_iter(parts.into_iter().map(|(_, is_shown)| is_shown)), [expected]);
     }

@@ -1,12 +1,13 @@
 use std::collections::BTreeMap;
 
 use fastrand::Rng;
-use quorate_client::wire::NodeId;
 
 use super::instruction::Instruction;
 use super::*;
 use crate::faults::kinds::ALL;
-use crate::faults::{Clock, Condition, Options, Roles, Strength, kinds};
+use crate::faults::sources::draw::tests::options;
+use crate::faults::{Clock, Condition, Options, Roles, Step, Strength, kinds};
+use crate::service::Function;
 
 fn vocabulary() -> Vocabulary {
     let kinds = ALL.iter().map(|kind| (kind.name.to_string(), *kind)).collect();
@@ -18,15 +19,7 @@ fn parse(text: &str) -> Result<WrittenSchedule, LineError> {
 }
 
 fn schedule(text: &str, seed: u64) -> (Schedule, u64) {
-    let options = Options {
-        kinds: ALL.to_vec(),
-        interval_ms: 1,
-        time_limit_ms: 0,
-        nodes: [1, 2, 3].map(NodeId).to_vec(),
-        sees_votes: true,
-        finds_leader: true,
-        clock: Clock::Monotonic,
-    };
+    let options = Options { interval_ms: 1, time_limit_ms: 0, ..options(3, ALL) };
     let script = Script { options, seed, failover_ms: 0, durations_ms: BTreeMap::new() };
     parse(text).expect("valid").steps(&script)
 }
@@ -199,10 +192,8 @@ fn new_words_do_not_take_the_names_of_a_description() {
 
 #[test]
 fn heal_of_a_node_prefers_the_faults_that_name_only_it() {
-    assert_eq!(
-        times("kill n2/pause n2 n3/wait 1/heal n2/wait 1"),
-        "kill n2 0..1000, pause n2 n3 0..2000, end 3000"
-    );
+    let found = times("kill n2/pause n2 n3/wait 1/heal n2/wait 1");
+    assert_eq!(found, "kill n2 0..1000, pause n2 n3 0..2000, end 3000");
     assert!(parse("kill n2/pause n2 n3/heal n2").unwrap().directives.is_empty());
 }
 
@@ -240,11 +231,7 @@ fn random_instruction(random: &mut Rng) -> Option<Instruction> {
         Condition::ReadsWithin { ms },
         Condition::NoReads { ms },
         Condition::NewLeaderWithin { ms },
-        Condition::Every {
-            function: crate::service::Function::Reads,
-            ms: ms + 100,
-            for_ms: 2 * ms + 200,
-        },
+        Condition::Every { function: Function::Reads, ms: ms + 100, for_ms: 2 * ms + 200 },
     ];
     let observe = Instruction::Observe(random.choice(conditions)?);
     let heal = Instruction::Heal { kind: None, aim: random.choice(["", "n1", "n2"])?.into() };
@@ -281,13 +268,8 @@ fn parsing_a_printed_schedule_gives_the_same_faults_and_times() {
         let written = parse(&text).expect(&text);
         let (schedule, load_ms) = schedule(&text, 1);
         let directives = written.directives();
-        let steps = schedule.steps.iter().map(|step| {
-            (
-                step.at_ms,
-                step.heal_ms,
-                step.fault.request(),
-                step.fault.injection().written_strength(),
-            )
+        let steps = schedule.steps.iter().map(|Step { at_ms, heal_ms, fault, .. }| {
+            (*at_ms, *heal_ms, fault.request(), fault.injection().written_strength())
         });
         let conditions = directives.iter().filter_map(|one| Some((one.at_ms, one.condition()?)));
         let meaning = (Vec::from_iter(steps), Vec::from_iter(conditions), load_ms);
