@@ -1,16 +1,15 @@
 //! Backups of whole clusters, and of what is left of them.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use node::backup::{self, Reader};
-use node::client::{Outcome, Request};
 use serde_json::json;
 
-use crate::harness::shared::{Output, Run, Text};
-use crate::harness::{Cluster, TIMEOUT, program, size};
+use crate::harness::shared::{Run, Text};
+use crate::harness::{Cluster, program, size};
 use crate::load::Load;
 
 type Pairs = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -22,16 +21,7 @@ fn fill(cluster: &Cluster, count: usize) -> Pairs {
         (format!("pair-{number}").into_bytes(), vec![number as u8; size])
     };
     let pairs: Pairs = (0..count).map(pair).chain([(Vec::new(), b"no key".to_vec())]).collect();
-    let (mut pipeline, mut left) = (cluster.pipeline(TIMEOUT), pairs.iter());
-    while left.len() + pipeline.in_flight() > 0 {
-        if pipeline.in_flight() < 200
-            && let Some((key, value)) = left.next()
-        {
-            pipeline.submit(0, Request::Put { key, value });
-        } else if let Some(completion) = pipeline.poll(TIMEOUT) {
-            assert!(matches!(completion.outcome, Outcome::Ok(_)), "{:?}", completion.outcome);
-        }
-    }
+    cluster.put_all(200, pairs.clone());
     pairs
 }
 
@@ -86,14 +76,8 @@ fn backup_is_restored_into_a_cluster_of_another_shape() {
 fn backups_restored_at_the_same_time_are_not_mixed() {
     let cluster = Cluster::start(1, 1);
     let files = [b"a", b"b"].map(|value| {
-        let mut pipeline = cluster.pipeline(TIMEOUT);
-        for number in 0..2_000_u64 {
-            pipeline.submit(0, Request::Put { key: &number.to_le_bytes(), value });
-        }
-        while pipeline.in_flight() > 0 {
-            let completion = pipeline.poll(TIMEOUT).expect("the node runs");
-            assert!(matches!(completion.outcome, Outcome::Ok(_)));
-        }
+        let pair = |number: u64| (number.to_le_bytes().to_vec(), value.to_vec());
+        cluster.put_all(2_000, (0..2_000).map(pair));
         let file = cluster.dir.path().join(format!("{}.backup", char::from(value[0])));
         cluster.kv(&["backup", file.to_str().expect("text")]).expect(0, &[]);
         file
@@ -111,15 +95,14 @@ fn remaining_directories_are_salvaged() {
     let written = fill(&cluster, 1_000);
     // The third node is lost. Two of three are a majority, so they have all acknowledged writes.
     cluster.kill_all();
-    let (file, answer) = (cluster.dir.path().join("a.backup"), cluster.dir.path().join("answer"));
-    let salvage = |name: &str| {
-        fs::write(&answer, name).expect("it is ours");
+    let file = cluster.dir.path().join("a.backup");
+    let salvage = |answer: &str| {
         let mut command = Command::new(program("quorate-node"));
-        command.arg("salvage").arg("--to").arg(&file).stdin(File::open(&answer).expect("a file"));
+        command.arg("salvage").arg("--to").arg(&file);
         for id in &cluster.nodes.ids()[..2] {
             command.arg("--data").arg(cluster.file(*id, "data"));
         }
-        Output::of(command.start())
+        command.feed(answer.as_bytes())
     };
     salvage("other\n").expect(1, &[]);
     assert!(!file.exists());

@@ -1,6 +1,5 @@
 //! Nodes that are killed or stopped under load, and leaderships that are handed over.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -9,8 +8,8 @@ use node::client::{Client, Completion, Done, Failure, Outcome, Request};
 use node::wire::NodeId;
 use serde_json::json;
 
-use crate::harness::shared::Text;
-use crate::harness::{Cluster, TIMEOUT, UntilDropped, eventually, random, size};
+use crate::harness::shared::{Text, random};
+use crate::harness::{Cluster, TIMEOUT, eventually, repeat_during, size};
 use crate::load::Load;
 
 /// A single node has no other one that still has what it lost. Snapshots are frequent, so that some are
@@ -93,11 +92,8 @@ fn rolling_restart_is_clean_and_fails_no_operation() {
         load.wait_for(100);
         assert!(cluster.stop(id).success());
         let others = cluster.nodes.ids().into_iter().filter(|other| *other != id);
-        assert_eq!(
-            others.filter(|other| leads(&cluster, *other)).count(),
-            1,
-            "{id} has a successor"
-        );
+        let leaders = others.filter(|other| leads(&cluster, *other));
+        assert_eq!(leaders.count(), 1, "{id} has a successor");
         cluster.rejoin(id);
     }
     load.finish();
@@ -180,11 +176,8 @@ fn increments_in_a_pipeline_take_effect_once_although_the_leader_is_killed() {
     }
     let mut client = cluster.client();
     for (counter, value) in (0..).zip(values) {
-        assert_eq!(
-            client.get(&text(counter)),
-            Outcome::Ok(text(value).into()),
-            "counter {counter}"
-        );
+        let found = client.get(&text(counter));
+        assert_eq!(found, Outcome::Ok(text(value).into()), "counter {counter}");
     }
 }
 
@@ -216,20 +209,12 @@ fn pass_five_tests(client: &mut Client, own: &str) {
 fn five_tests_pass_while_followers_and_leaders_are_killed() {
     let cluster = Cluster::start(3, 1);
     assert_eq!(cluster.client().put(b"initial", b"value"), Outcome::Ok(()));
-    let is_over = AtomicBool::new(false);
-    thread::scope(|scope| {
-        for number in 0..4 {
-            let (mut client, is_over) = (cluster.client(), &is_over);
-            scope.spawn(move || {
-                for round in 0.. {
-                    pass_five_tests(&mut client, &format!("{number}-{round}"));
-                    if is_over.load(Ordering::Relaxed) {
-                        break;
-                    }
-                }
-            });
-        }
-        let _until_dropped = UntilDropped(&is_over);
+    let testers = (0..4).map(|number| {
+        let mut client = cluster.client();
+        let mut rounds = 0..;
+        move || pass_five_tests(&mut client, &format!("{number}-{}", rounds.next().unwrap()))
+    });
+    repeat_during(testers, || {
         for round in 0..size(4, 100) {
             let id = cluster.victim(round % 2 == 0);
             cluster.nodes.kill(id);

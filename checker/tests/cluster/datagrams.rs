@@ -11,14 +11,14 @@ use node::wire::{
 use quorate_client::internal::{Format, Greeting};
 
 use crate::caller::Caller;
-use crate::harness::{Cluster, eventually, random, size};
+use crate::harness::shared::random;
+use crate::harness::{Cluster, eventually, size};
 use crate::load::Load;
 
-/// Number of datagrams that a node dropped for each of these reasons.
-fn drops(cluster: &Cluster, id: NodeId, reasons: &[Dropped]) -> Vec<u64> {
+/// Number of datagrams that a node dropped for these reasons.
+fn drops(cluster: &Cluster, id: NodeId, reasons: &[Dropped]) -> u64 {
     let drops = &cluster.status(id)["drops"];
-    let count = |reason: &Dropped| drops[reason.name()].as_u64().expect("a number");
-    reasons.iter().map(count).collect()
+    reasons.iter().map(|reason| drops[reason.name()].as_u64().expect("a number")).sum()
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn check_drops(
     expected: impl Fn(Counts) -> (u64, u64),
 ) {
     let (between_nodes, _) = cluster.links();
-    let dropped = |id| drops(cluster, id, reasons).into_iter().sum::<u64>();
+    let dropped = |id| drops(cluster, id, reasons);
     let before: Vec<u64> = cluster.nodes.ids().into_iter().map(dropped).collect();
     let bounds = |to| {
         let counters = cluster.proxy.counters();
@@ -53,7 +53,7 @@ fn check_drops(
     between_nodes.iter().for_each(|link| cluster.proxy.set(*link, link_faults));
     load.wait_for(size(1_000, 100_000));
     for (id, before) in cluster.nodes.ids().into_iter().zip(before) {
-        eventually("enough datagrams have faults", || (bounds(id).0 > 100).then_some(()));
+        eventually("enough datagrams have faults", || bounds(id).0 > 100);
         let (least, _) = bounds(id);
         // The node handles datagrams in order, so it has handled these before it replies.
         let dropped = dropped(id) - before;
@@ -141,9 +141,9 @@ fn forged_messages_have_no_effect() {
         (vec![], Dropped::Malformed),
         ([&good[..], &[0; DATAGRAM_BYTES_MAX]].concat(), Dropped::TooLarge),
     ] {
-        let before = drops(&cluster, to, &[reason])[0];
+        let before = drops(&cluster, to, &[reason]);
         (0..10).for_each(|_| caller.send(&datagram));
-        assert_eq!(drops(&cluster, to, &[reason]), [before + 10], "{}", reason.name());
+        assert_eq!(drops(&cluster, to, &[reason]), before + 10, "{}", reason.name());
     }
     assert_ne!(cluster.status(to)["groups"][0]["promised"], forged.to_string());
     assert_eq!(cluster.client().put(b"k", b"v"), Outcome::Ok(()));

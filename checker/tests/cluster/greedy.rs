@@ -3,7 +3,6 @@
 
 use std::fs;
 use std::panic;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,7 +12,8 @@ use quorate_lab::internal::Bottleneck;
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::harness::{Cluster, UntilDropped, eventually, is_full, size};
+use crate::harness::shared::Text;
+use crate::harness::{Cluster, eventually, is_full, repeat_during, size};
 
 /// The limit for the memory of a node, in kB.
 const MEMORY_KB_MAX: u64 = 1_000_000;
@@ -81,9 +81,7 @@ fn request_together(cluster: &Cluster, count: usize, until: Instant) {
 fn memory_kb(cluster: &Cluster, id: NodeId) -> u64 {
     let file = format!("/proc/{}/status", cluster.pid(id).as_raw_nonzero());
     let status = fs::read_to_string(file).expect("it runs");
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    let kb = peak.and_then(|peak| peak.trim().strip_suffix(" kB")?.parse().ok());
-    kb.expect("Linux reports it")
+    status.line_after("VmHWM:").trim_end_matches("kB").trim().parse().expect("a number")
 }
 
 /// A node that was paused handles all waiting requests at once. It must not create all replies before
@@ -117,7 +115,7 @@ fn greedy_clients_do_not_exhaust_the_nodes() {
     let mut modest = cluster.client();
     assert_eq!(modest.put(b"large", &[7; 64_000]), Outcome::Ok(()));
     // At the start, the first leader hands over to the preferred one.
-    eventually("the preferred node leads", || (cluster.leader() == NodeId(1)).then_some(()));
+    eventually("the preferred node leads", || cluster.leader() == NodeId(1));
     let ids = cluster.nodes.ids();
     let elections =
         || ids.iter().map(|id| cluster.log(*id).matches("elected").count()).sum::<usize>();
@@ -150,27 +148,22 @@ fn greedy_clients_do_not_exhaust_the_nodes() {
 #[ignore = "slow"]
 fn health_shows_an_overload_until_it_has_ended() {
     let cluster = Cluster::start(3, 1);
-    cluster
-        .proxy
-        .limit_links(&cluster.links().0, Bottleneck { rate_kbit: 2_000, queue_bytes: 16_000 });
-    let is_over = AtomicBool::new(false);
-    thread::scope(|scope| {
-        let _until = UntilDropped(&is_over);
-        scope.spawn(|| {
-            let mut flood = cluster.pipeline(Duration::from_secs(5));
-            while !is_over.load(Ordering::Relaxed) {
-                while flood.in_flight() < 1_000 {
-                    flood.submit(0, Request::Put { key: b"key", value: &[7; 2_000] });
-                }
-                flood.poll(Duration::from_millis(100));
-            }
-        });
+    let narrow = Bottleneck { rate_kbit: 2_000, queue_bytes: 16_000 };
+    cluster.proxy.limit_links(&cluster.links().0, narrow);
+    let mut pipeline = cluster.pipeline(Duration::from_secs(5));
+    let flood = move || {
+        while pipeline.in_flight() < 1_000 {
+            pipeline.submit(0, Request::Put { key: b"key", value: &[7; 2_000] });
+        }
+        pipeline.poll(Duration::from_millis(100));
+    };
+    repeat_during([flood], || {
         eventually("kv health shows the overload", || {
             let health = cluster.kv(&["health"]);
             health.code == Some(0) && health.out.contains("overloaded: group 0 refuses some writes")
         });
     });
     eventually("the overload has ended", || {
-        (cluster.kv(&["health"]).out == "serving: 1 of 1 group\n").then_some(())
+        cluster.kv(&["health"]).out == "serving: 1 of 1 group\n"
     });
 }

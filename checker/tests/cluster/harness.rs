@@ -4,14 +4,13 @@ use std::env;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use checker::cluster::Nodes;
 use checker::proxy::{Endpoint, Link, Proxy};
-use fastrand::Rng;
-use node::client::{self, Client, Outcome, Pipeline, Secret};
+use node::client::{self, Client, Outcome, Pipeline, Request, Secret};
 use node::wire::NodeId;
 use quorate_harness::internal::nodes::subject::Site;
 use quorate_systems::quorate::LocalCluster;
@@ -30,6 +29,9 @@ pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Number of clients that have links of their own.
 pub const CLIENTS: u32 = 6;
+
+/// A key and its value.
+type Pair = (Vec<u8>, Vec<u8>);
 
 /// A cluster, with its files in a temporary directory.
 pub struct Cluster {
@@ -69,11 +71,7 @@ impl Cluster {
             dir: dir.path().to_owned(),
             nodes,
             clients: CLIENTS,
-            has_disks: false,
-            needs_sandbox: false,
-            without_sandbox: false,
             seed: 1,
-            workload: String::new(),
             ..Site::default()
         };
         let (quorate, proxy) = local.with_proxy(&site).expect("a new cluster");
@@ -86,9 +84,8 @@ impl Cluster {
     pub fn start_all(&self) {
         self.nodes.start_all().unwrap_or_else(|error| panic!("{error}"));
         for id in self.nodes.ids() {
-            eventually(&format!("{id} takes part"), || {
-                (self.status(id)["groups"][0]["phase"] != "recover").then_some(())
-            });
+            let takes_part = || self.status(id)["groups"][0]["phase"] != "recover";
+            eventually(&format!("{id} takes part"), takes_part);
         }
     }
 
@@ -105,9 +102,7 @@ impl Cluster {
         let index = |id, name: &str| self.status(id)["groups"][0][name].as_u64();
         let others = self.nodes.ids().into_iter().filter(|other| *other != id);
         let decided = others.map(|other| index(other, "decided")).max();
-        eventually("the node has caught up", || {
-            (Some(index(id, "applied")) >= decided).then_some(())
-        });
+        eventually("the node has caught up", || Some(index(id, "applied")) >= decided);
     }
 
     /// The cluster file with the addresses of the nodes themselves, not those of the proxy.
@@ -136,7 +131,7 @@ impl Cluster {
         let mut running = self.nodes.ids();
         running.retain(|id| self.nodes.process(*id).is_some());
         running.iter().for_each(|id| self.signal(*id, Signal::KILL));
-        eventually("the nodes end", || (self.nodes.ended().len() == running.len()).then_some(()));
+        eventually("the nodes end", || self.nodes.ended().len() == running.len());
         self.nodes.forget_ended();
     }
 
@@ -175,7 +170,7 @@ impl Cluster {
 
     /// Waits until the log of a node contains this text.
     pub fn wait_for_log(&self, id: NodeId, text: &str) {
-        eventually(&format!("{id} logs: {text}"), || self.log(id).contains(text).then_some(()));
+        eventually(&format!("{id} logs: {text}"), || self.log(id).contains(text));
     }
 
     pub fn kv(&self, words: &[&str]) -> Output {
@@ -200,6 +195,20 @@ impl Cluster {
 
     pub fn pipeline(&self, timeout: Duration) -> Pipeline {
         Pipeline::connect(&self.config, self.secret.as_ref(), timeout).expect("a socket")
+    }
+
+    /// Writes all pairs, of which none may fail, with at most `in_flight_max` at a time.
+    pub fn put_all(&self, in_flight_max: usize, pairs: impl IntoIterator<Item = Pair>) {
+        let mut pipeline = self.pipeline(TIMEOUT);
+        let mut pairs = pairs.into_iter().peekable();
+        while pairs.peek().is_some() || pipeline.in_flight() > 0 {
+            if let Some((key, value)) = pairs.next_if(|_| pipeline.in_flight() < in_flight_max) {
+                pipeline.submit(0, Request::Put { key: &key, value: &value });
+            } else {
+                let outcome = pipeline.poll(TIMEOUT).expect("the nodes run").outcome;
+                assert!(matches!(outcome, Outcome::Ok(_)), "{outcome:?}");
+            }
+        }
     }
 
     /// The status of a node, as soon as it replies.
@@ -239,13 +248,23 @@ impl Drop for Cluster {
     }
 }
 
-/// Sets a flag on drop, so that the other threads of a scope end even after a panic.
-pub struct UntilDropped<'a>(pub &'a AtomicBool);
-
-impl Drop for UntilDropped<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
+/// Repeats each of `jobs` in a thread of its own, until `main` has ended or panicked.
+pub fn repeat_during(jobs: impl IntoIterator<Item = impl FnMut() + Send>, main: impl FnOnce()) {
+    // The threads end when this reference is dropped.
+    let running = Arc::new(());
+    thread::scope(|scope| {
+        for mut job in jobs {
+            let running = Arc::downgrade(&running);
+            scope.spawn(move || {
+                job();
+                while running.strong_count() > 0 {
+                    job();
+                }
+            });
+        }
+        let _running = running;
+        main();
+    });
 }
 
 /// Whether the tests run at full size.
@@ -256,11 +275,4 @@ pub fn is_full() -> bool {
 /// A number that depends on the size of the tests.
 pub fn size(small: usize, full: usize) -> usize {
     if is_full() { full } else { small }
-}
-
-/// A generator whose seed is printed, and set by `SEED=`.
-pub fn random() -> Rng {
-    let seed = env::var("SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(7);
-    println!("SEED={seed}");
-    Rng::with_seed(seed)
 }

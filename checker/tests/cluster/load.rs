@@ -69,7 +69,7 @@ impl<'a> Load<'a> {
         let goal = completed() + more as u64;
         while let Some(done) = Some(completed()).filter(|done| *done < goal) {
             let what = format!("{} more operations", goal - done);
-            eventually(&what, || (completed() > done).then_some(()));
+            eventually(&what, || completed() > done);
         }
     }
 

@@ -8,10 +8,10 @@ use std::process::Command;
 
 use node::client::Outcome;
 use node::wire::NodeId;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::caller::Caller;
-use crate::harness::shared::{Run, Text};
+use crate::harness::shared::{Run, Text, json_lines};
 use crate::harness::{Cluster, eventually};
 
 /// Returns every file below a directory with its content.
@@ -52,16 +52,10 @@ fn node_that_cannot_start_prints_one_line_and_changes_nothing() {
     let good = fs::read_to_string(&config).expect("it is ours");
     let name = format!("{:?}", cluster.config.name);
     fs::write(&config, good.replace(&name, "\"prod\"")).expect("it is ours");
-    refused(
-        &cluster,
-        &[],
-        &["identity", "found node 1 of cluster", "expected node 1 of cluster prod"],
-    );
-    fs::write(
-        &config,
-        good.replace("\"nodes\": [", "\"nodes\": [{\"id\": 2, \"address\": \"127.0.0.1:1\"},"),
-    )
-    .expect("it is ours");
+    let words = ["identity", "found node 1 of cluster", "expected node 1 of cluster prod"];
+    refused(&cluster, &[], &words);
+    let two_nodes = r#""nodes": [{"id": 2, "address": "127.0.0.1:1"},"#;
+    fs::write(&config, good.replace(r#""nodes": ["#, two_nodes)).expect("it is ours");
     refused(&cluster, &[], &["found nodes 1; ", "expected nodes 1,2; ", "run: kv member"]);
     fs::write(&config, good).expect("it is ours");
 
@@ -135,7 +129,7 @@ fn log_has_one_json_object_per_line_with_log_format_json() {
     cluster.nodes.kill(one);
     eventually("the killed node is suspected", || {
         let suspects = cluster.status(two)["groups"][0]["suspects"].clone();
-        suspects.as_array()?.contains(&json!(one.0)).then_some(())
+        suspects.as_array().is_some_and(|suspects| suspects.contains(&json!(one.0)))
     });
     // It cannot start while another program uses its port; this error is JSON, too.
     let taken = UdpSocket::bind(cluster.config.nodes[0].address).expect("it is free");
@@ -145,8 +139,7 @@ fn log_has_one_json_object_per_line_with_log_format_json() {
     assert!(cluster.stop(two).success());
     let logs: String = cluster.nodes.ids().into_iter().map(|id| cluster.log(id)).collect();
     let mut found = Vec::new();
-    for line in logs.lines() {
-        let line: Value = serde_json::from_str(line).unwrap_or_else(|e| panic!("{line}: {e}"));
+    for line in json_lines(&logs) {
         assert!(line["level"].is_string() && line["timestamp"].is_string(), "{line}");
         found.push(format!("{} {}", line["message"], line["what"]));
     }

@@ -12,7 +12,7 @@ use node::client::{Failure, Outcome};
 use node::wire::NodeId;
 use serde_json::json;
 
-use crate::harness::shared::{Output, Run, Text};
+use crate::harness::shared::{Output, Run, Text, files_in};
 use crate::harness::{Cluster, eventually, program};
 
 /// Long enough for an election, and for nodes that would accept an unknown disk after a while.
@@ -33,9 +33,8 @@ fn format_again(cluster: &Cluster, id: NodeId) {
 
 /// Waits until a node knows that these nodes refuse its disk.
 fn wait_until_rejected(cluster: &Cluster, id: NodeId, by: &[u16]) {
-    eventually(&format!("{id} is rejected by {by:?}"), || {
-        (cluster.status(id)["rejected_by"] == json!(by)).then_some(())
-    });
+    let is_rejected = || cluster.status(id)["rejected_by"] == json!(by);
+    eventually(&format!("{id} is rejected by {by:?}"), is_rejected);
 }
 
 #[test]
@@ -89,10 +88,8 @@ fn older_copy_of_a_data_directory_does_not_vote() {
     cluster.start_all();
     let identity = |id| fs::read_to_string(cluster.file(id, "data/identity")).expect("it is there");
     let of_three = identity(three);
-    let version = of_three.lines().find_map(|line| line.strip_prefix("version "));
-    eventually("node 2 has recorded this start", || {
-        identity(two).contains(version.expect("a line of its own")).then_some(())
-    });
+    let version = of_three.line_after("version ");
+    eventually("node 2 has recorded this start", || identity(two).contains(version));
     cluster.nodes.kill(two);
     assert_eq!(cluster.client().put(b"k", b"new"), Outcome::Ok(()), "by nodes 1 and 3");
 
@@ -151,11 +148,8 @@ fn damaged_snapshot_is_reported_by_its_node_and_replaced_without_writes() {
         assert_eq!(client.put(&at.to_le_bytes(), &[7; 100]), Outcome::Ok(()));
     }
     for id in [one, two] {
-        let image = eventually("there is a snapshot", || {
-            let files = fs::read_dir(cluster.file(id, "data")).ok()?;
-            let mut files = files.map(|entry| entry.expect("it can be listed").path());
-            files.find(|path| path.extension().is_some_and(|extension| extension == "img"))
-        });
+        let data = cluster.file(id, "data");
+        let image = eventually("there is a snapshot", || files_in(&data, "img").pop());
         let image = File::options().write(true).open(image).expect("it is ours");
         image.write_all_at(&[8; 4], 5_000).expect("it is larger");
     }
@@ -173,7 +167,7 @@ fn cluster_serves_once_every_member_has_been_started() {
     cluster.launch(&[one, two]);
     for id in [one, two] {
         eventually(&format!("{id} waits for node 3"), || {
-            (cluster.status(id)["waits_for"] == json!([3])).then_some(())
+            cluster.status(id)["waits_for"] == json!([3])
         });
     }
     let early = cluster.client_within(Duration::from_secs(1)).get(b"k");
@@ -192,9 +186,7 @@ fn node_that_is_formatted_again_before_the_cluster_served_is_reported_with_the_r
     let cluster = Cluster::prepare(3, 1, json!({}), &[]);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
     cluster.launch(&[one, three]);
-    eventually("node 1 has recorded node 3", || {
-        cluster.status(one)["disks"]["3"].is_string().then_some(())
-    });
+    eventually("node 1 has recorded node 3", || cluster.status(one)["disks"]["3"].is_string());
     cluster.nodes.kill(three);
     format_again(&cluster, three);
     cluster.launch(&[two, three]);
@@ -224,7 +216,7 @@ fn idle_node_survives_a_full_disk() {
     let identity = || fs::read(cluster.file(one, "data/identity")).expect("it is there");
     let before = identity();
     fs::remove_file(unfinished).expect("it is ours");
-    eventually("node 1 records it", || (identity() != before).then_some(()));
+    eventually("node 1 records it", || identity() != before);
     assert_eq!(cluster.nodes.ended(), []);
 }
 

@@ -1,20 +1,19 @@
 //! Members are replaced, added and removed with `kv member`, while a client writes.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader};
 use std::net::SocketAddr;
 use std::process::{Child, ChildStderr};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use node::client::{Cause, Completion, Done, Outcome, Request};
+use node::client::{Cause, Done, Outcome, Request};
 use node::protocol::{DiskId, Member, Members, Roster};
 use node::wire::{GroupId, NodeId};
 use serde_json::Value;
 
 use crate::harness::shared::{Output, Run, Text};
-use crate::harness::{Cluster, TIMEOUT, UntilDropped, eventually, size};
+use crate::harness::{Cluster, TIMEOUT, eventually, repeat_during, size};
 
 /// Runs `kv member` to its end.
 fn member(cluster: &Cluster, arguments: &[&str]) -> Output {
@@ -49,43 +48,18 @@ fn start_at(cluster: &Cluster, id: NodeId, address: SocketAddr) {
 /// Runs `changes` while a client writes one value after another, of which none may fail. Prints the time
 /// of the longest write.
 fn while_writing(cluster: &Cluster, changes: impl FnOnce()) {
-    let is_over = AtomicBool::new(false);
-    thread::scope(|scope| {
-        let (mut client, is_over) = (cluster.client(), &is_over);
-        scope.spawn(move || {
-            let mut longest = Duration::ZERO;
-            for count in 0_u64.. {
-                let (value, started) = (count.to_le_bytes(), Instant::now());
-                assert_eq!(client.put(b"count", &value), Outcome::Ok(()), "after {count} writes");
-                longest = longest.max(started.elapsed());
-                if is_over.load(Ordering::Relaxed) {
-                    println!("{count} writes, the longest took {longest:.0?}");
-                    let last = Outcome::Ok(value.as_slice().into());
-                    return assert_eq!(client.get(b"count"), last);
-                }
-            }
-        });
-        let _until_dropped = UntilDropped(is_over);
-        changes();
-    });
-}
-
-/// Writes values of this total size.
-fn fill(cluster: &Cluster, megabytes: usize) {
-    let (mut pipeline, value) = (cluster.pipeline(TIMEOUT), vec![7; 50_000]);
-    for at in 0..megabytes * 20 {
-        while pipeline.in_flight() >= 32 {
-            assert!(matches!(
-                pipeline.poll(TIMEOUT),
-                Some(Completion { outcome: Outcome::Ok(_), .. })
-            ));
-        }
-        let key = format!("fill-{at}");
-        pipeline.submit(0, Request::Put { key: key.as_bytes(), value: &value });
-    }
-    while pipeline.in_flight() > 0 {
-        assert!(matches!(pipeline.poll(TIMEOUT), Some(Completion { outcome: Outcome::Ok(_), .. })));
-    }
+    let mut client = cluster.client();
+    let mut count = 0_u64;
+    let mut longest = Duration::ZERO;
+    let write = || {
+        count += 1;
+        let started = Instant::now();
+        assert_eq!(client.put(b"count", &count.to_le_bytes()), Outcome::Ok(()), "write {count}");
+        longest = longest.max(started.elapsed());
+    };
+    repeat_during([write], changes);
+    println!("{count} writes, the longest took {longest:.0?}");
+    assert_eq!(client.get(b"count"), Outcome::Ok(count.to_le_bytes().as_slice().into()));
 }
 
 /// Starts nodes 4 and up, and adds them.
@@ -103,7 +77,8 @@ fn replaced_disk_votes_and_the_old_one_does_not() {
     let cluster = Cluster::start(3, 2);
     let [one, _, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
     let megabytes = size(10, 1_000);
-    fill(&cluster, megabytes);
+    let pair = |at| (format!("fill-{at}").into_bytes(), vec![7; 50_000]);
+    cluster.put_all(32, (0..megabytes * 20).map(pair));
     let (data, lost) = (cluster.file(three, "data"), cluster.file(three, "lost"));
     while_writing(&cluster, || {
         cluster.nodes.kill(three);
@@ -186,9 +161,7 @@ fn removed_nodes_log_the_remedy() {
     cluster.nodes.kill(two);
     cluster.launch(&[one]);
     // Until it takes part, it would introduce itself to node 3.
-    eventually("node 1 serves", || {
-        (cluster.client().put(b"k", b"v") == Outcome::Ok(())).then_some(())
-    });
+    eventually("node 1 serves", || cluster.client().put(b"k", b"v") == Outcome::Ok(()));
     start_at(&cluster, three, address(&cluster, 3));
     cluster.wait_for_log(three, "this node is cut off or was removed");
 }
@@ -205,9 +178,7 @@ fn member_returns_after_all_others_were_replaced() {
     cluster.nodes.kill(two);
     // Node 3 knows only these two.
     cluster.start_as(three, cluster.command(three));
-    let write = |what| {
-        eventually(what, || (cluster.client().put(b"k", b"v") == Outcome::Ok(())).then_some(()));
-    };
+    let write = |what| eventually(what, || cluster.client().put(b"k", b"v") == Outcome::Ok(()));
     write("node 3 finds the others");
     cluster.nodes.kill(NodeId(4));
     write("nodes 3 and 5 are a majority");
@@ -229,9 +200,8 @@ fn members_move_with_their_disks_or_without() {
         start_at(&cluster, id, address(&cluster, number));
         let moved = address(&cluster, number).to_string();
         let text = change(&cluster, &["replace", &id.0.to_string(), "--address", &moved]);
-        assert!(text.contains(&format!("{id} has all entries and votes again")), "{text}");
-        let listed = change(&cluster, &["list", "--wait"]);
-        assert!(listed.contains(&moved), "{listed}");
+        text.has(&[&format!("{id} has all entries and votes again")]);
+        change(&cluster, &["list", "--wait"]).has(&[&moved]);
     }
     // Nodes 2 and 4 are needed for a majority of four.
     cluster.nodes.kill(NodeId(1));
@@ -276,10 +246,8 @@ fn start_waiting(cluster: &Cluster, arguments: &[&str]) -> (Child, BufReader<Chi
 #[ignore = "slow"]
 fn second_of_two_commands_for_the_same_node_is_refused() {
     let cluster = Cluster::start(3, 1);
-    let refused = |(mut child, mut log): (Child, BufReader<ChildStderr>), why: &str| {
-        let mut text = String::new();
-        log.read_to_string(&mut text).expect("text");
-        assert!(text.contains(why), "{text}");
+    let refused = |(mut child, log): (Child, BufReader<ChildStderr>), why: &str| {
+        io::read_to_string(log).expect("text").has(&[why]);
         assert_eq!(child.wait().expect("it is our child").code(), Some(1));
     };
     // Both select the next free id.
@@ -300,11 +268,7 @@ fn second_of_two_commands_for_the_same_node_is_refused() {
 fn request_members(cluster: &Cluster, group: u32, change: &[u8]) -> Outcome<Done> {
     let mut pipeline = cluster.pipeline(TIMEOUT);
     pipeline.submit(0, Request::Members { node: NodeId(1), group: GroupId(group), change });
-    loop {
-        if let Some(Completion { outcome, .. }) = pipeline.poll(TIMEOUT) {
-            break outcome;
-        }
-    }
+    eventually("n1 replies", || pipeline.poll(TIMEOUT)).outcome
 }
 
 /// The founders that vote in a group, with their disks.
@@ -334,7 +298,7 @@ fn members_are_removed_only_if_no_other_removal_is_half_done() {
     let change_of_one = Roster { number: 1, members }.encode();
     eventually("one group has changed", || {
         assert!(matches!(request_members(&cluster, 0, &change_of_one), Outcome::Ok(_)));
-        (voters(&cluster, 0).len() == 2).then_some(())
+        voters(&cluster, 0).len() == 2
     });
     member(&cluster, &["remove", "3"]).expect(1, &["or was interrupted"]);
     assert_eq!((voters(&cluster, 0).len(), voters(&cluster, 1).len()), (2, 3));

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::shared::{Project, cases};
+use crate::shared::{Project, cases, files_in};
 
 #[test]
 fn case_fails_with_another_exit_code_a_missing_line_or_no_section() {
@@ -22,13 +22,9 @@ fn case_fails_with_another_exit_code_a_missing_line_or_no_section() {
 #[test]
 fn each_section_of_cases_has_a_test() {
     assert_eq!(cases::without_test("## a\n## b", "    slow a,\n    // slow b,"), ["b"]);
-    for entry in ["tests/runs", "tests/verify"].iter().flat_map(|dir| fs::read_dir(dir).expect(dir))
-    {
-        let file = entry.expect("it is listed").path();
-        if file.extension().is_some_and(|extension| extension == "txt") {
-            let text = fs::read_to_string(&file).expect("text");
-            let module = fs::read_to_string(file.with_extension("rs")).expect("a module");
-            assert_eq!(cases::without_test(&text, &module), [""; 0], "{}", file.display());
-        }
+    for file in ["tests/runs", "tests/verify"].iter().flat_map(|dir| files_in(dir, "txt")) {
+        let text = fs::read_to_string(&file).expect("text");
+        let module = fs::read_to_string(file.with_extension("rs")).expect("a module");
+        assert_eq!(cases::without_test(&text, &module), [""; 0], "{}", file.display());
     }
 }

@@ -147,11 +147,8 @@ mod tests {
     #[test]
     fn sample_must_have_its_first_word_and_its_exit_code() {
         let sample = |command: &str| {
-            check(
-                "page",
-                &format!("```console sample\n$ {command}\nvalid 1\nmore\n```\n"),
-                DEADLINE,
-            )
+            let page = format!("```console sample\n$ {command}\nvalid 1\nmore\n```\n");
+            check("page", &page, DEADLINE)
         };
         assert_eq!(sample("echo seed; echo valid 2"), Ok(()));
         assert!(sample("echo invalid 1").is_err() && sample("echo valid 1; false").is_err());
@@ -166,13 +163,9 @@ mod tests {
 
     #[test]
     fn page_that_does_not_reach_its_end_fails() {
-        assert!(
-            console("$ exit 0\n$ true")
-                .is_err_and(|why| why.starts_with("page:2: `exit 0` ended the shell"))
-        );
-        let endless = check("page", "```console\n$ sleep 1000\n```\n", Duration::ZERO);
-        assert!(endless.is_err_and(|why| {
-            why.starts_with("page:2: `sleep 1000` reached the page's time limit")
-        }));
+        let why = console("$ exit 0\n$ true").expect_err("it ends early");
+        assert!(why.starts_with("page:2: `exit 0` ended the shell"), "{why}");
+        let why = check("page", "```console\n$ sleep 1000\n```\n", Duration::ZERO).unwrap_err();
+        assert!(why.starts_with("page:2: `sleep 1000` reached the page's time limit"), "{why}");
     }
 }

@@ -54,11 +54,8 @@ fn needs(action: &Action) -> Vec<Need> {
         (is_search || has(&["--deterministic"]), Need::Feature(Feature::Scheduler)),
     ];
     let programs = PROGRAMS.map(|name| (words.contains(&name), Need::Program(name)));
-    needs
-        .into_iter()
-        .chain(programs)
-        .filter_map(|(is_needed, need)| is_needed.then_some(need))
-        .collect()
+    let all = needs.into_iter().chain(programs);
+    all.filter_map(|(is_needed, need)| is_needed.then_some(need)).collect()
 }
 
 mod tests {

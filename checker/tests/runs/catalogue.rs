@@ -51,9 +51,7 @@ fn everything_that_is_missing_is_named_in_one_line() {
          the module pymongo of python3 is missing: pip install pymongo\n"
     );
     says("try maelstrom").has(&["--set program=./node"]);
-    assert_eq!(
-        says("run consul --set reads=old"),
-        "checker: --set reads=old: expected one of consistent, default, stale\n"
-    );
+    let choices = "checker: --set reads=old: expected one of consistent, default, stale\n";
+    assert_eq!(says("run consul --set reads=old"), choices);
     assert!(!project.exists("store"), "nothing has started");
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use crate::shared::machine::{self, Feature};
-use crate::shared::{self, Project, Run, Text};
+use crate::shared::{self, Project, Run, Text, files_in};
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/runs/conformance");
 
@@ -22,15 +22,6 @@ nodes = 1
 setup = "{{set.setup}}"
 set.setup = "true"
 "#;
-
-fn sources() -> Vec<PathBuf> {
-    let files =
-        fs::read_dir(SOURCES).expect("the sources").map(|entry| entry.expect("a file").path());
-    let mut sources =
-        Vec::from_iter(files.filter(|file| file.extension().is_some_and(|end| end == "c")));
-    sources.sort();
-    sources
-}
 
 /// A project with this description, and with the program `cases` from these sources.
 fn project(description: &str, sources: &[PathBuf]) -> Option<Project> {
@@ -74,7 +65,8 @@ fn compare(project: &Project, options: &str) -> Json {
 #[test]
 #[ignore = "slow"]
 fn each_handled_call_has_the_results_of_linux_and_repeats() {
-    let Some(project) = project(DESCRIPTION, &sources()) else { return };
+    let sources = files_in(SOURCES, "c");
+    let Some(project) = project(DESCRIPTION, &sources) else { return };
     let record = compare(&project, "");
     if std::env::var_os("CASES").is_some() {
         return;
@@ -82,7 +74,7 @@ fn each_handled_call_has_the_results_of_linux_and_repeats() {
 
     // The other programs of a node make some of the calls, too. So a case must also name each.
     let code =
-        String::from_iter(sources().iter().map(|file| fs::read_to_string(file).expect("text")));
+        String::from_iter(sources.iter().map(|file| fs::read_to_string(file).expect("text")));
     let words = Vec::from_iter(code.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'));
     let mut untested = quorate_scheduler::handled_calls();
     untested.retain(|name| {
@@ -151,10 +143,8 @@ fn compare_dead_peer(fault: &str, reset: &[&str]) {
 #[ignore = "slow"]
 fn timeouts_of_tcp_have_the_results_of_linux_at_a_dead_peer() {
     if machine::has(Feature::Disk) {
-        compare_dead_peer(
-            "power-loss",
-            &["keepalive-patient", "keepalive-writing", "plain-full-window"],
-        );
+        let reset = ["keepalive-patient", "keepalive-writing", "plain-full-window"];
+        compare_dead_peer("power-loss", &reset);
     }
 }
 

@@ -8,10 +8,9 @@ use crate::shared::{Project, Run, Text, recorded_test, step};
 /// Asserts that the latest run has a fault with an effect, whose description starts with `what`.
 #[track_caller]
 fn assert_effective(project: &Project, what: &str) {
-    let mut faults =
-        project.faults().into_iter().filter(|fault| fault["touched"].as_u64() > Some(0));
-    let is_it = |fault: Json| fault["what"].as_str().expect("text").starts_with(what);
-    assert!(faults.any(is_it), "{what}: {}", project.results());
+    let (kind, _) = what.split_once(' ').expect("a kind and an aim");
+    let is_it = |fault: &Json| fault["what"].as_str().expect("text").starts_with(what);
+    assert!(project.effective_faults(kind).iter().any(is_it), "{what}: {}", project.results());
 }
 
 #[test]

@@ -31,12 +31,13 @@ set.refused = ""
 /// Long enough that only a client which hangs is late, even on a busy machine.
 const TIMEOUTS: &str = "timeout = 3\nreader_timeout = 2.5";
 
-/// A project with the store and its clients.
-fn project() -> Option<Project> {
+/// A project with the store, its clients, and a description of these parts.
+fn project(description: &[&str]) -> Option<Project> {
     let project = Project::with_python(&[])?;
     write_http_store(&project);
     project.write("careless.py", include_str!("descriptions/careless.py"));
     project.write("one_queue.py", include_str!("descriptions/one_queue.py"));
+    project.describe(description);
     Some(project)
 }
 
@@ -60,8 +61,7 @@ fn run(project: &Project, setting: &str, verdict: &str) -> (Output, Vec<String>)
 #[test]
 #[ignore = "slow"]
 fn client_gets_its_settings_and_stays_alive_after_a_fail() {
-    let Some(project) = project() else { return };
-    project.describe(&[STORE, CARELESS, TIMEOUTS]);
+    let Some(project) = project(&[STORE, CARELESS, TIMEOUTS]) else { return };
     // A client that repeats nothing of the request is as good as any.
     assert_eq!(run(&project, "habits=bare", "valid").1, [""; 0]);
     let settings = r#"{"habits":"bare","note":"it's","status":"200"}"#;
@@ -79,8 +79,7 @@ fn client_gets_its_settings_and_stays_alive_after_a_fail() {
 #[test]
 #[ignore = "slow"]
 fn harmless_mistakes_are_named_beside_the_verdict() {
-    let Some(project) = project() else { return };
-    project.describe(&[STORE, CARELESS, TIMEOUTS]);
+    let Some(project) = project(&[STORE, CARELESS, TIMEOUTS]) else { return };
     let (said, kinds) = run(&project, "habits=twice,stray,traceback,crash", "valid");
     assert_eq!(kinds, ["crash", "traceback", "repeated-reply", "stray-output"], "{said}");
     said.has(&["(exit code 1): KeyError: 'oops'", "OSError: \\u{1b}[2Jcleared", "debug \u{fffd}"]);
@@ -94,8 +93,7 @@ fn harmless_mistakes_are_named_beside_the_verdict() {
 #[test]
 #[ignore = "slow"]
 fn client_that_hangs_is_replaced() {
-    let Some(project) = project() else { return };
-    project.describe(&[STORE, CARELESS, TIMEOUTS]);
+    let Some(project) = project(&[STORE, CARELESS, TIMEOUTS]) else { return };
     // A late reply may be the fault of the system.
     assert_eq!(run(&project, "habits=,,,,,,,,,,late", "valid").1, [""; 0]);
     project.history().has(&["did not reply within 3 s"]);
@@ -105,8 +103,7 @@ fn client_that_hangs_is_replaced() {
 #[test]
 #[ignore = "slow"]
 fn misplaced_replies_prove_nothing_about_the_system() {
-    let Some(project) = project() else { return };
-    project.describe(&[STORE, CARELESS, TIMEOUTS]);
+    let Some(project) = project(&[STORE, CARELESS, TIMEOUTS]) else { return };
     for habits in ["other-key", "old-id", "fail-first", "twice,bare"] {
         let (said, kinds) = run(&project, &format!("habits=,,,{habits}"), "vacuous");
         // The kind depends on whether the reply arrives before the next request.
@@ -119,7 +116,7 @@ fn misplaced_replies_prove_nothing_about_the_system() {
 #[test]
 #[ignore = "slow"]
 fn status_that_follows_a_write_is_not_a_failure() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     for status in ["303", "408"] {
         project.describe(&[STORE, STARTER, TIMEOUTS]);
         assert_eq!(run(&project, &format!("status={status}"), "valid").1, [""; 0]);
@@ -134,7 +131,7 @@ fn status_that_follows_a_write_is_not_a_failure() {
 #[test]
 #[ignore = "slow"]
 fn nodes_have_roles_and_are_initialized_once() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     project.write_script("bin/found", r#"echo "$(uname -n) $*" >>"$1""#);
     let description = r#"
         nodes = 2
@@ -163,7 +160,7 @@ fn nodes_have_roles_and_are_initialized_once() {
 #[test]
 #[ignore = "slow"]
 fn bad_command_is_explained_in_one_line() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     let hangs = "did not end on n1 within 0.5 s; correct the command, or raise `command_timeout`";
     let hooks = ["setup", "version", "init", "ready", "leader"].map(|hook| {
         (format!("command_timeout = 0.5\n{hook} = 'sleep 1000'"), format!("`{hook}` {hangs}"))
@@ -184,7 +181,7 @@ fn bad_command_is_explained_in_one_line() {
 #[test]
 #[ignore = "slow"]
 fn exit_quotes_the_process_that_ended_and_not_its_talkative_neighbour() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     let neighbour = "port = 8080\nprocesses.watch = 'while echo fatal: no db; do sleep 0.01; done'";
     for (command, quoted) in [("echo bad format; ", "db: bad format"), ("", "its process db")] {
         let ending = format!("processes.db = '{command}sleep 0.3; exit 1'");
@@ -196,8 +193,7 @@ fn exit_quotes_the_process_that_ended_and_not_its_talkative_neighbour() {
 #[test]
 #[ignore = "slow"]
 fn function_that_never_succeeds_is_not_a_crash() {
-    let Some(project) = project() else { return };
-    project.describe(&[QUEUE, TIMEOUTS]);
+    let Some(project) = project(&[QUEUE, TIMEOUTS]) else { return };
     let (said, _) = run(&project, "refused=drain", "vacuous");
     said.has(&["check that the client supports `drain`"]);
 }
@@ -205,8 +201,7 @@ fn function_that_never_succeeds_is_not_a_crash() {
 #[test]
 #[ignore = "slow"]
 fn function_that_always_fails_is_not_called_slow() {
-    let Some(project) = project() else { return };
-    project.describe(&[QUEUE, TIMEOUTS]);
+    let Some(project) = project(&[QUEUE, TIMEOUTS]) else { return };
     let (said, _) = run(&project, "refused=dequeue", "vacuous");
     said.lacks(&["slow"]).line_with("`dequeue` failed").has(&["last with: unknown op"]);
 }
@@ -214,8 +209,7 @@ fn function_that_always_fails_is_not_called_slow() {
 #[test]
 #[ignore = "slow"]
 fn command_with_a_setting_of_several_lines_is_one_line_that_repeats_it() {
-    let Some(project) = project() else { return };
-    project.describe(&[QUEUE, "setup = 'false'"]);
+    let Some(project) = project(&[QUEUE, "setup = 'false'"]) else { return };
     let setting = "refused=it's\n\\\x1b[31m7\u{85}";
     let said = project.checker(&format!("run db.toml --seeds 1 --set {setting}")).finish();
     let command = said.lines().find_map(|line| line.split_once("  checker run")).expect(&said).1;
@@ -226,7 +220,7 @@ fn command_with_a_setting_of_several_lines_is_one_line_that_repeats_it() {
 #[test]
 #[ignore = "slow"]
 fn failed_start_ends_with_results() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     let hangs = "command_timeout = 0.5\nHOOK = 'sleep 1000'";
     for hook in ["setup", "init"] {
         project.describe(&[QUEUE, &hangs.replace("HOOK", hook)]);
@@ -242,8 +236,7 @@ fn failed_start_ends_with_results() {
 #[test]
 #[ignore = "slow"]
 fn system_that_serves_nothing_in_the_end_has_crashed() {
-    let Some(project) = project() else { return };
-    project.describe(&[QUEUE, TIMEOUTS]);
+    let Some(project) = project(&[QUEUE, TIMEOUTS]) else { return };
     let (said, _) = run(&project, "refused=drain,rest", "crashed");
     said.has(&["final write of k0 failed"]).lacks(&["supports"]);
 }
@@ -251,7 +244,7 @@ fn system_that_serves_nothing_in_the_end_has_crashed() {
 #[test]
 #[ignore = "slow"]
 fn failed_start_names_cause_remedy_and_log() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     project.describe(&[&QUEUE.replace("sleep", "no-such-db"), "install = 'get it'\nport = 8080"]);
     let said = project.expect("run db.toml --nemesis none", 255, &[]);
     project.read(said.line_after("  whole log: ")).has(&["no-such-db"]);
@@ -264,7 +257,7 @@ fn failed_start_names_cause_remedy_and_log() {
 #[test]
 #[ignore = "slow"]
 fn client_that_fails_the_first_read_gets_a_remedy() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     project.write("mute.py", "import sys\nsys.stdin.read()\n");
     for (client, remedy) in [("one_queue.py", "reply `ok`"), ("mute.py", "flush it")] {
         project.describe(&[&QUEUE.replace("one_queue.py", client), "start_timeout = 1"]);
@@ -277,7 +270,7 @@ fn client_that_fails_the_first_read_gets_a_remedy() {
 #[test]
 #[ignore = "slow"]
 fn leader_command_that_starts_to_hang_is_reported_once() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     // The file exists from the first operation of the load on.
     let leader = "leader = 'if test -e {{here | quote}}/k0.queue; then sleep 1000; fi'";
     project.describe(&[QUEUE, TIMEOUTS, leader, "command_timeout = 2"]);
@@ -299,7 +292,7 @@ fn program_of_a_store_may_be_a_file_beside_the_description() {
 #[test]
 #[ignore = "slow"]
 fn trial_waits_for_late_writes_and_asks_no_single_node_to_fail_over() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(&[]) else { return };
     let read = |name: &str| fs::read_to_string(format!("../scripts/calibration/{name}")).unwrap();
     project.write("application.py", read("application.py"));
     project.describe(&[&read("application.toml").replace("python3", "PYTHON")]);

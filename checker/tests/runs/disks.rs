@@ -4,7 +4,7 @@
 use serde_json::{Value as Json, json};
 
 use crate::shared::machine::{self, Feature};
-use crate::shared::{self, Project, Run, Text, recorded_test, step, tests};
+use crate::shared::{self, Project, Run, Text, json_lines, recorded_test, step, tests};
 
 /// Executes its arguments with a filter that makes `seccomp` fail with ENOSYS, as a container may.
 const WITHOUT_SECCOMP: &str = r#"
@@ -93,8 +93,7 @@ fn power_loss_is_recorded_when_the_power_fails() {
     let Some(project) = project("") else { return };
     plan_power_losses(&project, "no-sync", 1);
     let said = project.checker(REPLAY).finish();
-    let history = project.history();
-    let mut events = history.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
+    let mut events = json_lines(&project.history()).into_iter();
     let loss = events.find(|event| event["f"] == "power-loss").expect("a power loss");
     // The fault is planned at 0.4 s, and then waits 1.5 s for a sync that never comes.
     assert!(loss["time"].as_u64() >= Some(1_900_000_000), "{loss}\n{said}");

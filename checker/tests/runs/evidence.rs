@@ -1,6 +1,6 @@
 //! What a search has seen counts, and the checker's own steps accuse no store.
 
-use crate::fixtures::{DRIVER, REPORT, SERVER, with_commands};
+use crate::fixtures::{DRIVER, REPORT, SERVER, own_server, with_commands};
 use crate::shared::{Run, Text};
 
 const SEARCH: &str = "search db.toml --no-shrink --seed 1 --jobs 1";
@@ -69,8 +69,7 @@ fn deterministic_run_names_the_device_that_it_lacks() {
 #[test]
 #[ignore = "slow"]
 fn assertion_of_a_node_counts_in_the_survey_of_a_campaign() {
-    let description = SERVER.replace("sleep 1000", "{{here | quote}}/node");
-    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
+    let Some(project) = with_commands(&own_server("true"), &[DRIVER]) else { return };
     let node = format!("{REPORT}\nmkdir \"$0.once\" && {FAILURE}\nexec sleep 1000");
     project.write_script("node", &node);
     let line = "run db.toml --time-limit 1 --nemesis none --seeds 1 --junit junit.xml";

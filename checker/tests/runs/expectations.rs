@@ -22,13 +22,11 @@ cases! {
 fn each_expectation_holds_fails_or_stays_untested() {
     let Some(project) = Project::with(&[Feature::Scheduler]) else { return };
     // `run/progress` has the variants of each line, as tables of events.
+    let all_kinds = "wait 9 writes/kill leader/expect writes within 1s/expect new leader within 1s/\
+        expect reads within 1s/expect writes every 1s for 2s/kill follower/\
+        expect no writes for 2s/expect no reads for 1s";
     for (lines, code, words) in [
-        (
-            "wait 9 writes/kill leader/expect writes within 1s/expect new leader within 1s/expect reads within 1s/\
-             expect writes every 1s for 2s/kill follower/expect no writes for 2s/expect no reads for 1s",
-            0,
-            "6 of 6 held",
-        ),
+        (all_kinds, 0, "6 of 6 held"),
         ("kill n1 n2 for 2s/expect writes within 1s", 1, "the first write succeeded after 2."),
         ("pause n1 n2 for 2s/expect no writes for 2s", 0, "held: 0 of "),
         ("terminate n1 n2 for 2s/expect no writes for 2s", 0, "held: 0 of "),

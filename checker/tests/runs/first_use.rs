@@ -22,9 +22,8 @@ fn doctor_lists_all_obstacles() {
 fn single_node_is_killed_and_paused_without_namespaces() {
     let python = Command::new("python3").args(["-c", "import sqlite3"]).output();
     if !machine::has(Feature::Sandbox) || !python.is_ok_and(|output| output.status.success()) {
-        return machine::skip(
-            "SQLite without namespaces (it needs Python, and namespaces to forbid them)",
-        );
+        let what = "SQLite without namespaces (it needs Python, and namespaces to forbid them)";
+        return machine::skip(what);
     }
     let project = Project::new();
     let checker = |line| project.restricted(AS_IN_DOCKER, line);

@@ -36,6 +36,11 @@ pub const EMBEDDED: &str = "commands = 'commands'";
 pub const SERVER: &str =
     "commands = 'commands'\nrun = 'exec sleep 1000'\nready = 'true'\nnodes = 1";
 
+/// As [`SERVER`], but its node is the program `node` in the project. `ready`: that field.
+pub fn own_server(ready: &str) -> String {
+    SERVER.replace("sleep 1000", "{{here | quote}}/node").replace("'true'", &format!("'{ready}'"))
+}
+
 /// A test command that always succeeds.
 pub const DRIVER: (&str, &str) = ("parallel_driver_a", "true");
 

@@ -1,6 +1,6 @@
 //! Nothing that a user wrote as a check is ignored in silence.
 
-use crate::fixtures::{EMBEDDED, SERVER, with_commands};
+use crate::fixtures::{EMBEDDED, SERVER, own_server, with_commands};
 
 const RUN: &str = "run db.toml --time-limit 1 --nemesis none";
 const SEARCH: &str = "search db.toml --time-limit 3 --nemesis none --seed 1 --seeds 1";
@@ -10,31 +10,18 @@ const DRIVER: (&str, &str) = ("serial_driver_a", "true");
 #[ignore = "slow"]
 fn near_miss_is_not_valid_and_all_else_is_named() {
     let append = |key: &str, file: &str| {
-        format!(
-            r#"echo '{{"{key}":{{"message":"m","condition":false}}}}' >>"$ANTITHESIS_OUTPUT_DIR/{file}""#
-        )
+        let line = format!(r#"{{"{key}":{{"message":"m","condition":false}}}}"#);
+        format!(r#"echo '{line}' >>"$ANTITHESIS_OUTPUT_DIR/{file}""#)
     };
+    let wrong_file = append("antithesis_assert", "sdk.json");
+    let cut_off = r#"printf '{"antithesis_ass' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#;
+    let other_event = r#"echo '{"up":1}' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#;
     for (name, script, code, part) in [
         ("finally-check", "false", 3, "finally-check never runs; start its name with finally_"),
         ("finally_a", &append("antithesis_asert", "sdk.jsonl"), 3, "antithesis_asert"),
-        (
-            "finally_a",
-            &append("antithesis_assert", "sdk.json"),
-            3,
-            "\"sdk.json\", which is not read",
-        ),
-        (
-            "finally_a",
-            r#"printf '{"antithesis_ass' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#,
-            3,
-            "is cut off",
-        ),
-        (
-            "finally_a",
-            r#"echo '{"up":1}' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#,
-            0,
-            "ignored: the event \"up\"",
-        ),
+        ("finally_a", &wrong_file, 3, "\"sdk.json\", which is not read"),
+        ("finally_a", cut_off, 3, "is cut off"),
+        ("finally_a", other_event, 0, "ignored: the event \"up\""),
         ("finally_a", r#": >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#, 0, "valid"),
         ("verify", "false", 0, "ignored: verify among the commands"),
     ] {
@@ -48,9 +35,7 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
 #[test]
 #[ignore = "slow"]
 fn assertion_in_the_buffer_of_a_killed_node_is_never_valid() {
-    let description =
-        SERVER.replace("sleep 1000", "{{here | quote}}/node").replace("'true'", "'test -e up'");
-    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
+    let Some(project) = with_commands(&own_server("test -e up"), &[DRIVER]) else { return };
     let source = r#"
         #include <stdio.h>
         #include <stdlib.h>
@@ -73,9 +58,7 @@ fn assertion_in_the_buffer_of_a_killed_node_is_never_valid() {
 fn search_that_reaches_no_declared_assertion_is_vacuous() {
     for (hit, code) in [(false, 3), (true, 0)] {
         let driver = format!(r#"report '"message":"sorted","condition":{hit},"hit":{hit}'"#);
-        let Some(project) = with_commands(EMBEDDED, &[("serial_driver_a", &driver)]) else {
-            return;
-        };
+        let Some(project) = with_commands(EMBEDDED, &[(DRIVER.0, &driver)]) else { return };
         project.expect(&format!("{SEARCH} --junit junit.xml"), code, &[]);
         assert_eq!(project.read("junit.xml").contains("not reached: sorted"), !hit);
         project.expect("summary", code, &[]);

@@ -10,6 +10,8 @@ use crate::shared::{self, Project, Run, Text};
 
 const STAGES: &str = include_str!("../../examples/maelstrom-node/stages.tsv");
 
+const PARTITIONED: &str = "test -w echo --nemesis partition --deterministic";
+
 /// A node in the shell that replies to `init`, and then runs `ON_REQUEST` for each request.
 const SHELL_NODE: &str = r#"
     while read -r line; do
@@ -127,10 +129,8 @@ fn figures_count_the_messages_and_their_latency() {
 fn load_has_a_partition_and_ends_at_its_time_limit() {
     let Some(project) = in_virtual_time() else { return };
     for limit in [1, 2, 10] {
-        let line = format!(
-            "test -w echo --time-limit {limit} --nemesis partition --deterministic --bin node echo"
-        );
-        maelstrom(&project, &line).expect(0, &["partition: "]);
+        maelstrom(&project, &format!("{PARTITIONED} --time-limit {limit} --bin node echo"))
+            .expect(0, &["partition: "]);
         let took = project.results()["deterministic"]["virtual_s"].as_f64();
         assert!(took.is_some_and(|took| took < f64::from(limit) + 0.7), "{took:?}");
     }
@@ -163,46 +163,33 @@ fn nodes_without_peers_are_valid_under_partitions_and_replay_in_real_time() {
 #[ignore = "slow"]
 fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
     let project = course();
-    let reply = |fields: &str| format!(r#"say '{fields},"in_reply_to":'"$id""#);
-    for (workload, on_request, words) in [
-        (
-            "echo",
-            r"printf 'DEBUG \033[31m<b>\n'".into(),
-            r"n0 printed 'DEBUG \u001b[31m<b>': that is not a message",
-        ),
-        ("echo", r#"echo "$(say '')$(say '')""#.into(), "more than one message in a line"),
-        (
-            "echo",
-            r#"say '"type":"echo_ok","echo":1'"#.into(),
-            "a reply needs `in_reply_to`, here 1",
-        ),
-        ("echo", r#"say '"type":"echo_ok","in_reply_to":99'"#.into(), "a request that was sent"),
-        ("echo", r#"say '"type":"echo_ok","in_reply_to":"1"'"#.into(), "must be an integer"),
-        ("echo", reply(r#""type":"error","code":"10""#), "`code` of an error"),
-        (
-            "echo",
-            format!(r#"to='"src":"'$src'","dest":"n0"'; {}"#, reply(r#""type":"echo_ok""#)),
-            "must exchange `src` and `dest`",
-        ),
-        ("echo", "echo 'last words' >&2; exit 1".into(), "last words"),
-        ("echo", reply(r#""type":"echo""#), "expected the type echo_ok"),
-        (
-            "unique-ids",
-            reply(r#""type":"generate_ok","uid":1"#),
-            "generate_ok lacks the field `id`",
-        ),
-        (
-            "txn-rw-register",
-            reply(r#""type":"txn_ok","txn":[]"#),
-            "must be the steps of the request",
-        ),
-        ("echo", r#"to='"src":"n0","dest":"n7"'; say ''"#.into(), "`dest` must be a client"),
-    ] {
-        project.write_script("wrong", &SHELL_NODE.replace("ON_REQUEST", &on_request));
+    let assert_quoted = |workload: &str, on_request: &str, words: &str| {
+        project.write_script("wrong", &SHELL_NODE.replace("ON_REQUEST", on_request));
         let line = format!("test -w {workload} --node-count 1 --time-limit 600 --bin wrong");
         maelstrom(&project, &line).expect(4, &["crashed · ", words]).lacks(&["\u{1b}"]);
         project.read("store/latest/report.html").lacks(&["[31m<b>"]);
+    };
+    let reply = |fields: &str| format!(r#"say '{fields},"in_reply_to":'"$id""#);
+    let stray_line = r"n0 printed 'DEBUG \u001b[31m<b>': that is not a message";
+    let to_itself = format!(r#"to='"src":"'$src'","dest":"n0"'; {}"#, reply(r#""type":"echo_ok""#));
+    for (on_request, words) in [
+        (r"printf 'DEBUG \033[31m<b>\n'", stray_line),
+        (r#"echo "$(say '')$(say '')""#, "more than one message in a line"),
+        (r#"say '"type":"echo_ok","echo":1'"#, "a reply needs `in_reply_to`, here 1"),
+        (r#"say '"type":"echo_ok","in_reply_to":99'"#, "a request that was sent"),
+        (r#"say '"type":"echo_ok","in_reply_to":"1"'"#, "must be an integer"),
+        (&reply(r#""type":"error","code":"10""#), "`code` of an error"),
+        (&to_itself, "must exchange `src` and `dest`"),
+        ("echo 'last words' >&2; exit 1", "last words"),
+        (&reply(r#""type":"echo""#), "expected the type echo_ok"),
+        (r#"to='"src":"n0","dest":"n7"'; say ''"#, "`dest` must be a client"),
+    ] {
+        assert_quoted("echo", on_request, words);
     }
+    let without_id = reply(r#""type":"generate_ok","uid":1"#);
+    assert_quoted("unique-ids", &without_id, "generate_ok lacks the field `id`");
+    let without_steps = reply(r#""type":"txn_ok","txn":[]"#);
+    assert_quoted("txn-rw-register", &without_steps, "must be the steps of the request");
 }
 
 #[test]
@@ -241,9 +228,7 @@ fn run_that_ends_before_its_final_reads_accuses_no_read_of_a_loss() {
 fn first_partition_leaves_no_path_around_it() {
     let Some(project) = in_virtual_time() else { return };
     for seed in 1..=6 {
-        let line = format!(
-            "test -w echo --time-limit 2 --nemesis partition --deterministic --seed {seed} --bin node echo"
-        );
+        let line = format!("{PARTITIONED} --time-limit 2 --seed {seed} --bin node echo");
         maelstrom(&project, &line).expect(0, &[]);
         let history = project.history();
         let first = history.split_once("\"partition ").expect("a partition").1;

@@ -31,12 +31,6 @@ fn replay(project: &Project, nemesis: &[&str], steps: &[Json], script: &str, cod
     log
 }
 
-/// The faults of this kind in the latest run that had an effect.
-fn of_kind(project: &Project, kind: &str) -> Vec<Json> {
-    let is_it = |fault: &Json| fault["kind"] == kind && fault["touched"] != 0;
-    project.faults().into_iter().filter(is_it).collect()
-}
-
 #[test]
 #[ignore = "slow"]
 fn removed_member_is_added_again_although_commands_fail() {
@@ -77,7 +71,7 @@ fn disk_fault_avoids_a_removed_node() {
     let remove = step(300..5_000, json!({"remove": "one"}), &[1, 2, 3]);
     let steps = [remove, step(2_500..4_900, slow, &[1, 2, 3])];
     replay(&project, &["member", "disk-slow"], &steps, KV, 0);
-    let hit = &of_kind(&project, "disk-slow")[0]["what"];
+    let hit = &project.effective_faults("disk-slow")[0]["what"];
     assert!(hit.as_str().is_some_and(|what| what.ends_with("n2")), "{hit}");
 }
 
@@ -87,7 +81,8 @@ fn repeated_fault_waits_for_the_change_that_it_would_block() {
     let project = Project::new();
     let kill = step(1_750..6_000, json!({"kill": "one"}), &[2, 1, 3]);
     replay(&project, &["member", "kill"], &[change("remove"), kill], KV, 0);
-    let (change, kills) = (&of_kind(&project, "member")[0], of_kind(&project, "kill"));
+    let change = &project.effective_faults("member")[0];
+    let kills = project.effective_faults("kill");
     assert!(!kills.is_empty() && change["healed_ns"].is_u64(), "{:?}", project.faults());
 }
 
@@ -97,7 +92,7 @@ fn skipped_change_of_the_leader_is_repeated() {
     let project = Project::new();
     let skipped = step(400..2_000, json!({"replace": "leader"}), &[1, 2, 3]);
     replay(&project, &["member"], &[change("remove"), skipped], KV, 0);
-    let changes = of_kind(&project, "member");
+    let changes = project.effective_faults("member");
     let replaces =
         |change: &Json| change["what"].as_str().is_some_and(|it| it.contains("leader, new disk"));
     assert!(changes.len() >= 2 && changes[1..].iter().any(replaces), "{changes:?}");

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::{Value as Json, json};
 
-use crate::shared::{Project, Run, recorded_test, step};
+use crate::shared::{Project, Run, json_lines, recorded_test, step};
 
 /// Performs a short run with few faults and returns its directory.
 fn recorded(project: &Project, options: &str) -> PathBuf {
@@ -19,9 +19,8 @@ fn recorded(project: &Project, options: &str) -> PathBuf {
 /// The key, kind and written value of all operations, for each of six clients.
 fn requested(dir: &Path) -> BTreeMap<u64, Vec<(String, Json, Json)>> {
     let history = fs::read_to_string(dir.join("history.jsonl")).expect("a history");
-    let events = history.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
     let mut places: BTreeMap<u64, Vec<_>> = BTreeMap::new();
-    for event in events.filter(|event| event["type"] == "invoke") {
+    for event in json_lines(&history).iter().filter(|event| event["type"] == "invoke") {
         let process = event["process"].as_u64().expect("a client");
         // The background client, and the final reads.
         if process >= 900_000_000 {

@@ -142,12 +142,8 @@ fn fault_is_healed_however_the_checker_ends() {
     project.write("mark.toml", faults);
     for signal in [Signal::INT, Signal::TERM, Signal::HUP, Signal::KILL] {
         let line = "run --cluster cluster.json --faults mark.toml --nemesis mark:one --nemesis-interval 1 --time-limit 20m";
-        let mut checker = project
-            .checker(line)
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("it runs");
+        let mut command = project.checker(line);
+        let mut checker = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         eventually("the fault starts", || project.exists("broken"));
         kill_process(Pid::from_child(&checker), signal).expect("it is our child");
         checker.wait().expect("it is our child");
@@ -178,12 +174,10 @@ fn bad_input_gets_one_line_before_any_write() {
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
     let silent = silent.local_addr().expect("it is bound").to_string();
 
+    let other_fault = "run --cluster cluster.json --faults example.toml --nemesis partition";
     for (line, cause) in [
         ("run --cluster cluster.json --nemesis kill", "--faults FILE"),
-        (
-            "run --cluster cluster.json --faults example.toml --nemesis partition",
-            "only the faults of",
-        ),
+        (other_fault, "only the faults of"),
         ("run --cluster cluster.json --deterministic", "leave it out"),
         ("run --faults example.toml", "add --cluster"),
         ("run --cluster other/cluster.json", "secret"),

@@ -74,8 +74,7 @@ fn clock_beside_a_disk_fault_changes_the_monotonic_clock() {
     let said = project.run(options).expect(0, &[]);
     project.plan()["schedule"].to_string().has(&["percent"]).lacks(&["offset_ms"]);
     // Such a fault counts only if the uptime that a node reports proves it.
-    let is_proven = |fault: &Json| fault["kind"] == "clock" && fault["touched"].as_u64() > Some(0);
-    assert!(project.faults().iter().any(is_proven), "{said}");
+    assert!(!project.effective_faults("clock").is_empty(), "{said}");
 }
 
 #[test]

@@ -36,6 +36,7 @@ fn run_has_exactly_the_written_faults_and_narrates_them() {
 #[test]
 fn mistake_is_refused_in_one_line_before_any_node_starts() {
     let project = Project::new();
+    let leaderless = "maelstrom --set program=/bin/cat";
     for (lines, options, words) in [
         ("wait 1/kill n4", "", "line 2: kill n4: there is no node n4; name one of n1, n2, n3"),
         ("nodes 5/kill n5", "--nodes 4", "line 2: kill n5: there is no node n5"),
@@ -45,16 +46,8 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
         ("member n1/member n2", "", "line 2: member n2: it cannot overlap"),
         ("disk-corrupt n1/heal/disk-corrupt n2", "", "line 3: disk-corrupt n2: a run damages"),
         ("bandwidth n1/bandwidth n2", "", "line 2: bandwidth n2: it cannot overlap"),
-        (
-            "kill leader",
-            "maelstrom --set program=/bin/cat",
-            "line 1: kill leader: the checker cannot find",
-        ),
-        (
-            "kill n1/expect same leader for 1s",
-            "maelstrom --set program=/bin/cat",
-            "line 2: the checker cannot find",
-        ),
+        ("kill leader", leaderless, "line 1: kill leader: the checker cannot find"),
+        ("kill n1/expect same leader for 1s", leaderless, "line 2: the checker cannot find"),
         ("kill all/heal n4", "", "line 2: there is no such node"),
         ("delay n1 400", "", "line 1: wrong strength of delay"),
         ("kill \u{1b}[2J", "", r"\u{1b}[2j"),
@@ -163,12 +156,9 @@ fn finding_shrinks_to_the_needed_line_and_its_bundle_has_no_payload() {
 #[ignore = "slow"]
 fn overlapping_and_slow_steps_keep_their_meaning() {
     let Some(project) = Project::with(&[Feature::Scheduler]) else { return };
+    let late_pause = "kill n1 n2 for 1s/wait 500ms/pause leader for 100ms";
     for (lines, code, parts) in [
-        (
-            "kill n1 n2 for 1s/wait 500ms/pause leader for 100ms",
-            0,
-            &["heal kill", "pause leader: n"][..],
-        ),
+        (late_pause, 0, &["heal kill", "pause leader: n"][..]),
         ("member n1/heal/member n2/heal", 0, &["heal member n1", "s  member n2"]),
         ("pause n1 n2/kill n1 for 100ms/wait 2s", 0, &["heal pause", "writes return"]),
         ("partition n1/partition n1 | n2/wait 500ms", 3, &["line 2 had no effect"]),

@@ -8,14 +8,6 @@ use crate::fixtures::{APPLICATION, RAFT, change_raft, finish_shrinking, with_exa
 use crate::shared::machine::FOR_SEARCH;
 use crate::shared::{Project, Run, Text, cases};
 
-/// The directories of all runs in a store.
-fn runs(store: &Path) -> Vec<PathBuf> {
-    let entries =
-        |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
-    let names = entries(store).filter(|path| !path.is_symlink());
-    names.flat_map(|name| entries(&name).collect::<Vec<_>>()).collect()
-}
-
 cases! {
     "search.txt" in with_examples();
     slow search_without_a_finding_keeps_no_run_and_says_what_it_covered,
@@ -41,7 +33,7 @@ fn finding_is_shrunk_and_repeats_alone() {
     let started = Instant::now();
     let mut search = project.checker(&format!("search {RAFT} {options} --store"));
     let said = search.arg(project.path("store")).expect(1, &["invalid in 1 seed, first in "]);
-    let runs = runs(&project.path("store"));
+    let runs = project.runs();
     assert_eq!(runs.len(), 2, "the seed and its smallest form");
     let smallest = project.latest();
     project.read("junit.xml").has(&[r#"failures="1""#, smallest.to_str().expect("a plain path")]);
@@ -122,7 +114,7 @@ fn search_goes_on_without_a_failover_and_names_the_cause_once() {
     let store = project.path("store");
     let said = project.checker(&format!("search {RAFT} {options}")).arg(&store).expect(0, &[]);
     said.has_once(&["no write succeeded for 12 s while one node was out"]);
-    let kept = runs(&store);
+    let kept = project.runs();
     assert!(kept.len() == 1 && said.contains(&format!("; see {}", kept[0].display())), "{said}");
 }
 
@@ -148,7 +140,7 @@ fn every_node_reads_the_keys_and_gives_its_digest_after_a_storm() {
     project.expect(&format!("search changed.toml {options}"), 1, &[difference]);
 
     let is_seed = |run: &PathBuf| project.json(run.join("test.json"))["seed"] == 1;
-    let seed = runs(&project.path("store")).into_iter().find(is_seed).expect("it is a finding");
+    let seed = project.runs().into_iter().find(is_seed).expect("it is a finding");
     let planned =
         project.json(seed.join("test.json"))["schedule"]["steps"].as_array().map(Vec::len);
     let started = project.json(seed.join("results.json"))["faults"].as_array().map(Vec::len);

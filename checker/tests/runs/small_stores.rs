@@ -99,12 +99,10 @@ fn search_of_a_store_that_spins_names_that_cause() {
     let Some(project) = project() else { return };
     describe(&project, "", "spins", "promises.register = 'eventual'");
     // On a busy machine, the time may end before the node has spun for long. The test then follows the advice.
-    let said = [30, 60, 120, 240]
-        .into_iter()
-        .map(|seconds| {
-            project.expect(&format!("search db.toml --for {seconds}s --jobs 1"), 3, &["vacuous"])
-        })
-        .find(|said| !said.contains("not even the first run ended in time; raise --for"))
-        .expect("the node gets processor time");
-    said.has(&["a node spins"]);
+    let search = |seconds| {
+        project.expect(&format!("search db.toml --for {seconds}s --jobs 1"), 3, &["vacuous"])
+    };
+    let advice = "not even the first run ended in time; raise --for";
+    let said = [30, 60, 120, 240].into_iter().map(search).find(|said| !said.contains(advice));
+    said.expect("the node gets processor time").has(&["a node spins"]);
 }

@@ -11,7 +11,7 @@ use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::json;
 
 use crate::shared::{
-    self, Output, Project, Run, Text, eventually, interrupt, node, recorded_test, step,
+    self, Output, Project, Run, Text, eventually, files_in, interrupt, node, recorded_test, step,
 };
 
 /// Both ends of a new terminal: the one of the user and the one of the program.
@@ -94,11 +94,8 @@ fn cluster_with_bad_links_survives_kills_and_pauses() {
     let project = Project::new();
     let mut run = project.run("--nemesis kill,pause,loss,duplicate,reorder,corrupt --partitions 2");
     run.words("--nemesis-interval 1.5 --time-limit 12 --seed 1 --keep-data").expect(0, &[]);
-    let log = |node: u16| project.path(format!("store/latest/nodes/{node}/data"));
-    let files = (1..=3).flat_map(|node| fs::read_dir(log(node)).expect("a directory"));
-    let mut names = files.map(|file| file.expect("it is listed").path());
-    let is_snapshot = |name: std::path::PathBuf| name.extension().is_some_and(|end| end == "img");
-    assert!(names.any(is_snapshot), "the nodes take snapshots");
+    let snapshots = |node| files_in(project.path(format!("store/latest/nodes/{node}/data")), "img");
+    assert!((1..=3).flat_map(snapshots).count() > 0, "the nodes take snapshots");
 }
 
 #[test]
@@ -120,8 +117,7 @@ fn nodes_end_with_a_killed_checker() {
     // Count the nodes, but not the checker.
     let nodes = || project.processes().iter().filter(|line| line.contains("--data")).count();
     eventually("three nodes run", || nodes() == 3);
-    checker.kill().expect("it is our child");
-    checker.wait().expect("it is our child");
+    checker.kill().and_then(|()| checker.wait()).expect("it is our child");
     eventually("the nodes are gone", || project.processes().is_empty());
 }
 

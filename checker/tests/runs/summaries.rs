@@ -1,10 +1,10 @@
 //! Campaigns that live in their directories: `--resume`, and the merge of shards by `checker summary`.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use crate::fixtures::{DRIVER, SERVER, with_commands};
-use crate::shared::{Project, Text, cases};
+use crate::shared::{Text, cases, files_in};
 
 const RUN: &str = "run db.toml --time-limit 1 --rate 10 --nemesis none --deterministic --jobs 1";
 const SEARCH: &str = "search db.toml --time-limit 3 --nemesis kill --no-shrink --jobs 1";
@@ -12,24 +12,10 @@ const SEARCH: &str = "search db.toml --time-limit 3 --nemesis kill --no-shrink -
 const BROKEN: (&str, &str) =
     ("parallel_driver_a", r#"report '"message":"<i>sorted","condition":false'"#);
 
-fn journals(store: &Path) -> Vec<PathBuf> {
-    let files = fs::read_dir(store).expect("a store").map(|entry| entry.expect("an entry").path());
-    let mut files =
-        Vec::from_iter(files.filter(|file| file.extension().is_some_and(|end| end == "jsonl")));
-    files.sort();
-    files
-}
-
 /// Cuts a journal off within the line of its last seed, as a kill may.
 fn cut_off(journal: &Path) {
     let text = fs::read_to_string(journal).expect("ours");
     fs::write(journal, &text[..text.rfind(r#"{"seed":{"#).expect("a seed") + 30]).expect("ours");
-}
-
-fn count_runs(project: &Project, store: &str) -> usize {
-    let names = fs::read_dir(project.path(store)).expect("a store").flatten();
-    let names = names.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-    names.map(|name| fs::read_dir(name.path()).expect("a directory").count()).sum()
 }
 
 cases! {
@@ -72,7 +58,7 @@ fn shard_with_a_time_limit_must_have_ended() {
         project.expect(&format!("{RUN} --for 1h --seeds 2 --shard {number}/2"), 0, &[]);
     }
     project.expect("summary --complete", 0, &[]);
-    cut_off(&journals(&project.path("store"))[1]);
+    cut_off(&files_in(project.path("store"), "jsonl")[1]);
     let parts = ["the shard 2/2 from seed 1 did not run seeds to the end of its time"];
     project.expect("summary --complete", 3, &parts);
 }
@@ -87,18 +73,18 @@ fn resume_runs_only_the_seeds_that_are_left_and_keeps_earlier_findings() {
         // Without --seed, so the first seed is random.
         let campaign = format!("{command} --seeds 3 --resume --junit junit.xml");
         project.expect(&campaign, 1, &[]);
-        let first = project.read(&journals(&store)[0]);
-        cut_off(&journals(&store)[0]);
+        let first = project.read(&files_in(&store, "jsonl")[0]);
+        cut_off(&files_in(&store, "jsonl")[0]);
         project.expect("summary", 1, &["missing: 1 seed"]);
 
         project.expect(&campaign, 1, &["resuming after 2 finished seeds"]);
-        let second = project.read(&journals(&store)[1]);
+        let second = project.read(&files_in(&store, "jsonl")[1]);
         assert_eq!(second.matches(r#"{"seed":{"#).count(), 1, "{first}{second}");
         project.read("junit.xml").has(&[r#"failures="3""#]);
 
-        let runs = count_runs(&project, "store");
+        let runs = project.runs().len();
         project.expect(&campaign, 1, &["resuming after 3 finished seeds"]);
-        assert_eq!(count_runs(&project, "store"), runs);
+        assert_eq!(project.runs().len(), runs);
         project.expect("summary --complete", 1, &[]).lacks(&["missing"]);
 
         // After a repair, the earlier seeds prove nothing.
@@ -132,7 +118,7 @@ fn damaged_files_and_shards_of_other_tests_get_one_line_and_hide_nothing() {
     project.expect("summary --complete all", 3, &[]).has_once(&["are shards of different tests"]);
 
     project.write("all/1/latest/results.json", "{\"verdict\":");
-    fs::write(&journals(&project.path("all/2"))[0], "{\"start\":").expect("ours");
+    fs::write(&files_in(project.path("all/2"), "jsonl")[0], "{\"start\":").expect("ours");
     let said = project.expect("summary all", 254, &[]);
     let parts = ["results.json: ", "first line is cut off", "valid · 1 seed: 1 valid", "1 run, "];
     said.has_once(&parts);

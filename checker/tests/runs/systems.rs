@@ -3,14 +3,14 @@
 
 use std::fs;
 
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
 use crate::shared::machine::{self, Feature};
 use crate::shared::{Project, Run, Text, eventually, node, step};
 
 /// A store on one node. It saves each value before it replies, in the data directory of the node.
 /// With `SYNC`, it also makes the file and its name durable. With `FORGET`, it starts without the
-/// saved values.
+/// saved values. `POST` performs an operation on lists or sets.
 const SERVER: &str = r#"
 import http.server, json, os
 data = {}
@@ -21,6 +21,11 @@ def sync(path):
     file = os.open(path, os.O_RDONLY)
     os.fsync(file)
     os.close(file)
+def save():
+    with open("new", "w") as file: json.dump(data, file)
+    sync("new")
+    os.replace("new", "data")
+    sync(".")
 class Handler(http.server.BaseHTTPRequestHandler):
     def reply(self, status, body=b""):
         self.send_response(status)
@@ -32,43 +37,25 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.reply(200, value.encode()) if value else self.reply(404)
     def do_PUT(self):
         data[self.path] = self.rfile.read(int(self.headers["Content-Length"])).decode()
-        with open("new", "w") as file: json.dump(data, file)
-        sync("new")
-        os.replace("new", "data")
-        sync(".")
+        save()
         self.reply(200)
+    def do_POST(self):
+        op = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        f, value = op["f"], op["value"]
+        if f == "txn":
+            for step in value:
+                if step[0] == "append": data.setdefault(step[1], []).append(step[2])
+                else: step[2] = list(data.get(step[1], []))
+        elif f == "add": data.setdefault(value[0], []).append(value[1])
+        else: value[1] = data.get(value[0])
+        save()
+        self.reply(200, json.dumps(op).encode())
     def log_message(self, *_): pass
 http.server.HTTPServer(("", 8080), Handler).serve_forever()
 "#;
 
-/// The same for lists and sets, with the client. The server performs one line of the client at a
-/// time.
-const LISTS: [&str; 2] = [
-    r#"
-import http.server, json, os
-data = {}
-if os.path.exists("data") and not os.environ.get("FORGET"): data = json.load(open("data"))
-def perform(op):
-    f, value = op["f"], op["value"]
-    if f == "txn":
-        for step in value:
-            if step[0] == "append": data.setdefault(step[1], []).append(step[2])
-            else: step[2] = list(data.get(step[1], []))
-    elif f == "add": data.setdefault(value[0], []).append(value[1])
-    else: value[1] = data.get(value[0])
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        op = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        perform(op)
-        with open("new", "w") as file: json.dump(data, file)
-        os.replace("new", "data")
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(json.dumps(op).encode())
-    def log_message(self, *_): pass
-http.server.HTTPServer(("", 8080), Handler).serve_forever()
-"#,
-    r#"
+/// The client for lists and sets. It posts each of its lines.
+const LISTS_CLIENT: &str = r#"
 import json, os, sys, urllib.request as http
 for line in sys.stdin:
     op = json.loads(line)
@@ -79,8 +66,8 @@ for line in sys.stdin:
         refused = isinstance(getattr(error, "reason", error), ConnectionRefusedError)
         op |= {"type": "fail" if refused else "info", "error": str(error)}
     print(json.dumps(op), flush=True)
-"#,
-];
+"#;
+
 /// Performs the same random operations on the disk and in a plain directory, and compares all
 /// results, names, sizes, contents and errors.
 const COMPARE: &str = r#"
@@ -213,8 +200,7 @@ fn node_survives_faults_of_its_clock_processor_and_memory() {
     let faults = "--nemesis clock,cpu,memory --nemesis-interval 4 --time-limit 14";
     let said = project.checker(&format!("run mydb.toml {SMALL} {faults}")).finish();
     for kind in ["clock", "cpu", "memory"] {
-        let affects = |fault: &Json| fault["kind"] == kind && fault["touched"].as_u64() > Some(0);
-        assert!(project.faults().iter().any(affects), "{kind}: {said}");
+        assert!(!project.effective_faults(kind).is_empty(), "{kind}: {said}");
     }
     said.has(&["valid · "]).lacks(&["invalid"]);
 }
@@ -241,8 +227,7 @@ fn lost_elements_of_lists_and_sets_are_found() {
         ("FORGET=1 ", "set", 1, "lost element"),
     ] {
         let Some(project) = new_system(&[], &format!("{start}{START}")) else { return };
-        project.write("server.py", LISTS[0]);
-        project.write("client.py", LISTS[1]);
+        project.write("client.py", LISTS_CLIENT);
         let all = r#"["read", "write", "add", "txn"]"#;
         project.write("mydb.toml", project.read("mydb.toml").replace(r#"["read", "write"]"#, all));
         let faults = format!("{SMALL} --nemesis kill --nemesis-interval 4 --time-limit 5");

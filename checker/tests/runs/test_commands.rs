@@ -1,29 +1,24 @@
 //! The field `commands`, and the assertions of nodes, clients and commands.
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
-use serde_json::Value as Json;
-
 use crate::fixtures::{
-    DRIVER, EMBEDDED, REPORT, SERVER, finish_shrinking, with_commands, write_http_store,
+    DRIVER, EMBEDDED, REPORT, SERVER, finish_shrinking, own_server, with_commands, write_http_store,
 };
-use crate::shared::{Output, Project, Run, Text, cases, eventually, interrupt};
+use crate::shared::{Output, Project, Run, Text, cases, eventually, interrupt, json_lines};
 
 const MODES: [&str; 2] = ["", " --deterministic"];
 const RUN: &str = "run db.toml --time-limit 3 --nemesis-interval 1 --seed 1";
 
 /// The type and the name of each event of a command in the latest run; that of a fault is `fault`.
 fn events(project: &Project) -> Vec<(String, String)> {
-    let history = project.history();
-    let events = history.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
-    let event = |event: Json| match event["f"].as_str()? {
-        "run-command" => {
-            Some((event["type"].as_str()?.to_string(), event["value"][0].as_str()?.to_string()))
-        }
+    let event = |event: &serde_json::Value| match event["f"].as_str()? {
+        "run-command" => Some((event["type"].as_str()?.into(), event["value"][0].as_str()?.into())),
         "kill" | "power-loss" => Some((String::from("fault"), String::new())),
         _ => None,
     };
-    events.filter_map(event).collect()
+    json_lines(&project.history()).iter().filter_map(event).collect()
 }
 
 cases! {
@@ -38,16 +33,9 @@ cases! {
 #[test]
 #[ignore = "slow"]
 fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
-    let names = [
-        "first_a",
-        "first_b",
-        "parallel_driver_a",
-        "serial_driver_a",
-        "anytime_a",
-        "eventually_a",
-        "finally_a",
-    ];
-    let mut commands = Vec::from(names.map(|name| (name, "sleep 0.1")));
+    let repeated = ["anytime_a", "parallel_driver_a", "serial_driver_a"];
+    let names = ["first_a", "first_b", "eventually_a", "finally_a"].into_iter().chain(repeated);
+    let mut commands = Vec::from_iter(names.map(|name| (name, "sleep 0.1")));
     commands.extend([("helper_a", "false"), ("README", "false")]);
     for (description, faults) in [(SERVER, "kill"), (EMBEDDED, "power-loss")] {
         let Some(project) = with_commands(description, &commands) else { return };
@@ -57,26 +45,19 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
         project.expect(&line, 0, &[]);
         let events = events(&project);
 
-        let started = Vec::from_iter(
-            events.iter().filter(|(kind, _)| kind == "invoke").map(|(_, name)| name.as_str()),
-        );
+        let invoked = events.iter().filter(|(kind, _)| kind == "invoke");
+        let started = Vec::from_iter(invoked.map(|(_, name)| name.as_str()));
         assert!(events[0].1.starts_with("first_"));
         assert_eq!(events[1], ("ok".into(), events[0].1.clone()));
-        assert_eq!(started[started.len() - 1..], ["finally_a"]);
-        let mut repeated = started[1..started.len() - 1].to_vec();
-        repeated.sort();
-        repeated.dedup();
-        assert_eq!(repeated, ["anytime_a", "parallel_driver_a", "serial_driver_a"]);
+        let [_, between @ .., "finally_a"] = &started[..] else { panic!("{started:?}") };
+        assert_eq!(BTreeSet::from_iter(between.iter().copied()), repeated.into());
 
         let mut running: Vec<&str> = Vec::new();
         let mut most_parallel = 0;
         for (kind, name) in &events {
             match kind.as_str() {
                 "invoke" => running.push(name),
-                "ok" => {
-                    _ = running
-                        .remove(running.iter().position(|other| other == name).expect("it runs"))
-                }
+                "ok" => _ = running.remove(running.iter().position(|other| other == name).unwrap()),
                 "fault" => assert!(description == SERVER || running.is_empty(), "{events:?}"),
                 _ => panic!("{events:?}"),
             }
@@ -175,11 +156,9 @@ fn assertion_survives_later_processes_and_starts_that_empty_its_file() {
         if [ -e ../once ] && [ ! -e ../twice ]; then touch ../twice; report '{fields},\"condition\":false'; fi
         touch ../once; report '{fields},\"condition\":true'; exec sleep 1000"
     );
-    let description = SERVER.replace("exec sleep 1000", "exec {{here | quote}}/node");
-    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
-    project.write_script("node", &node);
     // The node has reported before it counts as ready, and so before a kill.
-    project.describe(&[&description.replace("ready = 'true'", "ready = 'test -e ../once'")]);
+    let Some(project) = with_commands(&own_server("test -e ../once"), &[DRIVER]) else { return };
+    project.write_script("node", &node);
     project.expect(&format!("{RUN} --nemesis none --deterministic"), 0, &[]);
 
     let parts = ["assertion failed: <b>sorted (always in db.c:7), reported by n1 at "];
@@ -199,9 +178,7 @@ fn assertions_of_clients_commands_and_dying_nodes_count_in_both_modes() {
     let failure = r#"report '"message":"sorted","condition":false'"#;
     let client = "run = 'exec PYTHON {{here | quote}}/store.py 200'\nnodes = 1\nport = 8080
         client = ['./reporter', 'PYTHON', 'client.py']\noperations = ['read', 'write']";
-    let dying = SERVER
-        .replace("exec sleep 1000", "exec {{here | quote}}/reporter false")
-        .replace("'true'", "'false'");
+    let dying = own_server("false").replace("/node", "/reporter false");
     for mode in MODES {
         for (description, driver, reporter) in [
             (client, "true", "a client"),
@@ -241,11 +218,8 @@ fn broken_or_endless_line_is_never_valid_and_hides_no_failure() {
 #[test]
 #[ignore = "slow"]
 fn trial_reports_a_failed_assertion() {
-    let description = SERVER
-        .replace("exec sleep 1000", "exec {{here | quote}}/node")
-        .replace("'true'", "'test -e up'");
     let commands = [DRIVER, ("finaly_a", "true"), ("helper_a", "true")];
-    let Some(project) = with_commands(&description, &commands) else { return };
+    let Some(project) = with_commands(&own_server("test -e up"), &commands) else { return };
     for (condition, code) in [(true, 0), (false, 1)] {
         let report = format!(r#"report '"message":"sorted","condition":{condition}'"#);
         let node = format!("set -eu\n{REPORT}\n{report}\ntouch up; exec sleep 1000");
@@ -284,8 +258,7 @@ fn search_continues_from_the_first_pass_of_an_assertion() {
     let node = r#"if [ -e ../once ] && mkdir ../twice; then
             report "\"message\":\"$(date +%s%N) $(od -An -N4 -tu4 /dev/urandom)\",\"assert_type\":\"reachability\""
         fi; touch ../once; exec sleep 1000"#;
-    let description = SERVER.replace("exec sleep 1000", "exec {{here | quote}}/node");
-    let Some(project) = with_commands(&description, &[DRIVER]) else { return };
+    let Some(project) = with_commands(&own_server("true"), &[DRIVER]) else { return };
     project.write_script("node", &format!("{REPORT}\n{node}"));
     let search = "search db.toml --seed 1 --seeds 4 --jobs 1 --time-limit 4 --nemesis kill";
     project.expect(search, 0, &["assertions: 2 in all"]);

@@ -11,9 +11,11 @@ const RUN: &str =
 const REPLAY: &str = "run --replay store/latest";
 const EXACT: &[&str] = &["\n  repeated exactly\n"];
 
-fn project() -> Option<Project> {
+const LEAKY: &str = include_str!("descriptions/leaky.py");
+
+fn project(store: &str) -> Option<Project> {
     let project = Project::with_python(&[Feature::Scheduler, Feature::Disk])?;
-    project.write("leaky.py", include_str!("descriptions/leaky.py"));
+    project.write("leaky.py", store);
     project.describe(&[
         "store = ['PYTHON', '-S', 'leaky.py', '{{set.habit}}']",
         "operations = ['read', 'write']",
@@ -25,7 +27,7 @@ fn project() -> Option<Project> {
 #[test]
 #[ignore = "slow"]
 fn replay_records_the_lost_write_and_a_bundle_leaves_out_its_bytes() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(LEAKY) else { return };
     project.expect(&format!("{RUN} --nemesis power-loss"), 1, &[]);
     project.read("store/latest/timeline.txt").has(&["no record of its messages", "INCONSISTENT"]);
     assert_eq!(project.results()["cause"], "violation lost-data");
@@ -57,8 +59,7 @@ fn replay_records_the_lost_write_and_a_bundle_leaves_out_its_bytes() {
 #[test]
 #[ignore = "slow"]
 fn fate_of_a_write_agrees_with_the_files_that_the_next_start_finds() {
-    let Some(project) = project() else { return };
-    project.write("leaky.py", include_str!("descriptions/rewrites.py"));
+    let Some(project) = project(include_str!("descriptions/rewrites.py")) else { return };
     for (habit, fate) in [
         ("truncates", "overwritten or deleted"),
         ("renames", "overwritten or deleted"),
@@ -85,8 +86,7 @@ fn fate_of_a_write_agrees_with_the_files_that_the_next_start_finds() {
 #[test]
 #[ignore = "slow"]
 fn first_line_of_each_start_reaches_the_log_at_once() {
-    let Some(project) = project() else { return };
-    project.write("leaky.py", include_str!("descriptions/short_lived.py"));
+    let Some(project) = project(include_str!("descriptions/short_lived.py")) else { return };
     project.write("kills.txt", "kill for 50ms\nwait 200ms\n".repeat(40));
     let line = "run db.toml --deterministic --seed 1 --rate 20 --keys 2 --schedule kills.txt";
     project.expect(line, 0, &[]);
@@ -104,8 +104,7 @@ fn first_line_of_each_start_reaches_the_log_at_once() {
 #[test]
 #[ignore = "slow"]
 fn violation_just_before_the_limit_of_real_time_stands() {
-    let Some(project) = project() else { return };
-    project.write("leaky.py", include_str!("descriptions/short_lived.py"));
+    let Some(project) = project(include_str!("descriptions/short_lived.py")) else { return };
     let line = "run db.toml --deterministic --seed 1 --rate 200 --concurrency 1 --nemesis none --set habit=spins --budget stall=3";
     project.expect(line, 1, &["invented", "killed at a limit of real time"]);
 }
@@ -113,7 +112,7 @@ fn violation_just_before_the_limit_of_real_time_stands() {
 #[test]
 #[ignore = "slow"]
 fn two_crashes_with_one_exit_code_are_two_causes() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(LEAKY) else { return };
     let line = format!("{RUN} --nemesis none --set habit=crashes --seeds 10");
     let said = project.expect(&line, 4, &[]);
     let causes = Vec::from_iter(said.lines().filter(|line| line.starts_with("crashed in ")));
@@ -128,7 +127,7 @@ fn two_crashes_with_one_exit_code_are_two_causes() {
 #[test]
 #[ignore = "slow"]
 fn replay_with_a_further_log_line_has_the_same_history_and_names_the_other_machine() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(LEAKY) else { return };
     project.expect(&format!("{RUN} --nemesis power-loss"), 1, &[]);
     project.edit_json("store/latest/results.json", |results| {
         results["deterministic"]["machine"]["the kernel"] = "2.6.32".into();
@@ -172,7 +171,7 @@ fn capture_has_each_fate_and_changes_nothing() {
 #[test]
 #[ignore = "slow"]
 fn shrinking_names_the_restart_before_the_final_reads_and_keeps_a_crash_in_another_store() {
-    let Some(project) = project() else { return };
+    let Some(project) = project(LEAKY) else { return };
     project.expect(&format!("{RUN} --nemesis none --set habit=crashes"), 4, &[]);
     let cause = project.results()["cause"].clone();
     let parts =

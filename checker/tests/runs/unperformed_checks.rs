@@ -2,6 +2,7 @@
 //! is in `docs/reference/descriptions.md`.
 
 use crate::fixtures::{change_raft, with_examples};
+use crate::shared::tests;
 
 const RUN: &str = "run --deterministic --seed 1 --time-limit 1 --rate 30 --keys 1 --nemesis";
 const SEARCH: &str = "search --seed 1 --seeds 1 --time-limit 2 --nodes 3 --no-shrink --nemesis";
@@ -19,11 +20,15 @@ fn test_raft(fields: &str, line: &str, faults: &str, code: i32, part: &str) {
     project.expect(&format!("{line} {faults} changed.toml"), code, &[part]);
 }
 
-#[test]
-#[ignore = "slow"]
-fn replica_that_stays_behind_is_a_finding() {
-    let digest = "digest = 'echo {{ 16 if number == 3 else 17 }} same'";
-    test_raft(digest, RUN, "none", 4, r#"n2 at "17", n3 at "16""#);
+fn test_digest(command: &str, code: i32, part: &str) {
+    test_raft(&format!("digest = '{command}'"), RUN, "none", code, part);
+}
+
+tests! {
+    slow replica_that_stays_behind_is_a_finding:
+        test_digest("echo {{ 16 if number == 3 else 17 }} same", 4, r#"n2 at "17", n3 at "16""#),
+    slow node_without_data_needs_no_digest:
+        test_digest("{% if number > 1 %}echo 17 same{% endif %}", 0, "valid"),
 }
 
 #[test]
@@ -34,28 +39,17 @@ fn replica_that_is_never_compared_is_vacuous() {
         ("echo 17 {{node}} same", "must not name the node"),
         ("{% if number == 4 %}echo 17 same{% endif %}", "runs on fewer than two nodes"),
     ] {
-        test_raft(&format!("digest = '{command}'"), RUN, "none", 3, part);
+        test_digest(command, 3, part);
     }
     test_raft("digest = 'echo 17'", SEARCH, "none", 3, "`digest` prints only one word on n1");
 }
 
 #[test]
 #[ignore = "slow"]
-fn node_without_data_needs_no_digest() {
-    test_raft("digest = '{% if number > 1 %}echo 17 same{% endif %}'", RUN, "none", 0, "valid");
-}
-
-#[test]
-#[ignore = "slow"]
 fn settings_and_workloads_that_no_seed_had_are_named() {
     let lines = "workloads not reached: set\n  settings not reached: transport=tcp\n";
-    test_raft(
-        "vary.transport = ['tcp']\npromises.register = 'sequential'",
-        SEARCH,
-        "none",
-        0,
-        lines,
-    );
+    let fields = "vary.transport = ['tcp']\npromises.register = 'sequential'";
+    test_raft(fields, SEARCH, "none", 0, lines);
 }
 
 #[test]

@@ -21,7 +21,7 @@ use std::{env, fs, thread};
 
 pub(crate) use cases::{cases, tests};
 pub use nodes::{recorded_test, step};
-pub use output::{Output, Run, Text, interrupt};
+pub use output::{Output, Run, Text, interrupt, json_lines};
 pub use project::Project;
 pub use turns::wait_for_turn;
 
@@ -47,6 +47,13 @@ pub fn checker() -> Command {
 /// The value of `SEED`, or a fixed seed.
 pub fn seed() -> String {
     env::var("SEED").unwrap_or(String::from("1"))
+}
+
+/// A generator whose seed is printed, and set by `SEED=`.
+pub fn random() -> fastrand::Rng {
+    let seed = env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
+    println!("SEED={seed}");
+    fastrand::Rng::with_seed(seed)
 }
 
 /// The path of a program of the node. Builds the programs only if they are missing or older than their
@@ -114,6 +121,15 @@ fn changed(path: &Path) -> Option<SystemTime> {
     };
     let paths = entries.map(|entry| entry.expect("it is listed").path());
     paths.filter(is_source).filter_map(|path| changed(&path)).max()
+}
+
+/// The files in `dir` that have this extension, in the order of their names.
+pub fn files_in(dir: impl AsRef<Path>, extension: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).expect("a directory");
+    let mut files = Vec::from_iter(entries.map(|entry| entry.expect("it is listed").path()));
+    files.retain(|file| file.extension().is_some_and(|end| end == extension));
+    files.sort();
+    files
 }
 
 /// The result of one look at a condition.

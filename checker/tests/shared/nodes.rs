@@ -26,10 +26,8 @@ impl Project {
     /// files as usual. In the script, `$node` is the real program.
     pub fn pretender(&self, script: &str) -> PathBuf {
         let prepare = "case $1 in init | format) exec \"$node\" \"$@\" ;; esac";
-        self.write_script(
-            "pretender",
-            &format!("node='{}'\n{prepare}\n{script}", node().display()),
-        );
+        let node = node().display().to_string();
+        self.write_script("pretender", &format!("node='{node}'\n{prepare}\n{script}"));
         self.path("pretender")
     }
 

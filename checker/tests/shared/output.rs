@@ -98,6 +98,11 @@ impl Run for Command {
     }
 }
 
+/// The JSON value in each line of `text`.
+pub fn json_lines(text: &str) -> Vec<Json> {
+    text.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
+}
+
 /// Sends Ctrl-C.
 pub fn interrupt(child: &Child) {
     kill_process(Pid::from_child(child), Signal::INT).expect("it is our child");

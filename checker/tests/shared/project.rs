@@ -129,7 +129,14 @@ impl Project {
         self.write(name, json.to_string());
     }
 
-    /// The directory of the latest run. The next four methods read that run.
+    /// The directories of all runs in the store.
+    pub fn runs(&self) -> Vec<PathBuf> {
+        let entries = |dir| fs::read_dir(dir).into_iter().flatten().flatten();
+        let names = entries(self.path("store")).map(|entry| entry.path());
+        names.filter(|name| !name.is_symlink()).flat_map(entries).map(|run| run.path()).collect()
+    }
+
+    /// The directory of the latest run. The next five methods read that run.
     pub fn latest(&self) -> PathBuf {
         self.path("store/latest").canonicalize().expect("a run")
     }
@@ -144,6 +151,12 @@ impl Project {
 
     pub fn faults(&self) -> Vec<Json> {
         self.results()["faults"].as_array().expect("a list").clone()
+    }
+
+    /// The faults of this kind that had an effect.
+    pub fn effective_faults(&self, kind: &str) -> Vec<Json> {
+        let is_it = |fault: &Json| fault["kind"] == kind && fault["touched"].as_u64() > Some(0);
+        self.faults().into_iter().filter(is_it).collect()
     }
 
     pub fn history(&self) -> String {

@@ -47,13 +47,11 @@ fn hard_keys_share_the_time_of_the_file_and_hide_no_violation() {
         text += &edn(process, kind, f, &format!("[{key} {value}]"));
     };
     for key in 0..400 {
-        for (kind, process) in ["invoke", "ok"]
-            .into_iter()
-            .flat_map(|kind| (0..40).map(move |process| (kind, process)))
-        {
-            let (old, new) = (process % 7, process / 7);
-            event(process, kind, "cas", key, &format!("[{old} {new}]"));
-            event(40 + process, kind, "write", key, &(process % 9).to_string());
+        for kind in ["invoke", "ok"] {
+            for process in 0..40 {
+                event(process, kind, "cas", key, &format!("[{} {}]", process % 7, process / 7));
+                event(40 + process, kind, "write", key, &(process % 9).to_string());
+            }
         }
         for value in ["1", "2"] {
             event(0, "invoke", "read", key, "nil");

@@ -40,6 +40,34 @@ pub fn edn(process: impl Display, kind: &str, f: &str, value: &str) -> String {
     format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n")
 }
 
+/// One line of a history in JSON, at a time in nanoseconds.
+pub fn timed(time: u64, process: u64, kind: &str, f: &str, value: impl Display) -> String {
+    let fields = format!(r#""time":{time},"process":{process},"type":"{kind}","f":"{f}""#);
+    format!("{{{fields},\"value\":{value}}}\n")
+}
+
+/// Formats the events of transactions: each is a process, a type and steps.
+pub fn events(events: &[(u32, &str, &str)]) -> String {
+    let line = |(process, kind, steps): &(u32, &str, &str)| {
+        format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"txn\",\"value\":{steps}}}\n")
+    };
+    events.iter().map(line).collect()
+}
+
+/// Transactions with these steps, which all start before the first one ends.
+pub fn concurrent(steps: &[&str]) -> String {
+    let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, *steps));
+    events(&Vec::from_iter(of("invoke").chain(of("ok"))))
+}
+
+/// Two transactions overwrite each other, and two others read their writes in opposite orders.
+pub const OPPOSITE_ORDERS: &[&str] = &[
+    r#"[["w","x",1],["w","y",1]]"#,
+    r#"[["w","x",2],["w","y",2]]"#,
+    r#"[["r","x",1],["r","y",2]]"#,
+    r#"[["r","x",2],["r","y",1]]"#,
+];
+
 /// The directory of a run with two clients, three nodes, one fault and this history.
 pub fn run_dir(history: &str) -> Project {
     let project = Project::empty("run");
@@ -64,11 +92,9 @@ pub fn run_dir(history: &str) -> Project {
     });
     project.write("results.json", results.to_string());
     project.write("history.jsonl", history);
-    project.write(
-        "leaders.jsonl",
-        "{\"time\":1000,\"node\":1,\"group\":0,\"leads\":true,\"ballot\":\"b1.1p3\"}\n\
-         {\"time\":2000,\"node\":2,\"answers\":false}\n",
-    );
+    let leads = json!({ "time": 1000, "node": 1, "group": 0, "leads": true, "ballot": "b1.1p3" });
+    let is_silent = json!({ "time": 2000, "node": 2, "answers": false });
+    project.write("leaders.jsonl", format!("{leads}\n{is_silent}\n"));
     for node in 1..=3 {
         let log = "2026-01-02T03:04:05.503000Z  WARN suspected group=0 peer=<1>\n";
         project.write(format!("nodes/{node}/node.log"), log);
@@ -83,13 +109,8 @@ pub fn page_of_run(project: &Project) -> String {
 
 /// A write of `a`, then a write of `b`, then a stale read of `a`.
 pub fn stale(a: &str, b: &str) -> String {
-    let event = |time: u64, process: u64, kind: &str, f: &str, value: Json| {
-        let value = json!(["k", value]);
-        let [kind, f] = [kind, f].map(Json::from);
-        format!(
-            "{{\"time\":{time},\"process\":{process},\"type\":{kind},\"f\":{f},\"value\":{value}}}\n"
-        )
-    };
+    let event =
+        |time, process, kind, f, value: Json| timed(time, process, kind, f, json!(["k", value]));
     let fault = json!({
         "time": 1_500_000, "process": "nemesis", "type": "info",
         "f": "kill", "value": "kill leader: n1, n1 leads",
@@ -110,12 +131,8 @@ pub fn stale(a: &str, b: &str) -> String {
 /// `operations`: the function, and the values of the invocation and of the completion.
 pub fn sequential(operations: &[(&str, Json, Json)]) -> String {
     let lines = (0..).zip(operations).map(|(number, (f, invoked, completed))| {
-        let event = |ms: u64, kind: &str, value: &Json| {
-            let (time, process) = (ms * 1_000_000, number % 2);
-            json!({ "time": time, "process": process, "type": kind, "f": f, "value": value })
-        };
-        let invoked = event(2 * number + 1, "invoke", invoked);
-        format!("{invoked}\n{}\n", event(2 * number + 2, "ok", completed))
+        let event = |ms: u64, kind, value| timed(ms * 1_000_000, number % 2, kind, f, value);
+        event(2 * number + 1, "invoke", invoked) + &event(2 * number + 2, "ok", completed)
     });
     lines.collect()
 }

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use serde_json::Value as Json;
 
 use crate::fixtures::verify;
-use crate::shared::Output;
+use crate::shared::{Output, Run, Text, json_lines, random};
 
 const HOSTILE: [char; 16] = [
     '\0', '\x07', '\x08', '\t', '\r', '\x1b', '\x7f', '\u{85}', '\u{9b}', '\u{61c}', '\u{200f}',
@@ -104,9 +104,7 @@ fn history(random: &mut Rng) -> String {
 #[test]
 #[ignore = "slow"]
 fn no_field_of_any_format_controls_or_floods_the_terminal() {
-    let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("a number"));
-    println!("SEED={seed}");
-    let random = &mut Rng::with_seed(seed);
+    let random = &mut random();
     let dir = tempfile::tempdir().expect("a directory");
     let mut files = vec![dir.path().join("missing\x1b[2J\nforged")];
     for number in 0..160 {
@@ -123,10 +121,8 @@ fn no_field_of_any_format_controls_or_floods_the_terminal() {
     }
     let json = verify(["--json", "--proof", "/dev/stderr"].into_iter().chain(files.clone()));
     assert!(!json.out.contains(HOSTILE) && !json.err.contains(HOSTILE));
-    assert_eq!(json.out.lines().count(), files.clone().count());
-    for (line, file) in json.out.lines().zip(files) {
-        assert_eq!(serde_json::from_str::<Json>(line).expect("it is JSON")["file"], file);
-    }
+    let objects = json_lines(&json.out);
+    assert_eq!(Vec::from_iter(objects.iter().map(|object| &object["file"])), Vec::from_iter(files));
 }
 
 #[test]
@@ -142,8 +138,6 @@ fn command_to_check_again_names_the_same_file() {
     let file = dir.path().join("it's\x1b[2J\u{202e}\n$HOME");
     fs::write(&file, "0 :invoke :read nil\n0 :ok :read 1\n").expect("a file");
     let out = verify([&file]).out;
-    let word = out.lines().find_map(|line| line.strip_prefix("  again: checker verify "));
-    let script = format!("printf %s {}", word.expect("it is invalid"));
-    let printed = Command::new("bash").args(["-c", &script]).output().expect("bash runs").stdout;
-    assert_eq!(printed, file.as_os_str().as_encoded_bytes());
+    let script = format!("printf %s {}", out.line_after("  again: checker verify "));
+    assert_eq!(Command::new("bash").args(["-c", &script]).finish().out, file.to_string_lossy());
 }

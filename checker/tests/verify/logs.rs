@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::Write;
 
-use crate::fixtures::{check, verify, verify_input};
+use crate::fixtures::{check, edn, verify, verify_input};
 use crate::shared::{Output, Project, Text};
 
 /// The line of a message in each known pattern, with `LOGGER` and `MESSAGE` to be replaced.
@@ -218,12 +218,9 @@ fn colours_in_values_are_kept() {
 #[test]
 fn errors_in_edn_may_have_what_only_clojure_prints() {
     for error in [r#"#"\d+\"[""#, "#'shelf.core/put!", "[#'a/b]", "#<Atom@1f: #<Ref {1>>"] {
-        let history = format!(
-            "{{:process 0 :type :invoke :f :write :value 1}}\n\
-             {{:process 0 :error {error} :type :fail :f :write :value 1}}\n\
-             {{:process 0 :type :invoke :f :read}} {{:process 0 :type :ok :f :read :value 1}}"
-        );
-        check("", &history, 1, &[]);
+        let failed = format!("{{:process 0 :error {error} :type :fail :f :write :value 1}}\n");
+        let read = "{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 1}";
+        check("", &(edn(0, "invoke", "write", "1") + &failed + read), 1, &[]);
     }
 }
 
@@ -271,10 +268,8 @@ fn directory_stands_for_its_best_history() {
     fs::create_dir_all(&test).expect("a directory");
     project.link(&test, "latest");
     let latest = project.path("latest");
-    verify([&latest])
-        .expect(254, &[])
-        .err
-        .has(&["latest: a directory without any of history.edn, "]);
+    let error = verify([&latest]).expect(254, &[]).err;
+    error.has(&["latest: a directory without any of history.edn, "]);
     let log = whole_log(PATTERNS[3], "jepsen.util", 2).into_bytes();
     for (name, contents, chosen, verdict) in [
         ("jepsen.log", log, "jepsen.log", "valid"),

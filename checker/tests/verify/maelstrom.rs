@@ -102,19 +102,16 @@ fn log_of_a_test_chooses_the_model_unless_the_user_does() {
 
 #[test]
 fn nearby_readings_of_registers_are_named() {
-    for (rows, words) in [
-        (
-            r#"0 invoke write 4; 0 ok write 4; 1 invoke read nil; 1 ok read "4""#,
-            "written as a number",
-        ),
-        (
-            r#"0 invoke write "4"; 0 ok write "4"; 1 invoke read nil; 1 ok read 4"#,
-            "written as a string",
-        ),
-        ("1 invoke read nil; 1 ok read 0; 0 invoke write 0; 0 ok write 0", "is valid: --initial 0"),
-    ] {
-        check("", &events(rows), 1, &[words]);
+    for (written, read, words) in
+        [("4", r#""4""#, "written as a number"), (r#""4""#, "4", "written as a string")]
+    {
+        let rows = format!(
+            "0 invoke write {written}; 0 ok write {written}; 1 invoke read nil; 1 ok read {read}"
+        );
+        check("", &events(&rows), 1, &[words]);
     }
+    let rows = "1 invoke read nil; 1 ok read 0; 0 invoke write 0; 0 ok write 0";
+    check("", &events(rows), 1, &["is valid: --initial 0"]);
     let rows =
         "0 invoke txn [[:write :x 1]]; 0 ok txn [[:write :x 1]]; 0 invoke txn [[:read :x nil]];
                 0 ok txn [[:read :x 2]]";

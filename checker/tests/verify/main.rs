@@ -2,16 +2,15 @@
 //!
 //! Each file `histories/NAME-VERDICT.*` must get the verdict in its name, or an error with a line
 //! number if that is `unreadable`. A file `.expected` has the expected explanation of the history
-//! with the same name. `REWRITE=1` writes them again; read the diff.
+//! with the same name. `REWRITE=1` writes them again, also an empty new one; read the diff.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
 
-use serde_json::Value as Json;
-
-use crate::fixtures::{histories, verify, verify_input};
-use crate::shared::{Project, Text, cases};
+use crate::fixtures::{check, edn, histories, verify, verify_input};
+use crate::shared::{Project, Text, cases, json_lines};
 
 mod combinations;
 mod costs;
@@ -30,20 +29,16 @@ mod transactions;
 mod watches;
 
 /// The names of the fixtures, and the verdicts their names promise.
-fn fixtures() -> Vec<(String, String)> {
+fn fixtures() -> BTreeMap<String, String> {
     let entries = fs::read_dir(histories()).expect("the fixtures are there");
     let names = entries.map(|entry| entry.expect("it can be read").file_name());
     let names = names.map(|name| name.into_string().expect("its name is plain"));
-    let mut fixtures: Vec<(String, String)> = names
-        .filter(|name| !name.ends_with(".expected"))
-        .map(|name| {
-            let (stem, _) = name.split_once('.').expect("a name has a format");
-            let (_, verdict) = stem.rsplit_once('-').expect("a name has a verdict");
-            (name.clone(), verdict.to_string())
-        })
-        .collect();
-    fixtures.sort();
-    fixtures
+    let with_verdict = |name: String| {
+        let (stem, _) = name.split_once('.').expect("a name has a format");
+        let (_, verdict) = stem.rsplit_once('-').expect("a name has a verdict");
+        (name.clone(), verdict.to_string())
+    };
+    names.filter(|name| !name.ends_with(".expected")).map(with_verdict).collect()
 }
 
 fn code_of(verdict: &str) -> i32 {
@@ -62,6 +57,7 @@ cases! {
     slow invalid_history_is_refused_with_its_line,
     quick files_in_other_encodings_are_named,
     quick bad_arguments_are_254,
+    quick write_error_names_the_file,
     quick options_for_single_operations_are_refused_for_transactions,
 }
 
@@ -97,32 +93,16 @@ fn every_fixture_has_the_verdict_of_its_name() {
 
 #[test]
 fn explanations_are_as_recorded() {
-    let files = [
-        "stale-invalid.jsonl",
-        "stale-repeated-invalid.edn",
-        "double-cas-invalid.edn",
-        "append-invalid.txt",
-        "chain-invalid.jsonl",
-        "innocent-read-invalid.jsonl",
-        "centuries-invalid.jsonl",
-        "set-lost-invalid.edn",
-        "set-disagree-invalid.jsonl",
-        "queue-order-invalid.edn",
-        "queue-lost-invalid.txt",
-        "queue-innocent-dequeue-invalid.jsonl",
-        "mutex-invalid.jsonl",
-        "counter-invalid.jsonl",
-        "bank-invalid.edn",
-        "long-fork-invalid.edn",
-        "watch-lost-invalid.jsonl",
-    ];
+    let has_explanation = |name: &String| histories().join(format!("{name}.expected")).exists();
+    let files = Vec::from_iter(fixtures().into_keys().filter(has_explanation));
+    assert!(files.len() >= 17, "explanations are lost");
     for name in files {
-        let output = timeless(&verify([name]).out);
+        let output = timeless(&verify([&name]).out);
         let path = histories().join(format!("{name}.expected"));
         if std::env::var_os("REWRITE").is_some() {
             fs::write(&path, &output).expect("the fixtures can be written");
         }
-        let expected = fs::read_to_string(&path).expect("REWRITE=1 writes a missing file");
+        let expected = fs::read_to_string(&path).expect("it is text");
         assert_eq!(output, expected, "{name}: REWRITE=1 accepts the change");
     }
 }
@@ -143,24 +123,16 @@ fn arrays_byte_order_marks_and_events_without_a_process_are_read() {
     let event = |kind: &str, f: &str, value: &str| {
         format!("{{\"type\": \"{kind}\",\n \"f\": \"{f}\", \"value\": {value}}}")
     };
-    let events = |seen: &str| {
-        [
-            event("invoke", "write", "1"),
-            event("ok", "write", "1"),
-            event("invoke", "read", "null"),
-            event("ok", "read", seen),
-        ]
-    };
+    let write = [event("invoke", "write", "1"), event("ok", "write", "1")];
+    let read = |seen| [event("invoke", "read", "null"), event("ok", "read", seen)];
     for (seen, code) in [("1", 0), ("null", 1)] {
-        let array = format!("\u{feff}[\n{}\n]\n", events(seen).join(" ,\n"));
-        assert_eq!(verify_input(["-"], array.as_bytes()).code, Some(code), "{array}");
-        let lines = events(seen).map(|event| event.replace('\n', "") + "\r\n").concat();
-        let lines = format!("\u{feff}{lines}");
-        assert_eq!(verify_input(["-"], lines.as_bytes()).code, Some(code), "{lines}");
-        let joined = lines.replace('\n', "\n\u{feff}");
-        assert_eq!(verify_input(["-"], joined.as_bytes()).code, Some(code), "{joined}");
+        let events = [write.clone(), read(seen)].concat();
+        check("", &format!("\u{feff}[\n{}\n]\n", events.join(" ,\n")), code, &[]);
+        let lines = String::from_iter(events.iter().map(|event| event.replace('\n', "") + "\r\n"));
+        check("", &format!("\u{feff}{lines}"), code, &[]);
+        check("", &format!("\u{feff}{}", lines.replace('\n', "\n\u{feff}")), code, &[]);
     }
-    let concurrent = events("1")[0].replace('\n', "") + "\n";
+    let concurrent = write[0].replace('\n', "") + "\n";
     let output = verify_input(["-"], concurrent.repeat(2).as_bytes());
     assert!(output.err.ends_with("has completed; the events have no process\n"), "{}", output.err);
 }
@@ -176,21 +148,6 @@ fn endless_line_of_zeros_is_refused_early() {
             assert!(output.err.len() < 200, "{}", output.err);
         }
     }
-}
-
-#[test]
-fn write_error_names_the_file() {
-    let output = verify(["--proof", "/dev/full", "text-valid.txt"]);
-    let why = "No space left on device (os error 28)";
-    assert_eq!(output.err, format!("checker: /dev/full: {why}\n"));
-    assert_eq!(output.code, Some(255));
-    let full = fs::File::options().write(true).open("/dev/full").expect("Linux has one");
-    let mut command = shared::checker();
-    command.args(["verify", "text-valid.txt"]).current_dir(histories()).stdout(full);
-    let output = command.output().expect("the program is built");
-    let error = String::from_utf8(output.stderr).expect("it is UTF-8");
-    assert_eq!(error, format!("checker: standard output: {why}\n"));
-    assert_eq!(output.status.code(), Some(255));
 }
 
 #[test]
@@ -227,34 +184,29 @@ fn switches_change_verdicts_and_are_printed() {
         assert_eq!(output.out.contains(&again), output.code == Some(1), "{}", output.out);
         output.code
     };
-    let done = |f: &str, value: &str, end: &str| {
-        let event = |kind| format!("{{:process 0, :type {kind}, :f {f}, :value {value}}}\n");
-        event(":invoke") + &event(end)
-    };
-    let write = done(":write", "1", ":ok");
+    let done = |f, value, end| edn(0, "invoke", f, value) + &edn(0, end, f, value);
+    let write = done("write", "1", "ok");
 
-    let seven = done(":read", "7", ":ok");
+    let seven = done("read", "7", "ok");
     assert_eq!(code(&[], &seven), Some(1));
     assert_eq!(code(&["--initial", "7"], &seven), Some(0));
-    let word = done(":read", "\"no_1-a\"", ":ok");
+    let word = done("read", "\"no_1-a\"", "ok");
     assert_eq!(code(&["--initial", "no_1-a"], &word), Some(0));
-    let empty = done(":read", "\"\"", ":ok");
+    let empty = done("read", "\"\"", "ok");
     assert_eq!(code(&[], &empty), Some(1));
     assert_eq!(code(&["--model", "kv-append"], &empty), Some(0));
-    let nothing = write.clone() + &done(":read", "nil", ":ok");
+    let nothing = write.clone() + &done("read", "nil", "ok");
     assert_eq!(code(&[], &nothing), Some(1));
     assert_eq!(code(&["--nil", "any"], &nothing), Some(3));
-    let failed = write + &done(":cas", "[1 2]", ":fail");
+    let failed = write.clone() + &done("cas", "[1 2]", "fail");
     assert_eq!(code(&[], &failed), Some(3));
     assert_eq!(code(&["--failed-cas", "constraint"], &failed), Some(1));
     for reason in ["\"timed-out\"", ":timed-out", "[:timeout \"no reply\"]"] {
-        let failed = failed.replace(
-            ":type :fail, :f :cas, :value [1 2]",
-            &format!(":type :fail, :f :cas, :value {reason}"),
-        );
+        let failed =
+            write.clone() + &edn(0, "invoke", "cas", "[1 2]") + &edn(0, "fail", "cas", reason);
         assert_eq!(code(&["--failed-cas", "constraint"], &failed), Some(3), "{reason}");
     }
-    let pairs = done(":write", "[1 2]", ":ok") + &done(":read", "[2 nil]", ":ok");
+    let pairs = done("write", "[1 2]", "ok") + &done("read", "[2 nil]", "ok");
     assert_eq!(code(&[], &pairs), Some(0));
     assert_eq!(code(&["--keyed", "no"], &pairs), Some(1));
     assert_eq!(code(&["--keyed", "yes"], &pairs), Some(0));
@@ -263,21 +215,15 @@ fn switches_change_verdicts_and_are_printed() {
 #[test]
 #[ignore = "slow"]
 fn lost_write_in_a_long_chain_has_a_counterexample_of_three_operations() {
-    let mut history = String::new();
-    let mut done = |f: &str, value: &str| {
-        for kind in ["invoke", "ok"] {
-            history += &format!("{{:process 0, :type :{kind}, :f :{f}, :value {value}}}\n");
-        }
-    };
-    done("write", "0");
+    let done = |f, value: &str| edn(0, "invoke", f, value) + &edn(0, "ok", f, value);
+    let mut history = done("write", "0");
     for count in 0..20_000 {
-        done("cas", &format!("[{count} {}]", count + 1));
+        history += &done("cas", &format!("[{count} {}]", count + 1));
         if count == 19_000 {
-            done("write", "-1");
+            history += &done("write", "-1");
         }
     }
-    let output = verify_input(["--json", "-"], history.as_bytes());
-    let found: Json = serde_json::from_str(&output.out).expect("a line is an object");
+    let found = check("--json", &history, 1, &[]).json();
     let violation = &found["not_valid"][0]["violations"][0];
     assert_eq!(violation["cause"], "lost-write");
     assert_eq!(violation["core"].as_array().map(Vec::len), Some(3));
@@ -294,18 +240,10 @@ fn extreme_bounds_do_not_prevent_a_proof() {
 
 #[test]
 fn clock_that_goes_back_is_reported_and_does_not_affect_the_verdict() {
-    let event =
-        |kind, time| format!("{{:process 0, :type {kind}, :f :write, :value 1, :time {time}}}\n");
-    let write = event(":invoke", 9) + &event(":ok", 3);
-    let history = write.replace("write", "read") + &write;
-    let lines = history.lines().enumerate();
-    let history: String =
-        lines.map(|(at, line)| line.replace('}', &format!(", :index {at}}}\n"))).collect();
-    let output = verify_input(["--initial", "1", "-"], history.as_bytes());
-    output
-        .expect(0, &[])
-        .out
-        .has(&[" · the clock went back 2 times, so only the order of the lines counts"]);
+    let event = |kind, f, time, index| edn(0, kind, f, &format!("1 :time {time} :index {index}"));
+    let done = |f, index| event("invoke", f, 9, index) + &event("ok", f, 3, index + 1);
+    let note = " · the clock went back 2 times, so only the order of the lines counts";
+    check("--initial 1", &(done("read", 0) + &done("write", 2)), 0, &[]).out.has(&[note]);
 }
 
 #[test]
@@ -316,10 +254,8 @@ fn json_has_one_object_per_file() {
     let flags = ["--json".as_ref(), "--proof".as_ref(), proof.as_os_str()];
     let output = verify(flags.into_iter().chain(files.map(OsStr::new)));
     assert_eq!((output.code, &*output.err), (Some(1), ""));
-    let objects = |text: &str| -> Vec<Json> {
-        text.lines().map(|line| serde_json::from_str(line).expect("a line is an object")).collect()
-    };
-    let found = objects(&output.out);
+
+    let found = json_lines(&output.out);
     let verdicts: Vec<_> = found.iter().map(|file| file["verdict"].as_str()).collect();
     assert_eq!(verdicts, [Some("valid"), Some("invalid"), Some("unreadable")]);
     assert_eq!(found[0]["operations"], 11);
@@ -330,7 +266,7 @@ fn json_has_one_object_per_file() {
     assert_eq!(offending["f"], "read");
     assert_eq!(offending["invoked"]["line"], 8);
 
-    let proofs = objects(&project.read(&proof));
+    let proofs = json_lines(&project.read(&proof));
     assert_eq!(proofs.len(), 2);
     let witness = proofs[0]["keys"][0]["witness"].as_array().expect("a witness");
     // All operations except the failed write and the indeterminate read.

@@ -129,10 +129,8 @@ fn page_names_the_functions_of_maelstrom() {
     {
         let lines = operations
             .map(|(f, call, result)| format!("0 :invoke :{f} {call}\n0 :ok :{f} {result}\n"));
-        project
-            .checker("verify --report page.html -")
-            .feed(lines.concat().as_bytes())
-            .expect(1, &[]);
+        let output = project.checker("verify --report page.html -").feed(lines.concat().as_bytes());
+        output.expect(1, &[]);
         project.read("page.html").has(&[right]).lacks(&[wrong]);
     }
 }

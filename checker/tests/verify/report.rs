@@ -1,11 +1,8 @@
 //! `report.html` of runs written here: contents, escaping and size.
 
-use std::fs::File;
-use std::io::{BufWriter, Write};
-
 use serde_json::{Value as Json, json};
 
-use crate::fixtures::{lists, page_of_run, run_dir, sequential, stale};
+use crate::fixtures::{lists, page_of_run, run_dir, sequential, stale, timed};
 use crate::shared::{Run, Text};
 
 mod histories;
@@ -16,20 +13,17 @@ fn sets(read: Json) -> String {
     sequential(&[add("a"), add("b"), ("read", json!(["b", null]), json!(["b", read]))])
 }
 
-/// The data for the scripts.
-fn embedded(page: &str) -> Json {
-    let (_, rest) = page.split_once(r#"id="run">"#).expect("it is there");
+/// The data for the scripts that has this `id`.
+fn embedded(page: &str, id: &str) -> Json {
+    let (_, rest) = page.split_once(&format!(r#"id="{id}">"#)).expect("it is there");
     let (json, _) = rest.split_once("</script>").expect("it ends");
     serde_json::from_str(json).expect("JSON")
 }
 
 /// Asserts that the text before the scripts contains `words` in this order.
 fn has_in_order(page: &str, words: &[&str]) {
-    let (mut rest, _) = page.split_once(r#"<script type="application/json""#).expect("it is there");
-    for word in words {
-        let at = rest.find(word).unwrap_or_else(|| panic!("{word:?} is not there, or too early"));
-        rest = &rest[at..];
-    }
+    let (text, _) = page.split_once(r#"<script type="application/json""#).expect("it is there");
+    text.has_in_order(words);
 }
 
 #[test]
@@ -55,16 +49,12 @@ fn report_has_verdict_commands_counterexample_faults_and_logs_in_this_order() {
         "log of node 1",
     ];
     has_in_order(&page, &words);
-    let (_, drawing) = page.split_once(r#"id="drawing">"#).expect("it has a timeline");
-    let drawing: Json =
-        serde_json::from_str(drawing.split("</script>").next().expect("it ends")).expect("JSON");
-    let rows = Vec::from_iter(
-        drawing["rows"].as_array().expect("a list").iter().map(|row| row[6].to_string()),
-    );
+    let drawing = embedded(&page, "drawing");
+    let rows = drawing["rows"].as_array().expect("a list").iter().map(|row| row[6].to_string());
     let events =
         ["invokes write k a", "kill leader: n1", "suspected group=0 peer=<1>", "read k → a"];
-    has_in_order(&(rows.concat() + r#"<script type="application/json""#), &events);
-    let run = embedded(&page);
+    String::from_iter(rows).has_in_order(&events);
+    let run = embedded(&page, "run");
     assert_eq!(run["core"], json!([0, 1, 2]));
     assert_eq!(run["offending"], 2);
     assert_eq!(run["operations"]["lane"], json!([0, 1, 0]), "process 2 belongs to client 0");
@@ -81,7 +71,7 @@ fn valid_sets_and_lists_are_reported_with_their_keys() {
     ] {
         let page = page_of_run(&run_dir(&history));
         has_in_order(&page, &[&format!("the results of 3 operations on 2 keys {guarantee}")]);
-        assert_eq!(embedded(&page)["core"], json!([]));
+        assert_eq!(embedded(&page, "run")["core"], json!([]));
     }
 }
 
@@ -91,7 +81,7 @@ fn lost_element_of_a_set_is_marked_in_the_charts() {
     let button = r#"data-from="3000000" data-to="6000000">violation"#;
     let rows = ["<code>add 1</code>", "<code>read</code>", "inconsistent"];
     has_in_order(&page, &[&["key b: "], &rows[..], &[button]].concat());
-    let run = embedded(&page);
+    let run = embedded(&page, "run");
     assert_eq!((&run["core"], &run["offending"]), (&json!([1, 2]), &json!(2)));
 }
 
@@ -102,7 +92,7 @@ fn cycle_of_transactions_has_its_reasons_and_is_marked_in_the_charts() {
     let rows = ["<code>T1: ", "<code>T2: ", "<li>T1 must precede T2", "<li>T2 must precede T1"];
     has_in_order(&page, &[&rows[..], &[button]].concat());
     assert!(!page.contains("\"<b>"), "a key became markup");
-    let run = embedded(&page);
+    let run = embedded(&page, "run");
     assert!([json!([1, 2]), json!([2, 1])].contains(&run["core"]), "{}", run["core"]);
     assert_eq!(run["offending"], Json::Null, "no single transaction of a cycle is to blame");
 }
@@ -111,7 +101,7 @@ fn cycle_of_transactions_has_its_reasons_and_is_marked_in_the_charts() {
 fn result_that_no_transaction_wrote_is_marked_as_inconsistent() {
     let page = page_of_run(&run_dir(&lists(json!([1, 7]))));
     has_in_order(&page, &["<code>T1: r ", "[1 7]", "inconsistent"]);
-    assert_eq!(embedded(&page)["offending"], 2);
+    assert_eq!(embedded(&page, "run")["offending"], 2);
 }
 
 #[test]
@@ -124,30 +114,23 @@ fn same_directory_gives_the_same_report() {
 fn markup_in_values_stays_text() {
     let evil = "</script><script>alert(1)</script><img src=x onerror=alert(2)><!--'\"{{ run }}";
     let project = run_dir(&stale(evil, "b"));
-    let results = project.read("results.json");
-    project.write(
-        "results.json",
-        results.replace("kill leader: n1", "kill <b>leader</b>: </script>n1"),
-    );
+    let what = "kill <b>leader</b>: </script>n1, n1 leads";
+    project.edit_json("results.json", |results| results["faults"][0]["what"] = what.into());
     let page = page_of_run(&project);
     assert!(!page.contains("<script>alert") && !page.contains("<img"), "a value became markup");
     assert_eq!(page.matches("</script>").count(), 3, "only the page's own scripts");
     page.lacks(&["<b>leader"]);
-    let run = embedded(&page);
+    let run = embedded(&page, "run");
     let call = run["operations"]["call"][0].as_str().expect("a string");
-    assert!(
-        call.starts_with("write k \"</script><script>alert(1)<"),
-        "the value is unchanged: {call}"
-    );
-    assert_eq!(run["faults"][0]["what"], "kill <b>leader</b>: </script>n1, n1 leads");
+    assert!(call.starts_with("write k \"</script><script>alert(1)<"), "it is unchanged: {call}");
+    assert_eq!(run["faults"][0]["what"], what);
 }
 
 #[test]
 fn changed_history_is_checked_again() {
-    let project = run_dir(
-        &stale("a", "b").replace(r#""read","value":["k","a"]"#, r#""read","value":["k","b"]"#),
-    );
-    let page = page_of_run(&project);
+    let history =
+        stale("a", "b").replace(r#""read","value":["k","a"]"#, r#""read","value":["k","b"]"#);
+    let page = page_of_run(&run_dir(&history));
     let words = [
         "<span class=\"word\">valid</span>",
         "the verdict on the history was invalid: the history has changed since",
@@ -159,34 +142,20 @@ fn changed_history_is_checked_again() {
 #[test]
 #[ignore = "slow"]
 fn report_of_a_million_operations_has_a_few_megabytes() {
-    let project = run_dir("");
-    let file = File::create(project.path("history.jsonl")).expect("a file");
-    let mut out = BufWriter::new(file);
-    for number in 0..1_000_000u64 {
-        let (process, started) = (number % 2, number * 30_000);
-        let mut event = |time: u64, kind: &str| {
-            writeln!(
-                out,
-                r#"{{"time":{time},"process":{process},"type":"{kind}","f":"write","value":["k","{number}"]}}"#
-            )
-            .expect("it can be written");
-        };
-        event(started, "invoke");
-        event(started + 20_000, "ok");
+    let mut history = String::new();
+    for number in 0..1_000_000 {
+        let value = format!(r#"["k","{number}"]"#);
+        history += &timed(number * 30_000, number % 2, "invoke", "write", &value);
+        history += &timed(number * 30_000 + 20_000, number % 2, "ok", "write", &value);
     }
     // A read after the last write that finds no value.
     for kind in ["invoke", "ok"] {
-        writeln!(
-            out,
-            r#"{{"time":30000000000,"process":0,"type":"{kind}","f":"read","value":["k",null]}}"#
-        )
-        .expect("it can be written");
+        history += &timed(30_000_000_000, 0, kind, "read", r#"["k",null]"#);
     }
-    out.into_inner().expect("it can be written").sync_all().expect("it can be written");
-    let page = page_of_run(&project);
+    let page = page_of_run(&run_dir(&history));
     assert!(page.len() < 4_000_000, "{} bytes", page.len());
     page.has(&["of 1000001 operations are shown individually"]);
-    let run = embedded(&page);
+    let run = embedded(&page, "run");
     let started = run["operations"]["started"].as_array().expect("a column");
     assert!((30_000..=40_000).contains(&started.len()), "{}", started.len());
     assert_eq!(started.last(), Some(&json!(30_000_000)), "the inconsistent read is shown");
@@ -199,13 +168,8 @@ fn report_of_a_million_operations_has_a_few_megabytes() {
 fn directory_without_a_finished_run_prints_one_line() {
     let project = run_dir(&stale("a", "b"));
     let refuses = |dir: &str, parts: &[&str]| {
-        project
-            .checker("report")
-            .arg(project.path(dir))
-            .expect(254, &[])
-            .err
-            .has(parts)
-            .has_one_line();
+        let output = project.checker("report").arg(project.path(dir)).expect(254, &[]);
+        output.err.has(parts).has_one_line();
     };
     refuses("nodes", &["test.json: No such file"]);
     let test = project.read("test.json");
@@ -232,7 +196,7 @@ fn report_names_system_version_settings_and_nodes() {
     let header = ["<b>etcd</b> · etcd Version: 3.4 · workload register", "flags=&#x27;&lt;i&gt;"];
     let rest = ["reads=linearizable", "</header>", "<td>–</td>", "<td>n3</td>", "kill leader: n1"];
     has_in_order(&page, &[&["<code>read k</code> on n3 returned a"], &header[..], &rest].concat());
-    let run = embedded(&page);
+    let run = embedded(&page, "run");
     assert_eq!(run["operations"]["node"], json!([null, null, 3]));
     assert_eq!(run["violation_us"], json!(6_000));
 }

@@ -7,6 +7,7 @@ use fastrand::Rng;
 use serde_json::{Value as Json, json};
 
 use crate::fixtures::verify;
+use crate::shared::{json_lines, random};
 
 /// An operation on a register. No two times of a history are equal.
 #[derive(Clone)]
@@ -180,9 +181,7 @@ fn spellings(all: &[Operation], random: &mut Rng) -> Vec<String> {
 #[test]
 #[ignore = "slow"]
 fn verdict_does_not_depend_on_format_or_spelling() {
-    let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
-    println!("SEED={seed}");
-    let mut random = Rng::with_seed(seed);
+    let mut random = random();
     let dir = tempfile::tempdir().expect("a directory");
     let mut verdicts = Vec::new();
     for round in 0..60 {
@@ -194,8 +193,7 @@ fn verdict_does_not_depend_on_format_or_spelling() {
         assert!(Command::new("gzip").arg(&*packed).status().expect("gzip is installed").success());
         packed.set_extension("gz");
         let output = verify(files.iter().map(|file| file.as_os_str()).chain(["--json".as_ref()]));
-        let parse = |line| serde_json::from_str(line).expect("it is JSON");
-        let found: Vec<Json> = output.out.lines().map(parse).collect();
+        let found = json_lines(&output.out);
         assert_eq!(found.len(), texts.len(), "{}", output.err);
         for (one, text) in found.iter().zip(&texts) {
             for field in ["verdict", "operations", "keys", "indeterminate", "failed"] {
@@ -233,9 +231,7 @@ fn correct_history_stays_valid_with_coarse_or_skewed_clocks() {
     files[2].push(String::from("--clock-skew=6"));
     let [exact, coarse, skewed] = files.map(|mut arguments| {
         arguments.push(String::from("--json"));
-        let parse =
-            |line| serde_json::from_str::<Json>(line).expect("it is JSON")["verdict"].clone();
-        verify(arguments).out.lines().map(parse).collect::<Vec<Json>>()
+        Vec::from_iter(json_lines(&verify(arguments).out).iter().map(|one| one["verdict"].clone()))
     });
     for weaker in [coarse, skewed] {
         assert_eq!(weaker.len(), exact.len());

@@ -8,31 +8,10 @@ use std::time::Duration;
 
 use checker::history::{self, Pairing};
 use checker::linearizability::{Bounds, Limit};
-use checker::transactions::{Checked, Level, Status, check};
+use checker::transactions::{self, Checked, Level, Status};
 
-use crate::shared::{Output, Project, Text, cases};
-
-/// Verifies `history` as the file `FILE`, and asserts the exit code and `parts` of the output.
-#[track_caller]
-fn check_file(options: &str, history: &str, code: i32, parts: &[&str]) -> Output {
-    let project = Project::empty("transactions");
-    project.write("FILE", history);
-    project.expect(&format!("verify {options} FILE"), code, parts)
-}
-
-/// Formats the events of concurrent transactions: each is a process, a type and steps.
-fn events(events: &[(u32, &str, &str)]) -> String {
-    let line = |(process, kind, steps): &(u32, &str, &str)| {
-        format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"txn\",\"value\":{steps}}}\n")
-    };
-    events.iter().map(line).collect()
-}
-
-/// Transactions with these steps, which all start before the first one ends.
-fn concurrent(steps: &[&str]) -> String {
-    let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, *steps));
-    events(&Vec::from_iter(of("invoke").chain(of("ok"))))
-}
+use crate::fixtures::{OPPOSITE_ORDERS, check, concurrent, edn, events};
+use crate::shared::{Project, Text, cases};
 
 cases! {
     "transactions.txt" in Some(Project::empty("transactions"));
@@ -49,7 +28,7 @@ fn consistency_decides_the_exit_code() {
         ("serializable", 1),
         ("strict-serializable", 1),
     ] {
-        check_file(&format!("--consistency {level}"), skew, code, &["strong-snapshot-isolation"]);
+        check(&format!("--consistency {level}"), skew, code, &["strong-snapshot-isolation"]);
     }
 }
 
@@ -57,8 +36,8 @@ fn consistency_decides_the_exit_code() {
 fn levels_that_need_times_are_refused_without_invocations() {
     let completed = events(&[(0, "ok", r#"[["append","x",1]]"#), (1, "ok", r#"[["r","x",[1]]]"#)]);
     let parts = ["try strong-session-serializable"];
-    check_file("--consistency strict-serializable", &completed, 254, &parts);
-    check_file("", &completed, 0, &[]);
+    check("--consistency strict-serializable", &completed, 254, &parts);
+    check("", &completed, 0, &[]);
 }
 
 #[test]
@@ -71,12 +50,12 @@ fn register_written_twice_is_left_undecided_if_no_guess_fits() {
         (0, "invoke", r#"[["r","x",null]]"#),
         (0, "ok", r#"[["r","x",null]]"#),
     ]);
-    check_file("", &repeated, 2, &["x had the value 1 in line 1 and again in line 3"]);
+    check("", &repeated, 2, &["x had the value 1 in line 1 and again in line 3"]);
 }
 
 #[test]
 fn write_that_its_own_process_misses_is_reported_once() {
-    let text = check_file("", "w(1,1,0,1)\nr(1,0,0,2)\n", 1, &[]);
+    let text = check("", "w(1,1,0,1)\nr(1,0,0,2)\n", 1, &[]);
     text.has_once(&["known write missed (cyclic-versions in Elle)", " in Elle)"]);
 }
 
@@ -94,7 +73,7 @@ fn reader_of_an_older_write_is_cited_for_a_cycle_of_any_length() {
         text += &format!("r({length},1,{length},{length})\nw(0,2,{length},{length})\n");
         text += &format!("w({reader},1,{length},{length})\n");
         text += &format!("r({reader},1,{reader},{reader})\nr(0,1,{reader},{reader})\n");
-        let text = check_file("--consistency causal --json", &text, 1, &[]);
+        let text = check("--consistency causal --json", &text, 1, &[]);
         let reason =
             format!("because T{} followed both, and read what T1 wrote to key 0", reader + 1);
         text.has(&[&reason]);
@@ -115,21 +94,10 @@ fn omitted_violations_are_counted_for_their_levels() {
     text += &events(&[(1, "ok", read)]);
     for (level, has_more) in [("read-committed", false), ("snapshot-isolation", true)] {
         let options = format!("--consistency {level}");
-        let text = check_file(&options, &text, 1, &["aborted read (G1a in Elle)"]);
+        let text = check(&options, &text, 1, &["aborted read (G1a in Elle)"]);
         assert_eq!(text.contains("5 violations of this kind in all"), has_more, "{level}: {text}");
         assert!(!text.contains("read skew"), "that cycle is one of the lost updates: {text}");
     }
-}
-
-/// Two transactions overwrite each other, and two others read their writes in opposite orders.
-fn opposite_orders() -> String {
-    let steps = [
-        r#"[["w","x",1],["w","y",1]]"#,
-        r#"[["w","x",2],["w","y",2]]"#,
-        r#"[["r","x",1],["r","y",2]]"#,
-        r#"[["r","x",2],["r","y",1]]"#,
-    ];
-    concurrent(&steps)
 }
 
 #[test]
@@ -139,15 +107,15 @@ fn impossible_order_of_writes_is_explained_by_cases() {
         "Suppose that T1 wrote key x before T2:",
         "Suppose that T2 wrote key x before T1:",
     ];
-    check_file("--consistency serializable", &opposite_orders(), 1, &parts);
+    check("--consistency serializable", &concurrent(OPPOSITE_ORDERS), 1, &parts);
 }
 
 #[test]
 fn levels_are_undecided_once_no_time_is_left() {
-    let text = opposite_orders();
+    let text = concurrent(OPPOSITE_ORDERS);
     let read = history::read(text.as_bytes(), None, &Pairing::default()).expect("a history");
     let bounds = Bounds { time: Some(Duration::ZERO), ..Bounds::default() };
-    let checked = check(&read.transactions.expect("of transactions"), &bounds);
+    let checked = transactions::check(&read.transactions.expect("of transactions"), &bounds);
     let checked = checked.expect("nothing is claimed");
     assert_eq!(checked.status(Level::Serializable), Some(&Status::Unknown));
     assert_eq!(checked.limit, Some(Limit::Time));
@@ -162,22 +130,22 @@ fn history_without_a_read_of_a_changed_key_is_vacuous() {
     {
         let append = format!(r#"[["append","{key}",1]]"#);
         let write = [(1, "invoke", &*append), (1, outcome, &append)];
-        check_file("", &events(&[read, write].concat()), expected, &[]);
+        check("", &events(&[read, write].concat()), expected, &[]);
     }
-    check_file("", &events(&read), 3, &[]);
+    check("", &events(&read), 3, &[]);
 }
 
 #[test]
 fn completions_without_processes_have_no_order() {
     let completed = events(&[(0, "ok", r#"[["r","x",[1]]]"#), (0, "ok", r#"[["append","x",1]]"#)]);
-    check_file("", &completed, 1, &[]);
-    check_file("", &completed.replace("\"process\":0,", ""), 0, &[]);
+    check("", &completed, 1, &[]);
+    check("", &completed.replace("\"process\":0,", ""), 0, &[]);
 }
 
 /// Each sentence must be true for the recorded results, even if they contradict each other.
 #[test]
 fn explanation_says_only_what_was_recorded() {
-    let explained = |steps: &[&str]| check_file("--json", &concurrent(steps), 1, &[]);
+    let explained = |steps: &[&str]| check("--json", &concurrent(steps), 1, &[]);
     // One read has only the 1, and another one only the 3.
     let text = explained(&[
         r#"[["append","x",1],["append","y",2]]"#,
@@ -202,7 +170,7 @@ fn explanation_says_only_what_was_recorded() {
 #[test]
 fn transaction_that_misses_its_own_write_violates_the_weakest_level_of_sessions() {
     let missed = include_str!("../histories/own-write-missed-invalid.txt");
-    check_file("--consistency monotonic-atomic-view", missed, 1, &[]);
+    check("--consistency monotonic-atomic-view", missed, 1, &[]);
 }
 
 /// The level that a row of the table names. For histories of sessions, the names are those of the
@@ -243,8 +211,8 @@ fn recorded_histories_have_their_known_verdicts() {
         let found = checked.entry(name).or_insert_with(|| {
             let file = File::open(root.join(name)).expect("the table names files");
             let history = history::read(file, None, &Pairing::default()).expect("it is a history");
-            check(&history.transactions.expect("of transactions"), &Bounds::default())
-                .expect("the proof stands")
+            let recorded = history.transactions.expect("of transactions");
+            transactions::check(&recorded, &Bounds::default()).expect("the proof stands")
         });
         let status = level(model, consistency).and_then(|level| found.status(level));
         let verdict = match status {
@@ -292,16 +260,16 @@ fn lost_commits_are_one_finding_with_their_number_and_their_faults() {
             "Lost in all: 2 committed transactions, in 2 lists.\n    faults around it:\n      power-loss\n",
             "this loss explains ",
         ];
-        let text = check_file(&format!("--consistency {level}"), &serial(&steps), 1, &parts);
+        let text = check(&format!("--consistency {level}"), &serial(&steps), 1, &parts);
         text.lacks(&["in Elle", " more\n"]);
     }
-    let text = check_file("--json", &serial(&steps), 1, &[]);
+    let text = check("--json", &serial(&steps), 1, &[]);
     assert_eq!(text.json()["consistency"]["lost"]["transactions"], 2);
     text.has(&[r#""name":"incompatible-order""#]);
 
     // Another mistake remains a finding of its own.
     steps.push(Some(r#"[["r","z",[9]]]"#));
-    check_file("", &serial(&steps), 1, &["lost commit: ", "garbage-read: "]);
+    check("", &serial(&steps), 1, &["lost commit: ", "garbage-read: "]);
 }
 
 #[test]
@@ -318,11 +286,11 @@ fn commit_is_lost_only_if_the_read_cannot_be_merely_stale() {
         (&[one, None, none], true),
         (&[one, two, second], true),
     ] {
-        let text = check_file("", &serial(steps), 1, &[]);
+        let text = check("", &serial(steps), 1, &[]);
         assert_eq!(text.contains("lost commit"), is_lost, "{text}");
     }
     // The lost transaction may be the last one.
-    check_file("--consistency serializable", &serial(&[one, two, second]), 0, &[]);
+    check("--consistency serializable", &serial(&[one, two, second]), 0, &[]);
 }
 
 #[test]
@@ -335,7 +303,7 @@ fn cycle_with_a_write_after_a_write_is_not_a_long_fork() {
         r#"[["r","b",[1,2]],["r","d",[1,2]]]"#,
     ];
     let parts = ["cycle of missed writes (G-nonadjacent-item in Elle)"];
-    check_file("", &concurrent(&steps), 1, &parts).lacks(&["opposite orders"]);
+    check("", &concurrent(&steps), 1, &parts).lacks(&["opposite orders"]);
 }
 
 #[test]
@@ -358,7 +326,7 @@ fn commit_to_a_register_is_lost_only_if_the_read_cannot_be_merely_stale() {
         (&[one, two, second, None, first], true),
         (&[one, two, None, replace, third, None], true),
     ] {
-        let text = check_file("--consistency strict-serializable", &serial(steps), 1, &[]);
+        let text = check("--consistency strict-serializable", &serial(steps), 1, &[]);
         let sentence = "lost commit: T1 wrote 2 to register x and committed, but T2, ";
         assert_eq!(text.contains("lost commit"), is_lost, "{text}");
         assert_eq!(text.contains(sentence), is_lost, "{text}");
@@ -370,15 +338,8 @@ fn commit_to_a_register_is_lost_only_if_the_read_cannot_be_merely_stale() {
 fn write_to_a_register_is_lost_only_if_the_read_cannot_be_merely_stale() {
     // Function, value and node. A function without a node is a fault.
     let event = |&(f, value, node): &(&str, u8, u8)| {
-        let line = |process, kind| {
-            format!(
-                r#"{{"process":{process},"type":"{kind}","f":"{f}","value":{value},"node":{node}}}"#
-            )
-        };
-        match node {
-            0 => line(r#""nemesis""#, "info") + "\n",
-            _ => format!("{}\n{}\n", line("0", "invoke"), line("0", "ok")),
-        }
+        let line = |process, kind| edn(process, kind, f, &format!("{value} :node {node}"));
+        if node == 0 { line(":nemesis", "info") } else { line("0", "invoke") + &line("0", "ok") }
     };
     let (fault, write) = (("power-loss", 0, 0), ("write", 3, 1));
     for (steps, is_lost) in [
@@ -390,7 +351,7 @@ fn write_to_a_register_is_lost_only_if_the_read_cannot_be_merely_stale() {
     ] {
         let history: String =
             [("write", 1, 1), ("write", 2, 1)].iter().chain(steps).map(event).collect();
-        let text = check_file("", &history, 1, &[]);
+        let text = check("", &history, 1, &[]);
         let words = text.split_whitespace().collect::<Vec<&str>>().join(" ");
         assert_eq!(words.contains("the write of 2 was lost"), is_lost, "{text}");
     }

@@ -5,7 +5,9 @@ use std::process::Stdio;
 
 use serde_json::{Value as Json, json};
 
-use crate::fixtures::{histories, lists, page_of_run, run_dir, sequential, stale};
+use crate::fixtures::{
+    OPPOSITE_ORDERS, concurrent, histories, lists, page_of_run, run_dir, sequential, stale,
+};
 use crate::shared::{Output, Project, Run, Text};
 
 /// A project with the history `h.jsonl`.
@@ -50,14 +52,9 @@ fn bars(page: &str) -> Vec<(&str, &str, u32, u32)> {
 
 /// Concurrent transactions, each of which misses the append of the next one.
 fn ring(count: usize) -> String {
-    let events =
-        [("invoke", Json::Null), ("ok", json!([]))].into_iter().flat_map(|(kind, read)| {
-            (0..count).map(move |at| {
-                let value = json!([["r", (at + 1) % count, read], ["append", at, 1]]);
-                format!("{}\n", json!({ "process": at, "type": kind, "f": "txn", "value": value }))
-            })
-        });
-    events.collect()
+    let steps = |at: usize| json!([["r", (at + 1) % count, []], ["append", at, 1]]).to_string();
+    let steps = Vec::from_iter((0..count).map(steps));
+    concurrent(&Vec::from_iter(steps.iter().map(String::as_str)))
 }
 
 #[test]
@@ -67,15 +64,13 @@ fn stale_read_is_drawn_in_the_order_of_its_events_with_or_without_times() {
     for (history, has_times) in [(timed, true), (untimed, false)] {
         let page = page(&history, 1);
         let bars = bars(&page);
-        assert_eq!(
-            bars.iter().map(|bar| (bar.0, bar.1)).collect::<Vec<_>>(),
-            [
-                ("marked ok", "write k a"),
-                ("nemesis", "kill leader: n1, n1 leads"),
-                ("marked ok", "write k b"),
-                ("offending ok", "read k → a"),
-            ]
-        );
+        let expected = [
+            ("marked ok", "write k a"),
+            ("nemesis", "kill leader: n1, n1 leads"),
+            ("marked ok", "write k b"),
+            ("offending ok", "read k → a"),
+        ];
+        assert_eq!(Vec::from_iter(bars.iter().map(|bar| (bar.0, bar.1))), expected);
         assert!(bars[1].2 < bars[0].3 && bars[0].3 < bars[2].2 && bars[2].3 < bars[3].2);
         page.has(&["invoked in line 6"]);
         assert_eq!(page.contains(">6<br>+4"), has_times);
@@ -143,19 +138,7 @@ fn cycle_is_a_ring_with_a_reason_on_each_edge() {
 
 #[test]
 fn proof_by_cases_has_a_graph_for_each_case() {
-    // Each reader has one key from each writer.
-    let transactions = [
-        json!([["w", "x", 1], ["w", "y", 1]]),
-        json!([["w", "x", 2], ["w", "y", 2]]),
-        json!([["r", "x", 1], ["r", "y", 2]]),
-        json!([["r", "x", 2], ["r", "y", 1]]),
-    ];
-    let events = ["invoke", "ok"].into_iter().flat_map(|kind| {
-        transactions.iter().enumerate().map(move |(at, value)| {
-            format!("{}\n", json!({ "process": at, "type": kind, "f": "txn", "value": value }))
-        })
-    });
-    let project = project_with(&events.collect::<String>());
+    let project = project_with(&concurrent(OPPOSITE_ORDERS));
     let page = page_in(&project, &["--consistency", "serializable", "-"], 1);
     let cases = between(&page, "<li>Suppose that ", "</li>");
     let captions = between(&page, r#"<p class="reason">If "#, "</p>\n<div class=\"cycle\">");
