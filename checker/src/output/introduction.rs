@@ -69,12 +69,8 @@ fn named_faults(plan: &Plan) -> String {
 }
 
 fn duration(plan: &Plan) -> String {
-    let open_waits = plan
-        .faults
-        .directives()
-        .iter()
-        .filter_map(Directive::condition)
-        .filter(|condition| condition.duration_ms().is_none());
+    let conditions = plan.faults.directives().iter().filter_map(Directive::condition);
+    let open_waits = conditions.filter(|condition| condition.duration_ms().is_none());
     let open_ms: u64 = open_waits.map(Condition::planned_ms).sum();
     let mut duration_ms = plan.load.time_limit_ms.saturating_sub(open_ms);
     if open_ms > 0 {

@@ -132,18 +132,17 @@ fn probe_rate(plan: &Plan) -> u64 {
 
 /// Estimates the space that a run takes in a running cluster.
 pub(crate) fn volume(plan: &Plan) -> Volume {
+    let Plan { load, faults, .. } = plan;
     const OVERHEAD_BYTES: u64 = 200;
     let entry_bytes =
-        OVERHEAD_BYTES + plan.load.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
+        OVERHEAD_BYTES + load.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
     // Every second client only reads, but a transaction has several writes.
-    let probes =
-        if plan.load.has_probes && !plan.faults.kinds.is_empty() { probe_rate(plan) } else { 0 };
-    let writes = (u64::from(peak_rate(plan)) + probes) * plan.load.time_limit().as_secs();
+    let probes = if load.has_probes && !faults.kinds.is_empty() { probe_rate(plan) } else { 0 };
+    let writes = (u64::from(peak_rate(plan)) + probes) * load.time_limit().as_secs();
     let written_bytes = writes.saturating_mul(entry_bytes);
-    let has_fixed_keys =
-        plan.load.workload.is_basic && plan.load.workload.values == Values::Replaced;
+    let has_fixed_keys = load.workload.is_basic && load.workload.values == Values::Replaced;
     let live_bytes = if has_fixed_keys {
-        (plan.load.keys + plan.load.concurrency) as u64 * entry_bytes
+        (load.keys + load.concurrency) as u64 * entry_bytes
     } else {
         written_bytes
     };

@@ -13,7 +13,7 @@ use quorate_harness::internal::workloads::{Generator, SeenValues};
 use quorate_systems::described::Source;
 use quorate_systems::running::RunningSubject;
 
-use super::{Deployment, FaultSource, LoadKind, Purpose, SearchSeed, Selection, is_pinned};
+use super::{Deployment, FaultSource, Purpose, SearchSeed, is_pinned};
 use crate::checking;
 use crate::plan::Plan;
 
@@ -87,10 +87,8 @@ impl Plan {
 
     /// Whether the workload has a read that changes nothing, and the system supports that read.
     pub(crate) fn has_plain_read(&self) -> bool {
-        self.load
-            .workload
-            .plain_read()
-            .is_some_and(|read| self.functions().contains(&read(0).function.name))
+        let read = self.load.workload.plain_read();
+        read.is_some_and(|read| self.functions().contains(&read(0).function.name))
     }
 
     /// The functions that probes try beside writes.
@@ -190,15 +188,13 @@ impl Plan {
 
     /// The name of the directory for runs of this test.
     pub fn name(&self) -> String {
-        if let LoadKind::Maelstrom(_) = self.load.kind {
+        if self.load.is_maelstrom_test() {
             return self.load.workload.name.to_string();
         }
         let faults = match (&self.faults.source, self.faults.kinds.len()) {
             (FaultSource::Search(_), _) => String::from("search"),
             (FaultSource::Written(_), _) => String::from("schedule"),
-            (FaultSource::Drawn(drawn), _) if drawn.selection == Selection::All => {
-                String::from("all")
-            }
+            _ if self.faults.is_all() => String::from("all"),
             // The user may cause faults.
             (_, 0) if self.target.is_running() => String::from("running"),
             (_, 0) => String::from("calm"),

@@ -142,6 +142,17 @@ struct Stored {
 
 #[derive(Serialize, Deserialize)]
 struct StoredSearch {
+    #[serde(flatten, with = "SearchKeys")]
+    seed: SearchSeed,
+    #[serde(default, skip_serializing_if = "is_default")]
+    limits: BTreeMap<String, u64>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "SearchSeed")]
+struct SearchKeys {
+    #[serde(skip)]
+    final_crash: Option<FinalCrash>,
     failover_ms: u64,
     reader_rate: Option<u32>,
     calms_ms: Vec<u64>,
@@ -153,8 +164,6 @@ struct StoredSearch {
     write_once_interval: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     large_values_per_second: Option<u32>,
-    #[serde(default, skip_serializing_if = "is_default")]
-    limits: BTreeMap<String, u64>,
     #[serde(default, skip_serializing_if = "is_default")]
     copied_crashes: Vec<Crash>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -218,6 +227,10 @@ impl Plan {
 impl Stored {
     fn of(plan: Plan) -> Stored {
         let Plan { target, load, faults, purpose, .. } = plan;
+        let limits = match &target.deployment {
+            Deployment::Quorate { limits, .. } => limits.clone(),
+            _ => BTreeMap::new(),
+        };
         let mut drawn = Drawn::default();
         let mut written = Written::default();
         let mut search = None;
@@ -226,7 +239,7 @@ impl Stored {
         match faults.source {
             FaultSource::Drawn(source) => drawn = source,
             FaultSource::Written(source) => written = source,
-            FaultSource::Search(source) => search = Some(StoredSearch::of(source, &target)),
+            FaultSource::Search(seed) => search = Some(StoredSearch { seed, limits }),
         }
         let (phases, as_maelstrom) = match load.kind {
             LoadKind::Phased(phases) => (phases, None),
@@ -377,7 +390,7 @@ impl Stored {
             }
         };
         let source = if let Some(search) = self.search {
-            FaultSource::Search(search.into_seed(self.final_crash))
+            FaultSource::Search(SearchSeed { final_crash: self.final_crash, ..search.seed })
         } else if self.has_written_schedule {
             FaultSource::Written(Written {
                 heal_lines: self.heal_lines,
@@ -438,7 +451,7 @@ impl Stored {
     /// The lowest format that no earlier program misreads.
     fn format(&self) -> u64 {
         let has_step = |is_wanted: fn(&Step) -> bool| self.schedule.steps.iter().any(is_wanted);
-        let search = self.search.as_ref();
+        let search = self.search.as_ref().map(|search| &search.seed);
         let is_named = |request: &FaultRequest| matches!(request.aim, Some(Aim::Named(_)));
         let is_in_format_8 = |condition| {
             use Condition::{NoWrites, SameLeader, Writes, WritesWithin};
@@ -465,45 +478,6 @@ impl Stored {
             (3, self.workload.is_of_maelstrom()),
         ];
         needs.into_iter().find(|(_, is_needed)| *is_needed).map_or(2, |(format, _)| format)
-    }
-}
-
-impl StoredSearch {
-    fn of(seed: SearchSeed, target: &Target) -> StoredSearch {
-        StoredSearch {
-            limits: match &target.deployment {
-                Deployment::Quorate { limits, .. } => limits.clone(),
-                _ => BTreeMap::new(),
-            },
-            failover_ms: seed.failover_ms,
-            reader_rate: seed.reader_rate,
-            calms_ms: seed.calms_ms,
-            continued_by: seed.continued_by,
-            style: seed.style,
-            write_once_interval: seed.write_once_interval,
-            large_values_per_second: seed.large_values_per_second,
-            copied_crashes: seed.copied_crashes,
-            ends_at_timeout: seed.ends_at_timeout,
-            renews_audit_clients: seed.renews_audit_clients,
-            awaits_writers: seed.awaits_writers,
-        }
-    }
-
-    fn into_seed(self, final_crash: Option<FinalCrash>) -> SearchSeed {
-        SearchSeed {
-            final_crash,
-            failover_ms: self.failover_ms,
-            reader_rate: self.reader_rate,
-            calms_ms: self.calms_ms,
-            continued_by: self.continued_by,
-            style: self.style,
-            write_once_interval: self.write_once_interval,
-            large_values_per_second: self.large_values_per_second,
-            copied_crashes: self.copied_crashes,
-            ends_at_timeout: self.ends_at_timeout,
-            renews_audit_clients: self.renews_audit_clients,
-            awaits_writers: self.awaits_writers,
-        }
     }
 }
 

@@ -12,7 +12,7 @@ use crate::campaign::execute::worker;
 use crate::campaign::execute::worker::SeedResult;
 use crate::campaign::results::row::{Finished, State};
 use crate::exit_code::Verdict;
-use crate::plan::{Derived, Plan};
+use crate::plan::{Crash, Derived, Plan};
 use crate::run::{CopyReport, CopyRequest, Hint, RunOptions};
 
 /// The most time of all tests, as a share of that of the seeds, beyond a first credit. False hints count against it.
@@ -67,12 +67,8 @@ impl Copies {
     /// Whether a seed can test none of its copies.
     pub fn have_ended(&self, plan: &Plan) -> bool {
         let account = lock(&self.account);
-        account.has_too_many_false_hints()
-            || plan
-                .faults
-                .copied_crashes()
-                .iter()
-                .all(|crash| account.tested.omitted_nodes.contains(&crash.node))
+        let is_omitted = |crash: &Crash| account.tested.omitted_nodes.contains(&crash.node);
+        account.has_too_many_false_hints() || plan.faults.copied_crashes().iter().all(is_omitted)
     }
 
     /// Learns from a seed that took `time`, and confirms its hints. The first run that accuses replaces that of the seed.

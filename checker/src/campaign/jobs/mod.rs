@@ -14,27 +14,29 @@ use quorate_harness::internal::nodes::CrashPoints;
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::{counted, quoted, stdio};
+pub(super) use setup::Setup;
 
 use super::execute::worker;
 use super::execute::worker::SeedResult;
+use super::journal::Journal;
 use super::journal::build::{Base, Build};
 use super::journal::merge::StoredJournal;
-use super::journal::{FORMAT, Header, Journal, named_files};
 use super::results::coverage::{Coverage, SeedCoverage};
 use super::results::junit::{Junit, Suite};
 use super::results::row::{Row, State};
 use super::single::{hold, print_start};
-use super::{Campaign, Prepared, Seeds};
+use super::{Campaign, Seeds};
 use crate::error::Error;
-use crate::plan::{self, Machine, Plan, Style};
+use crate::plan::{self, Machine, Plan};
 use crate::run::RunOptions;
 use crate::storage::Calls;
-use crate::verdict::many::{Decision, Requirements, RunResult};
+use crate::verdict::many::{Decision, RunResult};
 
 mod copies;
 mod progress;
 mod queue;
 pub(super) mod resume;
+mod setup;
 
 /// After this many consecutive runs without a verdict, further ones would probably fail, too.
 const FAILURES_MAX: usize = 3;
@@ -91,25 +93,6 @@ pub(super) enum Review {
     EndJob,
 }
 
-/// A campaign before its first run.
-pub(super) struct Setup<'a> {
-    pub prepared: Prepared<'a>,
-    /// The identity of its test.
-    pub id: String,
-    pub seeds: Seeds,
-    options: RunOptions,
-    /// The order of the styles, if the seeds have such.
-    pub rotation: Vec<Style>,
-    /// What the seeds must cover in sum.
-    pub requirements: Option<Requirements>,
-    /// Whether each seed gets a row for the table. Otherwise only the findings remain.
-    pub keeps_rows: bool,
-    /// The campaign ends after this many seeds without a verdict.
-    pub failures_max: u64,
-    /// The journals to resume.
-    earlier: Vec<StoredJournal>,
-}
-
 /// The jobs of a campaign, and all that they share.
 pub(super) struct Jobs<'a> {
     pub campaign: &'a Campaign,
@@ -138,7 +121,6 @@ struct Shared {
     rows: Option<BTreeMap<u64, Row>>,
     /// The journals to resume.
     earlier: Vec<StoredJournal>,
-
     /// The counts of all seeds so far.
     crash_points: CrashPoints,
     queue: Queue,
@@ -150,107 +132,6 @@ pub(super) struct Taken {
     number: usize,
     seed: u64,
     deadline: Option<Instant>,
-}
-
-impl<'a> Setup<'a> {
-    /// Reads the journals to resume, whose first seed may replace that of `seeds`.
-    pub fn new(prepared: Prepared<'a>, mut seeds: Seeds, options: RunOptions) -> Setup<'a> {
-        let Prepared { campaign, outline, junit, .. } = &prepared;
-        let id = campaign.test.id(outline, &named_files::hash(&campaign.test.target));
-        let mut earlier = Vec::new();
-        if campaign.resumes {
-            earlier = resume::read_journals(
-                &campaign.output.store,
-                &id,
-                &junit.name,
-                junit.schedule.as_deref(),
-            );
-        }
-        if !campaign.has_stated_seed
-            && let Some(latest) = earlier.last()
-        {
-            seeds = seeds.starting_at(latest.header.seeds.first_of_all());
-        }
-        Setup {
-            prepared,
-            id,
-            seeds,
-            options,
-            rotation: Vec::new(),
-            requirements: None,
-            keeps_rows: true,
-            failures_max: u64::MAX,
-            earlier,
-        }
-    }
-
-    /// Creates the journal, and calls `run` with the jobs. Returns its exit code.
-    pub fn run(
-        self,
-        strategy: &'a dyn Strategy,
-        run: impl FnOnce(&mut Jobs<'a>) -> Result<u8, Error>,
-    ) -> Result<u8, Error> {
-        let mut jobs = self.start(strategy)?;
-        run(&mut jobs).inspect_err(|_| {
-            let journal = jobs.journal();
-            journal.remove_if_empty();
-            // The error may be a full disk, and then only this output has the findings.
-            let findings = &journal.results.findings;
-            if let Some(worst) = findings.worst().filter(|run| run.verdict.is_accusation()) {
-                let _ = stdio::print(format_args!("{}{findings}", worst.text));
-            }
-        })
-    }
-
-    fn start(self, strategy: &'a dyn Strategy) -> Result<Jobs<'a>, Error> {
-        let Setup { id, seeds, .. } = self;
-        let Prepared { campaign, machine, outline, junit, .. } = self.prepared;
-        let Campaign { test, output, .. } = campaign;
-        let header = Header {
-            format: FORMAT,
-            test: id.clone(),
-            name: junit.name.clone(),
-            command: test.command.with_seed(seeds.first_of_all()),
-            seeds,
-            has_time_limit: campaign.budget.is_some(),
-            store: output.store.to_string_lossy().into_owned(),
-            requirements: self.requirements,
-            expected_entries: outline.expected_entries(),
-        };
-        let shared = Mutex::new(Shared {
-            journal: Journal::create(&output.store, header).map_err(Error::io("the store"))?,
-            rows: self.keeps_rows.then(BTreeMap::new),
-            earlier: self.earlier,
-            crash_points: CrashPoints::default(),
-            queue: Queue::new(seeds, self.rotation),
-        });
-
-        // Runs in real time disturb each other, unless their load is as light as in a search.
-        let (usual_count, lists_seeds) = if test.time.is_virtual() {
-            (thread::available_parallelism().map_or(1, usize::from), false)
-        } else {
-            (1, true)
-        };
-        let jobs = Jobs {
-            base: Base::of(&outline),
-            count: campaign.jobs.unwrap_or(usual_count).min(seeds.count()),
-            copies: Copies::new(test.stop_at_first),
-            options: self.options,
-            failures_max: self.failures_max,
-            started: Instant::now(),
-            campaign,
-            id,
-            seeds,
-            machine,
-            outline,
-            junit,
-            strategy,
-            lists_seeds,
-            shared,
-        };
-        jobs.write_junit(&lock(&jobs.shared), None)?;
-        Ok(jobs)
-    }
 }
 
 impl Jobs<'_> {

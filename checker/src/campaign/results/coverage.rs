@@ -208,12 +208,7 @@ impl SeedCoverage {
             restarts: run.starts.saturating_sub(plan.target.nodes.into()),
             style: plan.faults.style().map(String::from),
             workload: Some(plan.load.workload.name.to_string()),
-            settings: plan
-                .target
-                .description()
-                .into_iter()
-                .flat_map(Source::varied_settings)
-                .collect(),
+            settings: plan.target.description().map(Source::varied_settings).unwrap_or_default(),
             written_bytes: plan.load.workload.has_clients().then_some(run.load.written_bytes),
             waits: run.load.waits.clone(),
             message_events: run.load.message_events.clone(),

@@ -43,12 +43,7 @@ pub fn write(
         let why = "it is of a running cluster, which a bundle cannot start; send its report.html and history.jsonl";
         return Err(refused(dir, why.to_string()));
     }
-    first
-        .target
-        .description()
-        .into_iter()
-        .try_for_each(|system| system.check())
-        .map_err(|why| refused(dir, why))?;
+    first.subject().check().map_err(|why| refused(dir, why))?;
     if !matches!(verdict, Verdict::Invalid | Verdict::Crashed) {
         return Err(refused(
             dir,

@@ -45,23 +45,23 @@ impl Plan {
 
     /// The claims that a run must test, and a search in sum, whatever faults they draw.
     pub(crate) fn claims(&self) -> Vec<Claim> {
-        let roles = self.target.roles();
-        let client_nodes = self.target.client_nodes();
+        let Plan { target, faults, .. } = self;
+        let roles = target.roles();
+        let client_nodes = target.client_nodes();
         // The field `leader` names only one node, so each node of a role may be that role's leader.
-        let finds_leader = self.target.profile().finds_leader && roles.is_empty();
-        let mut spare = Vec::from_iter(self.target.ids().iter().map(|id| id.0));
+        let finds_leader = target.profile().finds_leader && roles.is_empty();
+        let mut spare = Vec::from_iter(target.ids().iter().map(|id| id.0));
         spare.retain(|node| roles.can_spare(&[*node]) && client_nodes != [*node]);
         // Otherwise, the aim of a fault does not show whether the system can do without its nodes.
-        let are_all_spare = spare.len() == usize::from(self.target.nodes) && roles.is_empty();
+        let are_all_spare = spare.len() == usize::from(target.nodes) && roles.is_empty();
 
         let mut claims: Vec<Claim> = Vec::new();
         let script = self.script();
-        for request in self.survivable(self.faults.requests().collect()) {
+        for request in self.survivable(faults.requests().collect()) {
             let of_one = FaultRequest::of_one_node(request.kind, false);
             let has_each_node = claims.iter().any(|claim| claim.node.is_some());
-            if !self.target.acts_as(request.kind).needs_failover {
-                if self.faults.requests.contains(&request)
-                    && script.step(request, 0, 0).fault.is_mild()
+            if !target.acts_as(request.kind).needs_failover {
+                if faults.requests.contains(&request) && script.step(request, 0, 0).fault.is_mild()
                 {
                     claims.push(Claim { request, node: None });
                 }
@@ -69,9 +69,8 @@ impl Plan {
                 && !has_each_node
                 && (request.aim.is_none() || request == of_one)
             {
-                let may_lead = spare
-                    .iter()
-                    .filter(|node| self.target.has_roles() || client_nodes.contains(node));
+                let may_lead =
+                    spare.iter().filter(|node| target.has_roles() || client_nodes.contains(node));
                 claims.extend(may_lead.map(|node| Claim { request: of_one, node: Some(*node) }));
             } else if are_all_spare {
                 let aim = request.aim.or(FaultRequest::of_one_node(request.kind, finds_leader).aim);
@@ -79,15 +78,15 @@ impl Plan {
             }
         }
         let kills_several =
-            self.faults.requests().any(|request| request == KILL.into()) && self.target.nodes >= 5;
-        if kills_several && are_all_spare && client_nodes == spare && self.target.has_spare_node() {
+            faults.requests().any(|request| request == KILL.into()) && target.nodes >= 5;
+        if kills_several && are_all_spare && client_nodes == spare && target.has_spare_node() {
             let request = FaultRequest { kind: KILL, aim: Some(Target::Minority.into()) };
             claims.push(Claim { request, node: None });
         }
-        if self.faults.claim_tests == ClaimTests::KillsOfNodes {
+        if faults.claim_tests == ClaimTests::KillsOfNodes {
             claims.retain(|claim| claim.request.kind == KILL && claim.node.is_some());
         }
-        if self.awaits_first_write() && !self.faults.is_written() { claims } else { Vec::new() }
+        if self.awaits_first_write() && !faults.is_written() { claims } else { Vec::new() }
     }
 }
 

@@ -125,15 +125,10 @@ fn partitions_for_maelstrom(plan: &Plan) -> [FaultRequest; 2] {
 impl Plan {
     /// The source of the targeted faults of this run.
     pub(crate) fn script(&self) -> Script {
-        let failover_ms = self.target.profile().failover.as_millis() as u64;
-        let durations_ms =
-            self.target.fault_file().map(|file| file.durations_ms()).unwrap_or_default();
-        Script {
-            options: self.options(&self.target.ids()),
-            seed: self.seed,
-            failover_ms,
-            durations_ms,
-        }
+        let Plan { target, .. } = self;
+        let failover_ms = target.profile().failover.as_millis() as u64;
+        let durations_ms = target.fault_file().map(|file| file.durations_ms()).unwrap_or_default();
+        Script { options: self.options(&target.ids()), seed: self.seed, failover_ms, durations_ms }
     }
 }
 

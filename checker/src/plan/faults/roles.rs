@@ -65,18 +65,16 @@ impl Plan {
 
     /// A line for each role that the user cannot name as an aim.
     pub(crate) fn remarks_on_roles(&self) -> Vec<String> {
+        let Plan { target, .. } = self;
         let mut remarks = Vec::new();
-        for role in self.target.roles().all().iter().filter(|role| role.is_shadowed()) {
+        for role in target.roles().all().iter().filter(|role| role.is_shadowed()) {
             remarks.push(format!(
                 "the role {0} has the name of a node or an aim, so {0} keeps that meaning in faults; rename the role, or aim at {1}",
                 role.name, role.node_names()));
         }
-        if let Deployment::Described { source, .. } = &self.target.deployment {
-            for role in source
-                .roles(NODES_MAX)
-                .all()
-                .iter()
-                .filter(|role| role.nodes[0].0 > self.target.nodes)
+        if let Deployment::Described { source, .. } = &target.deployment {
+            for role in
+                source.roles(NODES_MAX).all().iter().filter(|role| role.nodes[0].0 > target.nodes)
             {
                 remarks.push(format!(
                     "no node has the role {}; set `nodes` to at least {}",

@@ -30,13 +30,8 @@ pub(crate) fn omit_impossible_faults(
     let mut omitted = Vec::new();
     for kind in plan.faults.kinds.clone() {
         let refusal = refusal(plan, kind, machine);
-        if let Some(line) = plan
-            .faults
-            .schedule
-            .faults()
-            .find(|step| step.fault.kind() == kind)
-            .and_then(|step| step.line)
-        {
+        let first = plan.faults.schedule.faults().find(|step| step.fault.kind() == kind);
+        if let Some(line) = first.and_then(|step| step.line) {
             let lacks_disks = kind.needs == Needs::Disks && !plan.time.is_virtual();
             let Some(why) =
                 refusal.or(if lacks_disks { machine.obstacle_to_disks.clone() } else { None })
@@ -149,28 +144,27 @@ impl Plan {
 
     /// Returns a sentence for each way in which the faults are weaker than their kinds suggest.
     pub(crate) fn caveats(&self) -> Vec<&'static str> {
-        let profile = self.target.profile();
+        let Plan { target, load, faults, .. } = self;
+        let profile = target.profile();
         let mut caveats = Vec::new();
 
-        let is_embedded = self.target.description().is_some_and(|system| system.is_embedded());
-        let has_small_values =
-            self.load.background_bytes_max.is_none() && self.load.value_bytes.is_none();
+        let is_embedded = target.description().is_some_and(|system| system.is_embedded());
+        let has_small_values = load.background_bytes_max.is_none() && load.value_bytes.is_none();
         if is_embedded && profile.value_bytes_max > 0 && has_small_values {
             caveats.push(
                 "no large value is written: beside --rate, --keys or --schedule, that needs --value-size",
             );
         }
 
-        let limits_rate = self.faults.kinds.iter().any(|kind| kind.limits_rate);
-        let allows_padding = self.load.workload.values != Values::Fixed;
-        if limits_rate && allows_padding && has_small_values && self.faults.search().is_none() {
+        let limits_rate = faults.kinds.iter().any(|kind| kind.limits_rate);
+        let allows_padding = load.workload.values != Values::Fixed;
+        if limits_rate && allows_padding && has_small_values && faults.search().is_none() {
             caveats.push("no large value meets the limited links; give --value-size 1..64k");
         }
 
-        let could_aim =
-            self.target.nodes > 1 && !self.faults.is_written() && !self.faults.kinds.is_empty();
-        if could_aim && !profile.finds_leader && !self.load.workload.is_of_maelstrom() {
-            caveats.push(if self.target.is_running() {
+        let could_aim = target.nodes > 1 && !faults.is_written() && !faults.kinds.is_empty();
+        if could_aim && !profile.finds_leader && !load.workload.is_of_maelstrom() {
+            caveats.push(if target.is_running() {
                 "no fault is aimed at the leader: the file of --faults has no field `leader`"
             } else {
                 "no fault is aimed at the leader: the description has no field `leader`"
@@ -182,9 +176,9 @@ impl Plan {
         }
 
         let could_kill_voters = profile.shows_votes
-            && self.faults.kinds.contains(&KILL)
-            && self.faults.kinds.contains(&PARTITION);
-        if could_kill_voters && self.spares_voters() && self.is_new() && !self.faults.is_written() {
+            && faults.kinds.contains(&KILL)
+            && faults.kinds.contains(&PARTITION);
+        if could_kill_voters && self.spares_voters() && self.is_new() && !faults.is_written() {
             caveats.push(
                 "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
             );
@@ -224,12 +218,8 @@ impl Plan {
             return false;
         }
         if !self.is_new() {
-            return self
-                .faults
-                .schedule
-                .steps
-                .iter()
-                .any(|step| step.fault.clock() == Some(Clock::Monotonic));
+            let mut steps = self.faults.schedule.steps.iter();
+            return steps.any(|step| step.fault.clock() == Some(Clock::Monotonic));
         }
         self.faults.kinds.iter().any(|kind| kind.needs == Needs::Clocks)
             && self.clock() == Clock::Monotonic

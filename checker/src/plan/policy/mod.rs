@@ -322,16 +322,17 @@ impl FinalOperations {
 impl LoadRequirements {
     /// A replay is responsible only for the faults in its schedule.
     fn of(plan: &Plan, profile: &Profile) -> LoadRequirements {
-        let workload = plan.load.workload;
+        let Plan { target, load, faults, .. } = plan;
+        let workload = load.workload;
         let script = plan.script();
-        let has_spare_node = plan.target.has_spare_node();
+        let has_spare_node = target.has_spare_node();
         let allows_operations = |request| script.allows_operations(request, has_spare_node);
 
-        let steps = &plan.faults.schedule.steps;
-        let kinds = plan.faults.schedule.kinds();
+        let steps = &faults.schedule.steps;
+        let kinds = faults.schedule.kinds();
         let requests = kinds
             .iter()
-            .flat_map(|kind| plan.faults.requests_of(*kind))
+            .flat_map(|kind| faults.requests_of(*kind))
             .filter(|request| steps.iter().any(|step| request.is_met_by(&step.fault)))
             .map(|request| (request, allows_operations(request)));
 
@@ -346,8 +347,7 @@ impl LoadRequirements {
             }
         }
         let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
-        let named = plan
-            .faults
+        let named = faults
             .requests
             .iter()
             .copied()
@@ -357,10 +357,10 @@ impl LoadRequirements {
         let mut claims = plan.claims();
         claims.retain(|claim| kinds.contains(&claim.request.kind));
 
-        let mut unnamed = plan.faults.kinds.clone();
-        match plan.faults.selection() {
+        let mut unnamed = faults.kinds.clone();
+        match faults.selection() {
             Selection::Default => {}
-            Selection::All => unnamed.retain(|kind| !plan.faults.named_kinds().contains(kind)),
+            Selection::All => unnamed.retain(|kind| !faults.named_kinds().contains(kind)),
             Selection::Named => unnamed.clear(),
         }
 
@@ -374,26 +374,25 @@ impl LoadRequirements {
             requests,
             survivable: plan.survivable(aimed.chain(named).collect()),
             claims,
-            written_lines: plan.faults.is_written().then(|| lines.collect()),
-            observed_lines: plan
-                .faults
+            written_lines: faults.is_written().then(|| lines.collect()),
+            observed_lines: faults
                 .directives()
                 .iter()
                 .filter_map(|directive| directive.condition().and(Some(directive.line)))
                 .collect(),
-            wants_faults: !plan.faults.kinds.is_empty(),
+            wants_faults: !faults.kinds.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),
-            may_lose_nothing: plan.target.has_roles()
+            may_lose_nothing: target.has_roles()
                 || !workload.has_clients()
-                    && plan.target.description().is_some_and(Source::delays_faults),
+                    && target.description().is_some_and(Source::delays_faults),
             finds_leader: profile.finds_leader,
             // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
-            needs_overlap: plan.load.concurrency > 1
+            needs_overlap: load.concurrency > 1
                 && workload.has_clients()
-                && (!plan.load.is_maelstrom_test() || workload.final_read.is_some()),
+                && (!load.is_maelstrom_test() || workload.final_read.is_some()),
             needs_all_keys: !workload.is_of_maelstrom() && workload.has_clients(),
-            awaits_all_keys: !plan.load.phases().is_empty(),
+            awaits_all_keys: !load.phases().is_empty(),
         }
     }
 }

@@ -184,7 +184,7 @@ impl Plan {
         let Plan { target, faults, .. } = self;
         let search = faults.search();
         let storm_failover = Duration::from_millis(search.map_or(0, |search| search.failover_ms));
-        let audited = search.filter(|_| faults.has_audits());
+        let audited = search.filter(|search| search.style.is_some());
         let aliases = faults.kinds.iter().map(|kind| (*kind, target.acts_as(*kind)));
         // The user of a running cluster may keep a node down for as long as the load lasts.
         let knows_all_faults = !policy.has_outside_faults;
@@ -213,7 +213,7 @@ impl Plan {
     }
 
     pub(crate) fn for_watch(&self) -> WatchPlan {
-        let storm = self.faults.search().filter(|_| self.faults.has_storm());
+        let storm = if self.faults.has_storm() { self.faults.search() } else { None };
         WatchPlan {
             checking: self.checking(),
             alarms: self.target.profile().alarms,

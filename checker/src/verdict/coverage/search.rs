@@ -73,6 +73,7 @@ impl Requirements {
             outline.load.workload.has_clients()
                 && claim.test(&outline.script(), &outline.target.roles(), 0).awaits_progress
         });
+        let description = outline.target.description();
         Requirements {
             claims: outline.claims(),
             survivable,
@@ -83,12 +84,7 @@ impl Requirements {
             needs_overlap: outline.load.concurrency > 1 && outline.load.workload.has_clients(),
             styles: Vec::new(),
             workloads: Vec::new(),
-            settings: outline
-                .target
-                .description()
-                .into_iter()
-                .flat_map(Source::settings_to_vary)
-                .collect(),
+            settings: description.into_iter().flat_map(Source::settings_to_vary).collect(),
         }
     }
 }
