@@ -2,7 +2,7 @@
 //! ends of its waits.
 //!
 //! Each takes the time and the [`Service`](quorate_harness::internal::service::Service) as arguments. No code here reads a clock, sleeps or
-//! reaches a node; [`Recovery`](super::nemesis::recovery::Recovery) has the one loop that does.
+//! reaches a node; `nemesis/recovery.rs` has the one loop that does.
 
 mod demand;
 mod line;
