@@ -18,6 +18,7 @@
 //!   store/campaign-*.jsonl  the journal of a campaign: see `campaign/journal`
 //! ```
 
+use std::io::ErrorKind::{AlreadyExists, NotFound};
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -72,19 +73,23 @@ pub struct RunDir(PathBuf);
 impl RunDir {
     /// Creates a directory in `store` for a run with this name. Errors contain the path.
     pub fn create(store: &Path, name: &str) -> io::Result<RunDir> {
-        fs::create_dir_all(store.join(name)).map_err(located(store))?;
+        const RETRIES_MAX: u32 = 10_000;
+        let mut retries = 0..RETRIES_MAX;
         let mut time = SystemTime::now();
         loop {
             let dir = store.join(name).join(time_in_name(time));
-            match fs::create_dir(&dir) {
-                // Two runs never share a directory, even if they are shards that start at once.
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            let parent = fs::create_dir_all(store.join(name)).map_err(located(store));
+            match parent.and_then(|()| fs::create_dir(&dir).map_err(located(&dir))) {
+                // Another run may have taken this time, or have just removed the empty parent.
+                Err(error)
+                    if matches!(error.kind(), AlreadyExists | NotFound)
+                        && retries.next().is_some() =>
+                {
                     time += Duration::from_millis(1);
                 }
                 created => {
-                    created
-                        .and_then(|()| fs::create_dir(dir.join("nodes")))
-                        .map_err(located(&dir))?;
+                    created?;
+                    fs::create_dir(dir.join("nodes")).map_err(located(&dir))?;
                     return Ok(RunDir(dir));
                 }
             }
@@ -119,7 +124,7 @@ impl RunDir {
         ids.iter().try_for_each(|id| {
             let data = quorate_harness::internal::nodes::data(&self.nodes(), *id);
             match fs::remove_dir_all(&data) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                Err(error) if error.kind() == NotFound => Ok(()),
                 removed => removed.map_err(located(&data)),
             }
         })
@@ -260,6 +265,17 @@ mod tests {
                 assert!(key == "version" || written[key] == *value, "{sample}: {key}");
             }
         }
+    }
+
+    #[test]
+    fn run_is_created_while_another_removes_the_last_one() {
+        let store = tempfile::tempdir().expect("a directory");
+        let create_and_remove = || RunDir::create(store.path(), "kill")?.remove();
+        std::thread::scope(|scope| {
+            for _ in 0..2 {
+                scope.spawn(|| (0..1_000).try_for_each(|_| create_and_remove()).expect("no race"));
+            }
+        });
     }
 
     #[test]
