@@ -30,7 +30,7 @@ mod test;
 mod test_json;
 
 pub(crate) use budgets::{BudgetOption, size_bytes, volume};
-pub(crate) use derive::bounds::{check_bounds, check_counts};
+pub(crate) use derive::bounds::{DATE_S_MAX, check_bounds, check_counts};
 pub(crate) use derive::survey::survey;
 pub(crate) use derive::{Derived, Replay, smaller};
 pub(crate) use faults::claims::{Claim, ClaimTests};

@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use clap::Args;
 use quorate_terminal::duration::seconds;
 
-use crate::plan::Determinism;
+use crate::plan::{DATE_S_MAX, Determinism};
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Deterministic runs (docs/tasks/replay.md)")]
@@ -74,6 +74,6 @@ fn date(text: &str) -> Result<u64, &'static str> {
     let seconds =
         time.and_then(|time| time.duration_since(UNIX_EPOCH).ok()).map(|time| time.as_secs());
     seconds
-        .filter(|seconds| (946_684_800..7_258_118_400).contains(seconds))
+        .filter(|seconds| (946_684_800..DATE_S_MAX).contains(seconds))
         .ok_or("expected a day from 2000 to 2199, as in 2027-01-15")
 }

@@ -10,7 +10,7 @@ use crate::plan::{LoadKind, Plan};
 const STEP_MS_MAX: u64 = 1_000_000_000;
 
 /// The start of the year 2200, in seconds since 1970.
-const DATE_S_MAX: u64 = 7_258_118_400;
+pub(crate) const DATE_S_MAX: u64 = 7_258_118_400;
 
 /// Fails with a reason if `plan` contains a value that `checker run` would not write.
 pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
