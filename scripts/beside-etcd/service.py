@@ -1,0 +1,87 @@
+"""Measures the service that the clients of a run got, and compares two runs."""
+
+import json
+import statistics
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from cases import Case
+
+WRITES = {"write", "cas", "delete", "change", "acquire", "release"}
+
+
+@dataclass(frozen=True)
+class Call:
+    function: str
+    start_s: float
+    end_s: float
+    outcome: str
+    # Its kind, and then its text.
+    error: list[object]
+
+
+@dataclass(frozen=True)
+class Service:
+    outage_s: float
+    # The median time of the successful writes late in the run, when the trouble has lasted, but has not been healed.
+    latency_s: float
+    failed_calls: int
+    # The longest time for which a call has waited until it failed.
+    failure_s: float
+    ended_watches: int
+    lost_locks: int
+
+
+def read_calls(history: Path) -> Iterator[Call]:
+    started: dict[int, float] = {}
+    for line in history.open():
+        event = json.loads(line)
+        if event["type"] == "invoke":
+            started[event["process"]] = event["time"] / 1e9
+        elif event["process"] in started:
+            start_s = started.pop(event["process"])
+            yield Call(event["f"], start_s, event["time"] / 1e9, event["type"], event.get("error") or [])
+
+
+def has_failed(call: Call) -> bool:
+    """A node that is down refuses connections, as often as its clients try. That says nothing about the store."""
+    is_answer = call.error[:1] == ["mismatch"] or "the lock is taken" in call.error
+    return call.outcome != "ok" and not is_answer and "Connection refused" not in str(call.error)
+
+
+def measure(run: Path) -> Service:
+    calls = list(read_calls(run / "history.jsonl"))
+    writes = [call for call in calls if call.function in WRITES and call.outcome == "ok"]
+    latencies = [call.end_s - call.start_s for call in writes if 0.55 < call.start_s / calls[-1].end_s < 0.8]
+    failures = [call for call in calls if has_failed(call)]
+    gap = json.loads((run / "results.json").read_text()).get("longest_write_gap")
+    logs = [log.read_text(errors="replace") for log in (run / "nodes").glob("*/*.log")]
+    return Service(
+        outage_s=(gap["to_ns"] - gap["from_ns"]) / 1e9 if gap else 0,
+        latency_s=statistics.median(latencies) if latencies else 0,
+        failed_calls=len(failures),
+        failure_s=max((call.end_s - call.start_s for call in failures), default=0),
+        ended_watches=sum(log.count("ended-watch") for log in logs),
+        lost_locks=sum(call.function == "release" and "lease" in str(call.error) for call in failures),
+    )
+
+
+def deficits(case: Case, ours: Service, theirs: Service) -> list[str]:
+    """Returns in what our service is clearly worse. The margins cover the chance in the moment of an election."""
+    election_s = case.timing.election_ms / 1_000
+    # The time after which etcd gives up a request.
+    request_timeout_s = 5 + 2 * election_s
+    limits = {
+        "outage_s": theirs.outage_s + election_s + 1,
+        "latency_s": 1.5 * theirs.latency_s + 0.05,
+        "failed_calls": 1.25 * theirs.failed_calls + case.load.clients / 6,
+        "failure_s": max(theirs.failure_s, request_timeout_s) + 3,
+        "ended_watches": theirs.ended_watches,
+        "lost_locks": 1.25 * theirs.lost_locks + 1,
+    }
+    return [
+        f"{name} {getattr(ours, name):.4g}, etcd {getattr(theirs, name):.4g}"
+        for name, limit in limits.items()
+        if getattr(ours, name) > limit
+    ]
