@@ -5,7 +5,8 @@
 //!
 //! All calls with the same lease share one key, at any node: a client repeats a call that it has given up, and
 //! the first one may be handled later than the second. So a call that ends early never deletes the oldest key,
-//! which another call may have got as its lock. That key then ends with its lease, or with an Unlock.
+//! which another call may have got as its lock. Nor does it delete a key unless it knows that its own put has created
+//! that. Such a key ends with its lease, or with an Unlock.
 
 use crate::front::Sender;
 use bytes::Bytes;
@@ -261,7 +262,7 @@ async fn enter(
         ..Default::default()
     });
     let created = if_missing(client.clone(), &own, put.clone()).await;
-    if matches!(created, Err(Error::TimedOut)) {
+    if has_own_lease && matches!(created, Err(Error::TimedOut)) {
         // The put may still be decided.
         tokio::spawn(clean_up(client.clone(), own.clone(), has_own_lease));
     }
@@ -295,29 +296,17 @@ async fn clean_up(mut client: Client, own: LeaderKey, has_own_lease: bool) {
     let _permit = PERMITS.acquire().await;
     client.sender = Sender::Cleanup;
     loop {
-        let left = remove_key(client.clone(), own.clone(), has_own_lease).await;
+        let left = if has_own_lease {
+            // No other call has this key. Unlike a read, a write follows a put without a result in the log.
+            kv::txn(client.clone(), kv::of_step(deletion_of(&own))).await
+        } else {
+            leave_queue(client.clone(), own.clone()).await
+        };
         if !matches!(left, Err(Error::Busy | Error::NoLeader | Error::TimedOut)) {
             return;
         }
         tokio::time::sleep(PAUSE).await;
     }
-}
-
-/// `own.rev` is zero if the put of the key has had no result.
-async fn remove_key(client: Client, mut own: LeaderKey, has_own_lease: bool) -> Result<()> {
-    if own.rev == 0 {
-        // Unlike a read, a write follows that put in the log.
-        let (_, Some(found)) = if_missing(client.clone(), &own, deletion_of(&own)).await? else {
-            return Ok(());
-        };
-        own.rev = found.create_revision;
-    }
-    if has_own_lease {
-        leave(client, own).await?;
-    } else {
-        leave_queue(client, own).await?;
-    }
-    Ok(())
 }
 
 #[cfg(test)]
