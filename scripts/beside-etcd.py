@@ -20,8 +20,8 @@ PARTS = Path(__file__).resolve().parent / "beside-etcd"
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(PARTS))
 
-from cases import Case, draw_case  # noqa: E402
-from service import deficits, measure  # noqa: E402
+from cases import Case, draw_case
+from service import deficits, measure
 
 VALID, VACUOUS = 0, 3
 BAD_ARGUMENTS = 254

@@ -47,6 +47,15 @@ pub struct Demand {
     pub deadline: Instant,
 }
 
+/// Why a write is refused.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Lack {
+    /// It could not finish before its deadline.
+    Time,
+    /// The queue is full.
+    Memory,
+}
+
 /// The state of a throttle, for the status and the metrics.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Pressure {
@@ -74,14 +83,22 @@ impl<T> Throttle<T> {
     }
 
     /// Starts a write, unless it must be [queued](Throttle::enqueue).
-    pub fn start(&mut self, size_bytes: usize, now: Instant) -> Option<Permit> {
+    pub fn start(&mut self, demand: &Demand, now: Instant) -> Option<Permit> {
         self.window.advance(now);
-        (self.queue.is_empty() && self.window.has_room())
-            .then(|| self.window.start(size_bytes as u64 + OVERHEAD_BYTES, now))
+        let may_start = self.queue.is_empty() && self.window.has_room();
+        // In an idle cluster, each write gets its chance. Only that corrects the needed time after an overload.
+        let is_hopeless =
+            self.window.is_busy() && is_late(demand, now, self.window.needed_time(), now);
+        (may_start && !is_hopeless)
+            .then(|| self.window.start(demand.size_bytes as u64 + OVERHEAD_BYTES, now))
     }
 
-    /// Queues a write. Returns it if it is refused.
-    pub fn enqueue(&mut self, demand: Demand, write: T, now: Instant) -> Result<(), T> {
+    /// Queues a write. Returns it if it is refused, with the reason.
+    pub fn enqueue(&mut self, demand: Demand, write: T, now: Instant) -> Result<(), (T, Lack)> {
+        if is_late(&demand, now, self.window.needed_time(), now) {
+            self.count_refusal(now);
+            return Err((write, Lack::Time));
+        }
         if self.queue.is_empty() {
             self.emptied = now;
         }
@@ -89,16 +106,11 @@ impl<T> Throttle<T> {
         let own_bytes = self.queue.memory_bytes_of(demand.client);
         if self.queue.memory_bytes() + own_bytes / 4 > self.queued_bytes_max {
             self.count_refusal(now);
-            return Err(write);
+            return Err((write, Lack::Memory));
         }
 
         self.queue.push(Queued { write, demand, arrived: now });
         Ok(())
-    }
-
-    /// The deadline for a write whose client knows the true one, and sends the write again if it has time left.
-    pub fn deadline_of_attempt(&self, now: Instant) -> Instant {
-        now + self.window.wait_max() + self.window.needed_time()
     }
 
     /// Whether no write waits.
@@ -121,17 +133,16 @@ impl<T> Throttle<T> {
         Some((write, self.window.start(demand.size_bytes as u64 + OVERHEAD_BYTES, now)))
     }
 
-    /// Removes the writes that could no longer finish in time. The caller must refuse them.
-    pub fn take_overdue(&mut self, now: Instant) -> Vec<T> {
+    /// Removes the writes that could no longer finish in time, or have waited for `wait_max`. The caller must refuse
+    /// them.
+    pub fn take_overdue(&mut self, wait_max: Duration, now: Instant) -> Vec<T> {
         if now < self.next_sweep {
             return Vec::new();
         }
         self.next_sweep = now + SWEEP_INTERVAL;
         let needed = self.window.needed_time();
         let overdue = self.queue.take_if(|queued| {
-            let whole = queued.demand.deadline - queued.arrived;
-            // Each write gets a chance, because only new writes can correct the estimate.
-            queued.demand.deadline - now <= (needed + whole / MARGIN_FRACTION).min(whole * 3 / 4)
+            is_late(&queued.demand, queued.arrived, needed, now) || now - queued.arrived >= wait_max
         });
         for _ in &overdue {
             self.count_refusal(now);
@@ -144,7 +155,7 @@ impl<T> Throttle<T> {
         (!self.queue.is_empty() || self.is_overloaded(now)).then_some(self.next_sweep)
     }
 
-    /// Ends a write. `has_succeeded`: whether it was decided.
+    /// Frees the room of a write. `has_succeeded`: whether it has reached a quorum.
     pub fn finish(&mut self, permit: Permit, has_succeeded: bool, now: Instant) {
         self.window.finish(permit, has_succeeded, now);
     }
@@ -167,6 +178,11 @@ impl<T> Throttle<T> {
         self.refused += 1;
         self.last_refusal = Some(now);
     }
+}
+
+/// Whether a write that would start now, and take the `needed` time, would end too close to its deadline.
+fn is_late(demand: &Demand, arrived: Instant, needed: Duration, now: Instant) -> bool {
+    demand.deadline - now <= needed + (demand.deadline - arrived) / MARGIN_FRACTION
 }
 
 impl Pressure {
@@ -204,8 +220,8 @@ mod tests {
         throttle
             .enqueue(Demand { deadline: now + 30_000 * MS, ..demand(1, 900, now) }, "long", now)
             .unwrap();
-        assert!(throttle.take_overdue(now + 4_500 * MS).is_empty());
-        assert_eq!(throttle.take_overdue(now + 4_800 * MS), ["short"]);
+        assert!(throttle.take_overdue(Duration::MAX, now + 4_500 * MS).is_empty());
+        assert_eq!(throttle.take_overdue(Duration::MAX, now + 4_800 * MS), ["short"]);
     }
 
     /// Offers writes of 1 kB for 30 s: `per_ms` of one client, and ten a second of another. The cluster decides up to
@@ -219,7 +235,7 @@ mod tests {
         for ms in 0..30_000 {
             let now = start + ms * MS;
             for client in std::iter::repeat_n(0, per_ms).chain((ms % 100 == 0).then_some(1)) {
-                match throttle.start(1_000, now) {
+                match throttle.start(&demand(client, 1_000, now), now) {
                     Some(permit) => log.push_back(((client, now), permit, ms)),
                     None => _ = throttle.enqueue(demand(client, 1_000, now), (client, now), now),
                 }
@@ -235,7 +251,7 @@ mod tests {
                     latencies[client as usize].push(now - sent);
                 }
             }
-            throttle.take_overdue(now);
+            throttle.take_overdue(Duration::MAX, now);
             while let Some((write, permit)) = throttle.start_next(now) {
                 log.push_back((write, permit, ms));
             }
@@ -290,7 +306,7 @@ mod tests {
             throttle.enqueue(demand(1, 900, later), 10 + number, start).unwrap();
             throttle.enqueue(demand(2, 900, later), 20 + number, start).unwrap();
         }
-        assert_eq!(throttle.take_overdue(later), [0; 300]);
+        assert_eq!(throttle.take_overdue(Duration::MAX, later), [0; 300]);
         let started = std::iter::from_fn(|| Some(throttle.start_next(later)?.0));
         assert_eq!(Vec::from_iter(started), [10, 20, 11, 21, 12, 22]);
         assert!(throttle.is_empty() && throttle.queue.memory_bytes() == 0);

@@ -25,6 +25,7 @@ pub use crate::wire::peer_link::PeerLink;
 pub use crate::wire::reassembly::Received;
 pub use crate::wire::repair::Missing;
 pub use crate::wire::stream::Stream;
+pub use crate::wire::time_left::TimeLeft;
 pub use crate::wire::token::challenge_in;
 pub use crate::wire::votes::votes_in;
 pub use quorate_core::oracle::MESSAGE_WORDS;

@@ -78,6 +78,7 @@
 //! | token | 32 | time of creation 8, hash 8; if the client has none, zero, or time 0 and the text `format 4`; flag 1: the client has streams |
 //! | *request* | | *each begins with client 8, number 8* |
 //! | write | 33 | entry *; or a barrier, which is handled as a read |
+//! | | | the flags are 0, or a time for which the client waits: (16 + low four bits) × 2^(high four bits) / 16 ms |
 //! | read | 34 | key * |
 //! | status | 35 | |
 //! | route | 36 | key * |
@@ -95,6 +96,8 @@
 //! | | | with request number 0: not a redirect, but the addresses for a client whose digest differs |
 //!
 //! Entries, commands and replies have the same layout as in the log; see [`Command`] and [`Reply`].
+//!
+//! A write may have flags only if bit 61 is set in the time of the node's token.
 //!
 //! A message that does not fit into a datagram travels in a *stream* if the receiver has streams. A node
 //! shows that to other nodes in the header, and to clients by bit 62 of the time in its tokens. Only then
@@ -158,6 +161,7 @@ pub(crate) mod peer_link;
 pub(crate) mod reassembly;
 pub(crate) mod repair;
 pub(crate) mod stream;
+pub(crate) mod time_left;
 pub(crate) mod token;
 pub(crate) mod votes;
 mod window;

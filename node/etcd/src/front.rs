@@ -56,10 +56,12 @@ use crate::limits::Limits;
 use crate::proto::ResponseHeader;
 use crate::users::tokens::Tokens;
 
-/// The time for which a request is repeated, as in etcd.
-pub const TIMEOUT: Duration = Duration::from_secs(7);
-/// The shortest wait for the reply of a member.
-const REPLY_TIMEOUT_MIN: Duration = Duration::from_millis(300);
+/// The time for which a request is repeated is this and two election timeouts, as in etcd.
+const TIMEOUT_BASE: Duration = Duration::from_secs(5);
+/// That time with the default timing of etcd. Shorter election timeouts do not make disks or links faster.
+const TIMEOUT_MIN: Duration = Duration::from_secs(7);
+/// What a member may take for a reply, besides the round trips.
+const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
 pub const CALL_BYTES: usize = 4 << 10;
 /// What a request counts in the budget while it waits for the leader, besides its bytes.
@@ -98,7 +100,9 @@ pub struct Front {
     pressure: Mutex<Pressure>,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
-    election_timeout: Duration,
+    pub election_timeout: Duration,
+    /// The time for which a request is repeated.
+    pub timeout: Duration,
     /// When the leader of this node last changed, or was lost.
     leader_changed: Mutex<Instant>,
     /// Whether this process has had a confirmed state at level 2.
@@ -129,8 +133,10 @@ impl Front {
             // The socket of the proposer must have the same family.
             local.place(node, bound);
         }
+        let election_timeout = Duration::from_millis(cluster.timing.election_ms());
+        let timeout = TIMEOUT_MIN.max(TIMEOUT_BASE + 2 * election_timeout);
         let connect = || -> io::Result<Proposer> {
-            let mut proposer = Proposer::connect(&local, secret.as_ref(), TIMEOUT)?;
+            let mut proposer = Proposer::connect(&local, secret.as_ref(), timeout)?;
             proposer.introduce_local(node, bound);
             Ok(proposer)
         };
@@ -151,12 +157,13 @@ impl Front {
             tokens,
             watchers: Watchers::new(state.clone(), mailbox.clone(), limits.watches_bytes),
             expiry: Expiry::new(),
-            leases: Leases::default(),
+            leases: Leases::new(timeout),
             probe,
             failed_proposals: AtomicU64::new(0),
             pressure: Mutex::default(),
             condition: watch::Sender::new(Condition::Serving),
-            election_timeout: Duration::from_millis(cluster.timing.election_ms()),
+            election_timeout,
+            timeout,
             leader_changed: Mutex::new(Instant::now()),
             has_caught_up: AtomicBool::new(false),
             acknowledged: AtomicU64::new(0),
@@ -169,7 +176,7 @@ impl Front {
         tokio::spawn(condition::run(front.clone()));
         tokio::spawn(expiry::run(front.clone()));
         tokio::spawn(members::run(front.clone()));
-        tokio::spawn(members::time_slow_ones(front.clone()));
+
         tokio::spawn(operator::run(front.clone()));
         let own = front.clone();
         tokio::spawn(async move { own.tokens.keep().await });
@@ -308,7 +315,7 @@ impl Front {
         Ok((receipt, state))
     }
 
-    /// Asks a node, which may run at `address`. None if it does not reply soon.
+    /// Asks a node, which may run at `address`. None if it does not reply in the time that its round trips allow.
     async fn ask(
         &self,
         node: NodeId,
@@ -318,9 +325,17 @@ impl Front {
         self.ask_within(node, address, question, self.reply_timeout(node)).await
     }
 
-    /// How long to wait for the reply of a member.
+    /// How long to wait for a reply. The node knows the round trips only to its members. A question may take two, of
+    /// which the first gets a token.
     fn reply_timeout(&self, node: NodeId) -> Duration {
-        REPLY_TIMEOUT_MIN.max(self.election_timeout / 2) + 2 * self.members.round_trip(node)
+        let state = self.state();
+        let is_known = !state.is_removed
+            && state.roster.as_ref().is_some_and(|roster| roster.members.position(node).is_some());
+        if !is_known {
+            return self.timeout;
+        }
+        let round_trip = self.mailbox.round_trip(node).unwrap_or_default();
+        REPLY_TIME.max(self.election_timeout / 2) + 2 * round_trip
     }
 
     async fn ask_within(
@@ -351,7 +366,7 @@ impl Front {
                 }
             }
         };
-        Box::pin(timeout(TIMEOUT, reached)).await.unwrap_or(Err(Error::TimedOut))
+        Box::pin(timeout(self.timeout, reached)).await.unwrap_or(Err(Error::TimedOut))
     }
 
     /// As [`Front::confirmed`], at any level.
@@ -382,7 +397,7 @@ impl Front {
 
     /// Waits until this node knows its cluster, or that it is not a member of any.
     async fn await_cluster(&self) -> Result<()> {
-        let deadline = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         while self.state().cluster_id.is_none() && !self.is_removed() {
             if Instant::now() > deadline {
                 return Err(Error::NoLeader);
@@ -413,7 +428,7 @@ impl Front {
     }
 
     async fn catch_up(&self) -> Result<()> {
-        let deadline = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         loop {
             let state = self.barrier().await?;
             if state.store.level() > 1 {

@@ -185,7 +185,7 @@ impl Clients {
         if token_us > window.boot() {
             // This may be another client, or one that has used another address meanwhile, and has seen higher
             // packet numbers there.
-            outbox.packer.skip_to(token_us & !Token::OFFERS_STREAMS);
+            outbox.packer.skip_to(token_us & !Token::OFFERS);
             outbox.stream.restart();
         }
         if token_us < window.boot() {
@@ -257,8 +257,8 @@ impl Clients {
     }
 
     /// Refuses a write that has not reached the log.
-    pub fn refuse(&mut self, caller: Caller, number: u64, group: GroupId) {
-        self.report_state(caller, number, group, WriteState::Refused);
+    pub fn refuse(&mut self, caller: Caller, number: u64, group: GroupId, state: WriteState) {
+        self.report_state(caller, number, group, state);
         self.reply(caller, number, group, ResponseBody::Busy);
     }
 

@@ -1,6 +1,7 @@
 //! The replicas of this node, their timers, and the disk they share.
 
 use super::host::{Applied, CostlyEntry, Host, Job};
+use super::lateness::Lateness;
 use super::leaders::Leaders;
 use super::recovery::{self, Handling};
 use super::room::Room;
@@ -17,8 +18,11 @@ use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
 use std::collections::VecDeque;
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tracing::{Level, debug, enabled, info, trace, warn};
+
+/// A write that is decided within this time causes no report of its delivery.
+const DELIVERY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// All replicas of this node. A group is identified by its position, unless the type is
 /// [`GroupId`].
@@ -39,6 +43,8 @@ pub struct Groups {
     /// Writes that are not durable yet, oldest first, with the positions of their groups.
     unsynced: VecDeque<(WriteNumber, usize, Unsynced)>,
     now: Instant,
+    /// See [`Groups::take_delivered`].
+    delivered: Vec<u64>,
     /// Positions of the replicas in recovery: see [`Groups::take_part`].
     recovering: Vec<usize>,
     /// The size of the history, unless it is that of the cluster.
@@ -73,6 +79,9 @@ pub struct Group {
     room: Room,
     leaders: Leaders,
     stall: Stall,
+    lateness: Lateness,
+    /// When the replica is next asked for its delivered writes.
+    next_delivery: Option<Instant>,
 }
 
 impl Group {
@@ -98,6 +107,8 @@ impl Group {
             room,
             leaders: Leaders::default(),
             stall: Stall::default(),
+            lateness: Lateness::default(),
+            next_delivery: None,
         }
     }
 
@@ -150,6 +161,7 @@ impl Groups {
             space,
             appended: Vec::new(),
             unsynced: VecDeque::new(),
+            delivered: Vec::new(),
             now,
             history_bytes: None,
             data_bytes_max: 0,
@@ -324,14 +336,23 @@ impl Groups {
     }
 
     /// Runs due timers. `note_transit` reports to a replica which of its messages are still on their way.
-    pub fn run_timers(&mut self, host: &mut dyn Host, note_transit: impl Fn(&mut Replica<Store>)) {
+    pub fn run_timers(
+        &mut self,
+        host: &mut dyn Host,
+        note_transit: impl Fn(&mut Replica<Store>, Timer),
+    ) {
         while let Some((at, timer)) = self.timers.fire(self.now) {
-            if timer == Timer::Retransmit {
-                note_transit(&mut self.groups[at].replica);
+            let Group { replica, next_delivery, .. } = &mut self.groups[at];
+            note_transit(replica, timer);
+            if next_delivery.is_none_or(|due| self.now >= due) {
+                *next_delivery = Some(self.now + DELIVERY_INTERVAL);
+                self.delivered.extend(replica.take_delivered());
             }
             self.step(host, at, Input::Timeout(timer));
             if timer == Timer::Heartbeat {
-                let Group { id, replica, output, leaders, stall, .. } = &mut self.groups[at];
+                let Group { id, replica, output, leaders, stall, lateness, .. } =
+                    &mut self.groups[at];
+                lateness.report(replica);
                 leaders.update(replica);
                 stall.update(*id, &replica.status(), self.now);
                 if self.recovering.contains(&at) {
@@ -339,6 +360,11 @@ impl Groups {
                 }
             }
         }
+    }
+
+    /// Returns the calls of the writes that have reached a quorum, and wait for their disks.
+    pub fn take_delivered(&mut self) -> Vec<u64> {
+        std::mem::take(&mut self.delivered)
     }
 
     /// Reports a durable snapshot to its replica.
@@ -462,8 +488,19 @@ impl Groups {
             if enabled!(Level::DEBUG) {
                 self.groups[at].log_role();
             }
-            let Group { id, replica, output, saves, is_touched, room, offloaded, cost, .. } =
-                &mut self.groups[at];
+            let Group {
+                id,
+                replica,
+                output,
+                saves,
+                is_touched,
+                room,
+                offloaded,
+                cost,
+                lateness,
+                ..
+            } = &mut self.groups[at];
+            lateness.observe(replica, self.now);
             let allowance = host.cost_per_turn();
             *cost += allowance.saturating_sub(replica.allow_cost(allowance));
             if !output.saves.is_empty() {

@@ -2,11 +2,16 @@
 
 use crate::kv::Store;
 use crate::kv::mvcc::TimerQuery;
-use crate::protocol::{Index, NodeId, Replica, Roster};
+use crate::protocol::{Health, Index, NodeId, Replica, Roster};
 use crate::throttle::Pressure;
 use quorate_client::internal::ClusterId;
 use quorate_client::internal::status;
 use std::net::SocketAddr;
+use std::time::Duration;
+
+/// A member is cut off after three election timeouts, as in etcd, and this time. The timeout of etcd is ten times as
+/// long, and one election with a slow disk must not end all watches.
+const CUT_OFF_EXTRA: Duration = Duration::from_millis(700);
 
 /// A program that embeds a node. The node calls it in its loop, so no method may block.
 pub trait Embedder: Send + Sync {
@@ -50,10 +55,18 @@ pub struct Observed<'a> {
     pub round: u64,
     /// The id of the cluster; none until it has formed.
     pub cluster_id: Option<ClusterId>,
+    /// Whether clients can trust the store.
+    pub health: Health,
+    heartbeat: Duration,
 }
 
 impl<'a> Observed<'a> {
-    pub(super) fn of(replica: &'a Replica<Store>, cluster_id: Option<ClusterId>) -> Observed<'a> {
+    pub(super) fn of(
+        replica: &'a Replica<Store>,
+        cluster_id: Option<ClusterId>,
+        heartbeat: Duration,
+    ) -> Observed<'a> {
+        let extra_ticks = CUT_OFF_EXTRA.div_duration_f32(heartbeat) as u32;
         let status = replica.status();
         let leader = replica.heard_leader().map(|ballot| ballot.node);
         Observed {
@@ -62,6 +75,8 @@ impl<'a> Observed<'a> {
             leader,
             round: status.promised.round,
             cluster_id,
+            health: replica.health(extra_ticks),
+            heartbeat,
         }
     }
 
@@ -74,6 +89,14 @@ impl<'a> Observed<'a> {
     pub fn is_member(&self) -> bool {
         let config = self.replica.config();
         config.members.position_of_disk(config.node, config.disk).is_some()
+    }
+
+    /// Returns each other member that replies, with an upper bound for a round trip to it.
+    pub fn round_trips(&self) -> impl Iterator<Item = (NodeId, Duration)> {
+        self.replica.config().members.iter().filter_map(|node| {
+            let ticks = self.replica.round_trip_ticks(node)?;
+            Some((node, self.heartbeat * (ticks as u32 + 1)))
+        })
     }
 
     /// Returns the members, as this node knows them.

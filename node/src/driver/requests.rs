@@ -2,6 +2,7 @@
 
 use super::Driver;
 use super::clients::{Arrival, Caller};
+use super::groups::Groups;
 use super::host::Host;
 use super::pending_writes::{Intake, Write};
 use super::restores::{Call, Restores};
@@ -9,12 +10,13 @@ use super::service::{self, Subject, renumbered};
 use super::status;
 use crate::kv::mvcc::Entry;
 use crate::protocol::{Body, GroupId, Index};
+use crate::throttle::Lack;
 use crate::wire::{
     CLIENT, Dropped, Frame, Packer, Packet, Reply, Request, RequestBody, Response, ResponseBody,
     SMALL_REQUEST_BYTES_MAX, Token,
 };
 use quorate_client::internal::{
-    ClusterId, Format, INQUIRY, Received, WriteState, challenge_in, flip_number,
+    ClusterId, Format, INQUIRY, Received, TimeLeft, WriteState, challenge_in, flip_number,
 };
 use std::net::SocketAddr;
 use tracing::debug;
@@ -90,11 +92,27 @@ impl Driver {
         true
     }
 
-    /// Refuses the writes that have waited for too long, and passes on those for which the log has room now.
+    /// Frees the room of delivered writes, refuses those that have waited for too long, and passes on those for which the log has room now.
     pub(super) fn release_writes(&mut self, host: &mut dyn Host) {
         let Driver { pending_writes, groups, restores, clients, .. } = self;
         let now = groups.now();
-        let mut refused = pending_writes.take_overdue(now);
+        let group_of =
+            |groups: &Groups, write: &Write| groups.at(write.at).replica().config().group;
+        for call in groups.take_delivered() {
+            if let Some(write) = pending_writes.note_delivery(call, now)
+                && write.time_left.is_some()
+                && write.has_receipt
+            {
+                let group = group_of(groups, write);
+                clients.report_state(write.caller, write.number, group, WriteState::Delivered);
+            }
+        }
+        for call in pending_writes.take_overdue(now) {
+            let write = pending_writes.finish(call, false, now).expect("it was queued");
+            let state = write.refusal(Lack::Time);
+            clients.refuse(write.caller, write.number, group_of(groups, &write), state);
+        }
+        let mut refused = Vec::new();
         while let Some((&Write { caller, number, at, .. }, call, entry)) =
             pending_writes.start_next(now)
         {
@@ -109,7 +127,8 @@ impl Driver {
             clients.refuse(
                 write.caller,
                 write.number,
-                groups.at(write.at).replica().config().group,
+                group_of(groups, &write),
+                WriteState::Refused,
             );
         }
     }
@@ -121,7 +140,7 @@ impl Driver {
         frame: Frame<'_>,
         is_streamed: bool,
     ) {
-        let request = match frame.request() {
+        let (request, time_left) = match frame.timed_request() {
             Ok(request) => request,
             Err(malformed) => return self.drops.count(malformed.into()),
         };
@@ -141,7 +160,9 @@ impl Driver {
             RequestBody::Write(INQUIRY) => {
                 Some((group, self.state_of_write(caller, flip_number(number)).encode()))
             }
-            RequestBody::Write(bytes) => self.write(host, source, caller, &request, bytes),
+            RequestBody::Write(bytes) => {
+                self.write(host, source, caller, (&request, time_left), bytes)
+            }
             RequestBody::Route(key) => Some(self.service.route(key, &self.groups)),
             RequestBody::HandOver(to) => {
                 Some((group, ResponseBody::Redirect(self.groups.hand_over_to(host, group, to))))
@@ -184,7 +205,7 @@ impl Driver {
         host: &mut dyn Host,
         source: &mut Source,
         mut caller: Caller,
-        request: &Request<'_>,
+        (request, time_left): (&Request<'_>, TimeLeft),
         bytes: &[u8],
     ) -> Immediate {
         let &Request { client, number, group, .. } = request;
@@ -212,7 +233,7 @@ impl Driver {
         let renumbered = if source.is_renumbered { renumbered(bytes, client) } else { None };
         let bytes = renumbered.as_deref().unwrap_or(bytes);
         match self.pending_writes.add(
-            Write::new(caller, number, at),
+            Write::new(caller, number, at, time_left.duration(), matches!(entry, Entry::Level2(_))),
             bytes,
             service::is_exempt(&entry),
             self.groups.now(),
@@ -225,7 +246,7 @@ impl Driver {
                 let state = self.state_of_write(caller, number);
                 self.clients.report_state(caller, number, group, state);
             }
-            Intake::Refused => self.clients.refuse(caller, number, group),
+            Intake::Refused(state) => self.clients.refuse(caller, number, group, state),
         }
         None
     }
@@ -289,7 +310,7 @@ impl Driver {
     ) -> Option<usize> {
         // Above zero: see `Tokens::token`.
         let now_us = 1 + (self.received - self.process.started).as_micros() as u64;
-        let token_time = Token::OFFERS_STREAMS | now_us;
+        let token_time = Token::OFFERS | now_us;
         let Driver { gate, process, datagram_bytes, tokens, clients, .. } = self;
         let keys = &gate.keyring.keys()[secret];
         // The address may have had an earlier packer, whose packet numbers must not be used again.

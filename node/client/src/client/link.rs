@@ -13,6 +13,7 @@ use crate::protocol::DiskId;
 use crate::socket::{Socket, Traffic};
 use crate::wire::reassembly::Received;
 use crate::wire::stream::Stream;
+use crate::wire::time_left::TimeLeft;
 use crate::wire::{
     Dropped, Format, Frame, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet,
     PacketKind, Reassembly, Request, RequestBody, ResponseBody, Token, Window,
@@ -218,7 +219,7 @@ impl<E: Endpoint> Transport for Link<E> {
     }
 
     /// The node executes a request only if its packet has a token.
-    /// After a long silence the token is left out. A node that refuses a token cannot know whether
+    /// After a long silence, a command leaves the token out. A node that refuses a token cannot know whether
     /// it accepted a copy of the same packet before it restarted. It never accepts a packet without
     /// a token.
     /// Panics on a node that the cluster does not have, and on a key or value above the limits.
@@ -230,8 +231,10 @@ impl<E: Endpoint> Transport for Link<E> {
             self.endpoint.resolve(now);
         }
         let address = self.directory.select(node, now);
-        if address != peer.address || peer.token.is_some() && now > peer.last_received + SILENCE_MAX
-        {
+        // A request without an effect can be repeated freely, so it saves the round trip for a new token.
+        let needs_fresh_token = way.time_left.is_some() || way.is_after_loss;
+        let is_silent = peer.token.is_some() && now > peer.last_received + SILENCE_MAX;
+        if address != peer.address || is_silent && needs_fresh_token {
             peer.send_packed(&mut self.endpoint);
             peer.present(None);
             peer.address = address;
@@ -404,12 +407,17 @@ impl Peer {
 
     /// Packs a request, or queues it in the stream. Returns false if that is full.
     fn stream_request(&mut self, request: &Request<'_>, way: Way) -> bool {
+        let is_read = self.token.is_some_and(|(token, _)| token.reads_time_left());
+        let time_left = match way.time_left {
+            Some(time) if is_read => TimeLeft::of(time.saturating_sub(self.stream.delay())),
+            _ => TimeLeft::UNKNOWN,
+        };
         if !way.is_streamed {
             self.stream
-                .request(&mut self.packer, request, request.number)
+                .request(&mut self.packer, request, time_left, request.number)
                 .expect("submit checked the sizes");
         } else if self.has_room() {
-            self.stream.queue_request(request, request.number);
+            self.stream.queue_request(request, time_left, request.number);
         } else {
             return false;
         }

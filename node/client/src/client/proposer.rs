@@ -32,6 +32,9 @@ const OWN: u64 = 1 << 63;
 /// Marks the tags of the requests whose outcome is not a receipt.
 const PLAIN: u64 = 1 << 62;
 
+/// The sessions with which a stream of operations starts. Opening a further one takes as long as a write.
+const STREAM_SESSIONS: usize = 8;
+
 /// The sizes at which a proposer acts. The simulator makes them small.
 #[derive(Clone, Copy, Debug)]
 pub struct Sizes {
@@ -108,6 +111,8 @@ pub struct Proposer<T = Link> {
     finished: VecDeque<(u64, Result<Receipt, Unfinished>)>,
     /// The outcomes that are not receipts.
     completed: VecDeque<(u64, Outcome<Done>)>,
+    /// The tags of the operations that were delivered; none unless the caller reads them.
+    delivered: Option<VecDeque<u64>>,
 }
 
 #[derive(Clone)]
@@ -116,6 +121,8 @@ struct Large {
     operation: Vec<u8>,
     /// No further request is sent after this time.
     deadline: Instant,
+    /// Whether the requests also end at that time. Otherwise each has a whole timeout.
+    is_strict: bool,
     /// The parts that were sent, with the index of each that has arrived.
     parts: Vec<Option<Index>>,
 }
@@ -225,6 +232,7 @@ impl<T: Transport> Proposer<T> {
             count: 0,
             finished: VecDeque::new(),
             completed: VecDeque::new(),
+            delivered: None,
         }
     }
 
@@ -319,26 +327,33 @@ impl<T: Transport> Proposer<T> {
 
     /// Proposes an operation, [encoded](Operation::encode). Panics above [`JOINED_BYTES_MAX`].
     pub fn propose(&mut self, tag: u64, operation: Vec<u8>) {
+        self.propose_until(tag, operation, None);
+    }
+
+    /// As [`Proposer::propose`]. With an `end`, the operation has its result by then, even if it has many parts.
+    pub fn propose_until(&mut self, tag: u64, operation: Vec<u8>, end: Option<Instant>) {
         assert!(tag < PLAIN && operation.len() <= JOINED_BYTES_MAX, "the caller checks the limits");
         let now = self.link.now();
+        let deadline = end.unwrap_or(now + self.timeout);
         if operation.len() <= self.sizes.small_bytes_max {
-            return submit(&mut self.requests, tag, &operation, now);
+            return submit(&mut self.requests, tag, &operation, deadline - now, now);
         }
         self.count += 1;
-        let (deadline, parts) = (now + self.timeout, Vec::new());
-        self.large.insert(self.count, Large { tag, operation, deadline, parts });
+        let large = Large { tag, operation, deadline, is_strict: end.is_some(), parts: Vec::new() };
+        self.large.insert(self.count, large);
         self.waiting.push_back(self.count);
     }
 
     /// Requests a [barrier](BARRIER).
     pub fn barrier(&mut self, tag: u64) {
-        self.requests
-            .submit_encoded(tag, Kind::Plain, self.link.now(), |bytes| bytes.extend(BARRIER));
+        self.requests.submit_encoded(tag, Kind::Plain, self.timeout, self.link.now(), |bytes| {
+            bytes.extend(BARRIER)
+        });
     }
 
     /// Proposes the upgrade to level 2. The caller must have checked that all members support it.
     pub fn upgrade(&mut self, tag: u64, upgrade: Upgrade) {
-        self.requests.submit_encoded(tag, Kind::Plain, self.link.now(), |bytes| {
+        self.requests.submit_encoded(tag, Kind::Plain, self.timeout, self.link.now(), |bytes| {
             bytes.extend(upgrade.encode())
         });
     }
@@ -367,13 +382,44 @@ impl<T: Transport> Proposer<T> {
         self.finished.pop_front()
     }
 
+    /// Prepares for a steady stream of operations: each sync may then take seconds without delaying later ones. The
+    /// caller must read [`Proposer::delivered`].
+    pub fn expect_stream(&mut self) {
+        self.delivered = Some(VecDeque::new());
+        self.requests.first_sessions = STREAM_SESSIONS;
+    }
+
+    /// Returns the tag of the next operation whose bytes have reached a quorum, so that it waits only for disks. A
+    /// fast operation finishes without this, and a tag may come twice.
+    pub fn delivered(&mut self) -> Option<u64> {
+        self.delivered.as_mut()?.pop_front()
+    }
+
+    /// Frees the window of a request that has reached a quorum.
+    fn note_delivery(&mut self, tag: u64) {
+        let mut delivered = Some(tag).filter(|tag| *tag < PLAIN);
+        if let Some(sent) = self.sent.get_mut(&tag) {
+            self.sent_bytes -= std::mem::take(&mut sent.size_bytes);
+            let is_last = |large: &&Large| {
+                sent.part.is_none_or(|at| (at + 1) * self.sizes.part_bytes >= large.operation.len())
+            };
+            delivered = self.large.get(&sent.large).filter(is_last).map(|large| large.tag);
+        }
+        if let Some(tags) = &mut self.delivered {
+            tags.extend(delivered);
+        }
+    }
+
     fn first_deadline(&self) -> Option<Instant> {
         self.waiting.front().and_then(|id| self.large.get(id)).map(|it| it.deadline)
     }
 
-    /// Returns whether a request for a large operation has ended.
+    /// Returns whether the window of large operations may have more room.
     fn take_completions(&mut self) -> bool {
-        let mut has_room = false;
+        let mut has_room = !self.requests.delivered.is_empty();
+        while let Some(tag) = self.requests.delivered.pop_front() {
+            self.note_delivery(tag);
+        }
         while let Some(completion) = self.requests.completion() {
             has_room |= completion.tag >= OWN;
             match completion.tag & PLAIN {
@@ -418,8 +464,10 @@ impl<T: Transport> Proposer<T> {
     fn send(&mut self, sent: Sent, operation: &[u8], now: Instant) {
         self.count += 1;
         self.sent_bytes += sent.size_bytes;
+        let large = &self.large[&sent.large];
+        let timeout = if large.is_strict { large.deadline - now } else { self.timeout };
         self.sent.insert(OWN | self.count, sent);
-        submit(&mut self.requests, OWN | self.count, operation, now);
+        submit(&mut self.requests, OWN | self.count, operation, timeout, now);
     }
 
     fn complete(&mut self, Completion { tag, outcome, .. }: Completion) {
@@ -473,9 +521,9 @@ impl Large {
     }
 }
 
-fn submit(requests: &mut Requests, tag: u64, operation: &[u8], now: Instant) {
+fn submit(requests: &mut Requests, tag: u64, operation: &[u8], timeout: Duration, now: Instant) {
     let wrap = |entry: &mut Vec<u8>| Command::wrap(operation, (SessionId::NONE, 0, 0), entry);
-    requests.submit_encoded(tag, Kind::Operation, now, wrap);
+    requests.submit_encoded(tag, Kind::Operation, timeout, now, wrap);
 }
 
 fn encoded(operation: &Operation<'_>) -> Vec<u8> {

@@ -69,6 +69,10 @@ pub(super) struct Requests {
     /// Places of the requests to send.
     to_send: VecDeque<usize>,
     completions: VecDeque<Completion>,
+    /// The tags of the commands of level 2 that were reported as [`WriteState::Delivered`].
+    pub delivered: VecDeque<u64>,
+    /// The number of sessions that a client without any opens at once.
+    pub first_sessions: usize,
     /// No timeout or deadline ends before this time.
     next_check: Instant,
     /// A buffer for encoding a request.
@@ -179,6 +183,8 @@ impl Requests {
             count: 0,
             to_send: VecDeque::new(),
             completions: VecDeque::new(),
+            delivered: VecDeque::new(),
+            first_sessions: 1,
             next_check: now,
             spare: Vec::new(),
             refusals: BTreeMap::new(),
@@ -253,10 +259,12 @@ impl Requests {
         &mut self,
         tag: u64,
         kind: Kind,
+        timeout: Duration,
         now: Instant,
         encode: impl FnOnce(&mut Vec<u8>),
     ) {
         let place = self.place(tag, kind, GroupId(0), now);
+        self.pending[place].deadline = now + timeout;
         encode(&mut self.pending[place].bytes);
         self.start(place, now);
     }
@@ -584,9 +592,14 @@ impl Requests {
     /// command may open more than one; the client uses only the first that is reported.
     fn open_session(&mut self, group: GroupId, now: Instant) {
         let Group { sessions, opening, waiting, .. } = &mut self.groups[group.0 as usize];
-        let needed = waiting.len().div_ceil(WINDOW as usize);
-        if *opening < needed && sessions.count() + *opening < SESSIONS_MAX {
-            *opening += 1;
+        let mut needed = waiting.len().div_ceil(WINDOW as usize);
+        if sessions.count() == 0 {
+            needed = needed.max(self.first_sessions);
+        }
+        let added =
+            needed.min(SESSIONS_MAX.saturating_sub(sessions.count())).saturating_sub(*opening);
+        *opening += added;
+        for _ in 0..added {
             let place = self.place(0, Kind::Open, group, now);
             Command::OPEN.encode(&mut self.pending[place].bytes);
             self.send_to_group(place, now);

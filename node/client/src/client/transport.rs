@@ -1,7 +1,7 @@
 //! What the requests of a client need from the world: the time, and a way to the nodes. Tests
 //! replace the link, and the simulator observes it.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::directory::Directory;
 use crate::wire::{Mismatch, NodeId, Request, Response};
@@ -26,6 +26,8 @@ pub struct Way {
     pub is_streamed: bool,
     /// Whether a request was repeated lately, perhaps because the path damages batches.
     pub is_after_loss: bool,
+    /// For how long the client still waits, if the request is a command.
+    pub time_left: Option<Duration>,
 }
 
 /// The state of a request in a stream.

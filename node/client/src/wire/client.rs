@@ -2,6 +2,7 @@
 
 use super::CLIENT;
 use super::frame::{Frame, Head, kind};
+use super::time_left::TimeLeft;
 use crate::bytes::Reader;
 use crate::command::Reply;
 use crate::fields::Writer;
@@ -177,6 +178,16 @@ impl<'a> Frame<'a> {
             0 => from.end().map(|()| Request { client, number, group, body }),
             _ => Err(Malformed),
         }
+    }
+
+    /// As [`Frame::request`], with the time that a write may carry.
+    #[doc(hidden)]
+    pub fn timed_request(&self) -> Result<(Request<'a>, TimeLeft), Malformed> {
+        if self.head.kind != kind::WRITE {
+            return Ok((self.request()?, TimeLeft::UNKNOWN));
+        }
+        let untimed = Frame { head: Head { flags: 0, ..self.head }, content: self.content };
+        Ok((untimed.request()?, TimeLeft(self.head.flags)))
     }
 
     /// Decodes a node's response to a client.

@@ -155,7 +155,7 @@ fn transport_text(frame: Frame<'_>) -> Result<String, Malformed> {
 
 fn of_whole(frame: Frame<'_>, packet: &Packet<'_>) -> Result<Dissection, Malformed> {
     let mut part = match packet.kind {
-        PacketKind::Request => of_request(frame.request()?),
+        PacketKind::Request => of_request(frame.timed_request()?.0),
         PacketKind::Response => of_response(frame.response()?),
         _ => of_message(&frame.envelope(packet)?.message),
     };

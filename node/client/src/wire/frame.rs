@@ -81,6 +81,17 @@ impl Token {
     #[doc(hidden)]
     pub const OFFERS_STREAMS: u64 = 1 << 62;
 
+    /// A node that reads the [time left](super::time_left) in writes sets this bit, too.
+    #[doc(hidden)]
+    pub const READS_TIME_LEFT: u64 = 1 << 61;
+    /// All such bits.
+    #[doc(hidden)]
+    pub const OFFERS: u64 = Token::OFFERS_STREAMS | Token::READS_TIME_LEFT;
+
+    pub(crate) fn reads_time_left(&self) -> bool {
+        Reader(&self.0).u64().is_ok_and(|time| time & Token::READS_TIME_LEFT != 0)
+    }
+
     /// Whether the node that made this token has streams.
     pub(crate) fn offers_streams(&self) -> bool {
         Reader(&self.0).u64().is_ok_and(|time| time & Token::OFFERS_STREAMS != 0)

@@ -19,6 +19,10 @@ pub enum WriteState {
     Refused,
     /// The node has never got the write, or has responded to it.
     Unknown,
+    /// As [`WriteState::Refused`], because too little of the time in the request is left. A retry is futile.
+    Late,
+    /// The write has reached a quorum, and waits only for their disks. Only a request with a time gets this.
+    Delivered,
 }
 
 impl WriteState {
@@ -27,6 +31,8 @@ impl WriteState {
         match self {
             WriteState::Pending => ResponseBody::Busy,
             WriteState::Refused => ResponseBody::TooLarge { size_bytes_max: 0 },
+            WriteState::Late => ResponseBody::TooLarge { size_bytes_max: 1 },
+            WriteState::Delivered => ResponseBody::TooLarge { size_bytes_max: 2 },
             WriteState::Unknown => ResponseBody::Reply(Reply::Malformed),
         }
     }
@@ -36,7 +42,13 @@ impl WriteState {
         if number & FLIPPED_BIT == 0 {
             return None;
         }
-        let states = [WriteState::Pending, WriteState::Refused, WriteState::Unknown];
+        let states = [
+            WriteState::Pending,
+            WriteState::Refused,
+            WriteState::Unknown,
+            WriteState::Late,
+            WriteState::Delivered,
+        ];
         states.into_iter().find(|state| state.encode() == *body)
     }
 }

@@ -22,6 +22,9 @@ const WINDOWS_PER_PULL: usize = 4;
 /// After this time without new bytes, the replica's own timeout for a pull starts. Its source may have crashed.
 const PULL_PAUSE_MAX: Duration = Duration::from_millis(50);
 
+/// A stream moves if it has delivered new bytes within this time.
+const TRANSFER_PAUSE_MAX: Duration = Duration::from_millis(200);
+
 /// The datagrams from and to another node.
 #[derive(Clone)]
 pub struct PeerLink {
@@ -169,13 +172,25 @@ impl PeerLink {
     /// this before each retransmission tick.
     pub fn note_transit<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
         replica.set_reliable(self.peer, self.has_stream);
-        if self.first_queued_entry(replica.config().group).is_some() {
-            replica.note_entries_in_transit(self.peer);
-        }
+        let first = self.first_queued_entry(replica.config().group);
+        replica.set_entries_in_transit(self.peer, first);
         if self.stream.is_arriving(PULL_PAUSE_MAX, now)
             && self.stream.arriving_kind() != Some(kind::ACCEPT)
         {
             replica.note_pull_in_transit(self.peer);
+        }
+    }
+
+    /// Reports to a replica whether bytes move over this link. Call this before each heartbeat.
+    pub fn note_transfer<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
+        let moves = if replica.status().leads.is_some() {
+            self.stream.is_leaving(TRANSFER_PAUSE_MAX, now)
+        } else {
+            self.stream.is_arriving(TRANSFER_PAUSE_MAX, now)
+        };
+        // A replica that cannot take the bytes gets them again and again.
+        if moves && !replica.is_full() {
+            replica.note_transfer(self.peer);
         }
     }
 

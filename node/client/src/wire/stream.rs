@@ -37,6 +37,7 @@ mod test_pair;
 mod tests;
 
 use super::frame::{Frame, Head, OwnedFrames, kind};
+use super::time_left::TimeLeft;
 use super::{Dropped, Packer, Packet, Request, Response, TooLarge};
 use crate::protocol::{DiskId, GroupId};
 use frames::{Ack, Segment};
@@ -82,9 +83,10 @@ impl<Label> Stream<Label> {
         &mut self,
         packer: &mut Packer,
         request: &Request<'_>,
+        time_left: TimeLeft,
         label: Label,
     ) -> Result<bool, TooLarge> {
-        self.send(packer, request.group, label, |bytes| request.encode(bytes))
+        self.send(packer, request.group, label, |bytes| (request.encode(bytes).0, time_left.0))
     }
 
     /// As [`Stream::request`], for a response.
@@ -98,8 +100,8 @@ impl<Label> Stream<Label> {
     }
 
     /// Queues a request, however small.
-    pub fn queue_request(&mut self, request: &Request<'_>, label: Label) {
-        self.push(request.group, label, |bytes| request.encode(bytes));
+    pub fn queue_request(&mut self, request: &Request<'_>, time_left: TimeLeft, label: Label) {
+        self.push(request.group, label, |bytes| (request.encode(bytes).0, time_left.0));
     }
 
     /// Queues a response, however small. It must not exceed the size of a message.
@@ -230,6 +232,16 @@ impl<Label> Stream<Label> {
     /// Returns the congestion window: the bytes that the path carries in a round trip.
     pub fn window_bytes(&self) -> usize {
         self.sender.window_bytes()
+    }
+
+    /// Returns the time in which a message that is queued now would arrive, and a reply would return.
+    pub fn delay(&self) -> Duration {
+        self.sender.delay()
+    }
+
+    /// Whether messages are queued, and the peer has acknowledged a part of them within `pause_max`.
+    pub fn is_leaving(&self, pause_max: Duration, now: Instant) -> bool {
+        self.sender.progressed().is_some_and(|progressed| now < progressed + pause_max)
     }
 
     /// Drops the queue. The peer drops what it has of these messages when the next one arrives.

@@ -7,6 +7,8 @@
 //! reacts only if it knows no later leadership, so a late or repeated hint has no effect. If it is
 //! lost, the caller repeats the input, or an election follows.
 
+use alloc::vec::Vec;
+
 use super::Replica;
 use super::ballot::{Ballot, Members, NodeId};
 use super::interface::{Output, StateMachine};
@@ -15,7 +17,8 @@ use super::sequence_paxos::Role;
 
 impl<M: StateMachine> Replica<M> {
     /// The voter that should lead after this replica, if it leads: the one with the highest priority
-    /// among those that reach a quorum and have almost all entries. None if there is no such voter.
+    /// among those that reach a quorum and have almost all entries, but rather not one that follows late.
+    /// None if there is no such voter.
     pub fn successor(&self) -> Option<NodeId> {
         self.successors().max().map(|(_, node)| node)
     }
@@ -27,8 +30,14 @@ impl<M: StateMachine> Replica<M> {
         self.election.is_drained()
     }
 
-    /// The voters that could lead after this replica, with their priorities.
-    fn successors(&self) -> impl Iterator<Item = (u8, NodeId)> {
+    /// Whether this replica leads, and the member at `peer` gets the log later than the others do. It would be a slower
+    /// leader, too.
+    pub(super) fn follows_late(&self, peer: usize) -> bool {
+        matches!(&self.role, Role::Leader(leader) if leader.is_late(peer) || self.election.is_distant(&self.config, peer))
+    }
+
+    /// The voters that could lead after this replica, each with its rank: whether it is punctual, and its priority.
+    fn successors(&self) -> impl Iterator<Item = ((bool, u8), NodeId)> {
         let leader = match &self.role {
             Role::Leader(leader) => Some(leader),
             Role::Follower(_) | Role::Recover => None,
@@ -37,7 +46,7 @@ impl<M: StateMachine> Replica<M> {
             self.config.peers().filter_map(move |(peer, node)| {
                 let priority = self.election.candidate(&self.config, peer)?;
                 let has_entries = leader.has_entries(&self.config, &self.acceptor, peer);
-                has_entries.then_some((priority, node))
+                has_entries.then(|| ((!self.follows_late(peer), priority), node))
             })
         })
     }
@@ -88,6 +97,27 @@ impl<M: StateMachine> Replica<M> {
             let message = Message::Lead { ballot: self.acceptor.promised, lasting: false };
             out.send(&self.config, node, message);
         }
+    }
+
+    /// Sends the hint, at each tick, if this leader is [stuck](super::health) and the other voters are a quorum. The
+    /// leader cannot know whether their links are better, so one handover is the test. If that has demoted a voter, and
+    /// the next leader is stuck as well, the fault is shared.
+    pub(super) fn hand_over_if_stuck(&mut self, out: &mut Output<M>) {
+        let Some(stuck_ticks) = self.stuck_ticks() else { return };
+        let candidate = |(peer, node)| Some((self.election.candidate(&self.config, peer)?, node));
+        let mut candidates = Vec::from_iter(self.config.peers().filter_map(candidate));
+        let is_shared =
+            self.config.priority > 0 && candidates.iter().any(|(priority, _)| *priority == 0);
+        if candidates.len() < self.config.members.quorum() || is_shared {
+            return;
+        }
+        self.election.demote();
+        // A candidate may ignore the hint, so they take turns, the most preferred one first.
+        candidates.sort_unstable_by(|a, b| b.cmp(a));
+        let turn = (stuck_ticks / self.config.election_ticks) as usize;
+        let (_, node) = candidates[turn % candidates.len()];
+        let message = Message::Lead { ballot: self.acceptor.promised, lasting: false };
+        out.send(&self.config, node, message);
     }
 
     /// Handles the hint of a leader of the previous roster.

@@ -39,6 +39,8 @@ pub(super) struct WriteWatch {
     has_completed: bool,
     /// Whether the last write took so long that it kept the limit up.
     was_slow: bool,
+    /// Three times the duration of the last slow write, less the ticks since.
+    pause_ticks: u32,
 }
 
 impl WriteWatch {
@@ -50,6 +52,11 @@ impl WriteWatch {
     /// Whether the last write was slow.
     pub fn is_slow(&self) -> bool {
         self.was_slow
+    }
+
+    /// The ticks for which the disk of another replica may pause, and still be no worse than this one.
+    pub fn pause_ticks(&self) -> u32 {
+        self.pause_ticks
     }
 
     /// Counts a tick, at which the oldest pending write has waited for `waited_ticks`. Returns whether
@@ -65,6 +72,7 @@ impl WriteWatch {
         }
         let is_slow = self.limit_ticks > 0 || waited_ticks > fast_ticks;
         self.needed_ticks = if is_slow { waited_ticks.saturating_mul(HEADROOM) } else { 0 };
+        self.pause_ticks = self.pause_ticks.saturating_sub(1).max(self.needed_ticks);
         waited_ticks > self.limit_ticks.max(fast_ticks)
     }
 }
@@ -191,6 +199,6 @@ mod tests {
         write(&mut watch, 10_000);
         assert_eq!(write(&mut watch.clone(), 10_000), Some(65));
         (0..12).for_each(|_| assert_eq!(write(&mut watch, 0), None));
-        assert_eq!(watch, WriteWatch::default());
+        assert_eq!(WriteWatch { pause_ticks: 0, ..watch }, WriteWatch::default());
     }
 }

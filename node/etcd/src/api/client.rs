@@ -6,7 +6,7 @@ use std::time::Instant;
 use node::kv::mvcc::{Check, Operation, Receipt, Refusal, Revision};
 
 use crate::error::{Error, Result};
-use crate::front::{Front, Sender, State, TIMEOUT};
+use crate::front::{Front, Sender, State};
 use crate::users::Rights;
 use crate::users::tokens::Token;
 
@@ -131,7 +131,8 @@ impl Client {
                     return Ok((receipt, state));
                 }
             }
-            if Instant::now() > *deadline.get_or_insert_with(|| Instant::now() + TIMEOUT) {
+            if Instant::now() > *deadline.get_or_insert_with(|| Instant::now() + self.front.timeout)
+            {
                 return Err(Error::Busy);
             }
             result = Ok(checked(&*Box::pin(self.front.confirmed()).await?)?);

@@ -31,7 +31,7 @@ pub async fn list(client: Client, request: MemberListRequest) -> Result<MemberLi
     };
     let roster = state.roster.clone().ok_or(Error::NoLeader)?;
     drop(state);
-    front.statuses(&roster).await;
+    front.await_new_members(&roster).await;
     Ok(response(front, roster.members.list()))
 }
 

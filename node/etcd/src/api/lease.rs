@@ -19,7 +19,7 @@ use crate::proto::{
 };
 use crate::users::{Right, Rights};
 
-/// The shortest and the longest lease, as in etcd with its default timing.
+/// The shortest lease with the default timing of etcd, and the longest one.
 const TTL_S_MIN: i64 = 2;
 const TTL_S_MAX: i64 = 9_000_000_000;
 /// A stream may always have this many renewals without a response. Further ones count as unread events.
@@ -37,7 +37,9 @@ pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseRe
     if request.ttl > TTL_S_MAX {
         return Err(Error::LongLease);
     }
-    let ttl = request.ttl.max(TTL_S_MIN);
+    // As in etcd, a lease outlasts an election.
+    let election_s = (front.election_timeout.as_millis() * 3 / 2).div_ceil(1_000) as i64;
+    let ttl = request.ttl.max(TTL_S_MIN).max(election_s);
     loop {
         let id = if request.id == 0 { fastrand::i64(1..) } else { request.id };
         let (receipt, state) = front

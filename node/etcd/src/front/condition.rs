@@ -3,21 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use node::protocol::Health;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::{Front, locked};
 
 const TICK: Duration = Duration::from_millis(100);
-/// Streams that require a leader end after three election timeouts without one, as in etcd, and this time. The
-/// timeout of etcd is ten times as long, and one election with a slow disk must not end all watches.
-const CUT_OFF_EXTRA: Duration = Duration::from_millis(700);
 
 /// Whether streams may continue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Condition {
     Serving,
-    /// The node has had no leader for longer than an election takes, so its state may be old.
+    /// The log of the node does not follow that of a leader, so its state may be old.
     CutOff,
     /// The node is not a member, so its state does not change.
     Removed,
@@ -26,11 +24,6 @@ pub enum Condition {
 }
 
 impl Front {
-    /// Whether the node has had no leader for two election timeouts. A new stream should then go elsewhere.
-    pub fn is_leaderless(&self) -> bool {
-        self.lacks_leader_for(2 * self.election_timeout)
-    }
-
     /// The time since the leader of this node last changed, or was lost.
     pub(super) fn leader_age(&self) -> Duration {
         locked(&self.leader_changed).elapsed()
@@ -41,10 +34,6 @@ impl Front {
         self.condition.send_if_modified(|condition| {
             *condition != Condition::Stopped && std::mem::replace(condition, now) != now
         });
-    }
-
-    fn lacks_leader_for(&self, time: Duration) -> bool {
-        self.state().leader.is_none() && self.leader_age() > time
     }
 }
 
@@ -57,7 +46,7 @@ pub(super) async fn run(front: Arc<Front>) {
         front.count_lease_time();
         front.set_condition(if front.is_removed() {
             Condition::Removed
-        } else if front.lacks_leader_for(3 * front.election_timeout + CUT_OFF_EXTRA) {
+        } else if front.state().health == Health::CutOff {
             Condition::CutOff
         } else {
             Condition::Serving

@@ -8,7 +8,11 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use futures_util::StreamExt;
 use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
+use node::client::Done;
+use node::internal::Question;
 use node::kv::mvcc::{LeaseId, TimerQuery, Timers, View};
 use node::protocol::Index;
 use tokio::time::{sleep, timeout};
@@ -23,6 +27,8 @@ const GAP_MS_MAX: u64 = 500;
 const PROBE_MAX: Duration = Duration::from_millis(400);
 /// The head start of renewals. On fast links, a front repeats a request at least every 0.8 s.
 const HEAD_START: Duration = Duration::from_secs(1);
+/// The time by which the answer of an equal member may be later than that of a majority.
+const STRAGGLER_TIME: Duration = Duration::from_millis(50);
 /// The most expiries in flight.
 const PROPOSED_MAX: usize = 1_000;
 /// The longest wait for queued renewals, so that a faulty member cannot keep all leases alive.
@@ -52,7 +58,7 @@ impl Front {
     /// ends the lease, and this one may have started late.
     pub async fn time_left(&self, query: TimerQuery) -> Duration {
         let asked = Instant::now();
-        let of_others = self.ask_timers(query).await.into_iter().min();
+        let of_others = self.ask_prompt_timers(query).await.into_iter().min();
         let own = self.with_timers(|timers, _, _| timers.left_ms(query.lease)).flatten();
         let of_others =
             of_others.map(|ms| Duration::from_millis(ms).saturating_sub(asked.elapsed()));
@@ -98,7 +104,7 @@ impl Front {
         }
         had_outage |= self.leader_age() < started.elapsed() + HEAD_START;
         if had_outage || started.elapsed() > PROBE_MAX {
-            sleep(HEAD_START + 2 * self.members.longest_round_trip()).await;
+            sleep(HEAD_START + 2 * self.mailbox.longest_round_trip()).await;
         }
 
         // After an outage, clients have had to send their renewals again.
@@ -114,8 +120,31 @@ impl Front {
 
     /// For how long the oldest renewal in the queue of any member has waited.
     async fn longest_renewal_wait(&self) -> Option<Duration> {
-        let of_others = self.ask_timers(QUEUE_QUERY).await.into_iter().map(Duration::from_millis);
+        let answers: Vec<_> = self.ask_timers(QUEUE_QUERY).collect().await;
+        let of_others = answers.into_iter().flatten().map(Duration::from_millis);
         of_others.chain(self.leases.longest_wait()).max()
+    }
+
+    /// Returns the answers of the other members that are about as fast as a majority.
+    async fn ask_prompt_timers(&self, query: TimerQuery) -> Vec<u64> {
+        let asked = Instant::now();
+        let mut pending = self.ask_timers(query);
+        let majority = pending.len().div_ceil(2);
+        let mut answers: Vec<_> = pending.by_ref().take(majority).collect().await;
+        let stragglers = pending.take_until(sleep(asked.elapsed() + STRAGGLER_TIME));
+        answers.extend(stragglers.collect::<Vec<_>>().await);
+        answers.into_iter().flatten().collect()
+    }
+
+    /// Returns the answer of each other member that runs, in milliseconds, as it arrives.
+    fn ask_timers(&self, query: TimerQuery) -> FuturesUnordered<impl Future<Output = Option<u64>>> {
+        let answer = move |node| async move {
+            match self.ask(node, None, Question::Timer(query)).await? {
+                Done::Found(bytes) => Some(u64::from_le_bytes(bytes[..].try_into().ok()?)),
+                _ => None,
+            }
+        };
+        self.running_members().into_iter().map(answer).collect()
     }
 }
 

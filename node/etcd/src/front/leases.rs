@@ -24,7 +24,6 @@ use crate::error::{Error, Result};
 const EXPIRY: u64 = 1 << 61;
 
 /// The work that waits for the task.
-#[derive(Default)]
 pub struct Leases {
     renewals: Mutex<Renewals>,
     orders: Mutex<Vec<Order>>,
@@ -67,6 +66,12 @@ impl Front {
 }
 
 impl Leases {
+    /// `timeout`: the time for which a request is repeated.
+    pub fn new(timeout: Duration) -> Leases {
+        let renewals = Mutex::new(Renewals::new(timeout));
+        Leases { renewals, orders: Mutex::default(), news: Notify::new() }
+    }
+
     /// Renews a lease. The front must have caught up.
     pub async fn renew(&self, lease: LeaseId, reserved: Reserved) -> Result<Receipt> {
         let renewed = locked(&self.renewals).add(lease, reserved, Instant::now());

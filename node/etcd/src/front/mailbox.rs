@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use node::internal::ClusterId;
 use node::internal::Observed;
-use node::protocol::{Index, NodeId};
+use node::protocol::{Health, Index, NodeId};
 use tokio::sync::Notify;
 
 use super::{State, locked};
@@ -46,15 +46,17 @@ struct Slot {
     /// The node after its last turn, and when it last posted a state.
     turned: Option<Mark>,
     posted: Option<Mark>,
+    /// The members that the node does not suspect.
+    round_trips: Vec<(NodeId, Duration)>,
 }
 
 #[derive(Clone, Copy)]
 struct Mark {
     time: Instant,
     applied: Index,
-    /// What changes without an entry: the leader, the round, the id of the cluster, whether the node is a member,
+    /// What changes without an entry: the leader, the health, the round, the id of the cluster, whether the node is a member,
     /// and the limit of the history.
-    standing: (Option<NodeId>, u64, u64, bool, u64),
+    standing: (Option<NodeId>, Health, u64, u64, bool, u64),
 }
 
 impl Mailbox {
@@ -65,11 +67,20 @@ impl Mailbox {
 
     /// Records a turn of the node, and posts its state if that is due.
     pub fn post(&self, observed: &Observed<'_>) {
-        let &Observed { applied, leader, round, cluster_id, .. } = observed;
+        let &Observed { applied, leader, health, round, cluster_id, .. } = observed;
         let history_bytes_max = observed.store().view().map_or(0, |view| view.history_bytes().1);
-        let standing =
-            (leader, round, ClusterId::number(cluster_id), observed.is_member(), history_bytes_max);
+        let standing = (
+            leader,
+            health,
+            round,
+            ClusterId::number(cluster_id),
+            observed.is_member(),
+            history_bytes_max,
+        );
         self.record(Mark { time: Instant::now(), applied, standing }, || State::of(observed));
+        let round_trips = &mut locked(&self.0.slot).round_trips;
+        round_trips.clear();
+        round_trips.extend(observed.round_trips());
     }
 
     fn record(&self, now: Mark, state: impl FnOnce() -> State) {
@@ -130,6 +141,16 @@ impl Mailbox {
         Mark::applied(locked(&self.0.slot).turned)
     }
 
+    /// The longest time for a round trip to a member; none if the node suspects it.
+    pub(super) fn round_trip(&self, node: NodeId) -> Option<Duration> {
+        let round_trips = &locked(&self.0.slot).round_trips;
+        round_trips.iter().find(|(member, _)| *member == node).map(|(_, time)| *time)
+    }
+
+    pub(super) fn longest_round_trip(&self) -> Duration {
+        locked(&self.0.slot).round_trips.iter().map(|(_, time)| *time).max().unwrap_or_default()
+    }
+
     /// The time since the last turn of the node.
     pub(super) fn silence(&self) -> Duration {
         locked(&self.0.slot).turned.map_or(Duration::ZERO, |turned| turned.time.elapsed())
@@ -158,7 +179,7 @@ mod tests {
         // Returns whether the front was woken, and the state that it takes with its next need.
         let turn = |(time_ms, applied, round), need| {
             let (time, applied) = (start + Duration::from_millis(time_ms), Index(applied));
-            let mark = Mark { time, applied, standing: (None, round, 0, true, 0) };
+            let mark = Mark { time, applied, standing: (None, Health::Serving, round, 0, true, 0) };
             mailbox.record(mark, || State { applied, ..State::default() });
             let is_woken = mailbox.news().now_or_never().is_some();
             let (state, latest) = mailbox.take(need);

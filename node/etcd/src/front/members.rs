@@ -1,4 +1,4 @@
-//! What the other members report: their status, their URLs for clients, their quotas and their timers.
+//! What the other members report: their URLs for clients, and their quotas. Probes in the background learn these.
 //!
 //! The list of members must have the URLs of one that is down, or a check of all members would leave it out. So
 //! a node keeps them in its data directory, and passes them on to nodes that have never heard that member.
@@ -10,32 +10,29 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use futures_util::StreamExt;
 use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
 use node::client::Done;
 use node::config::Cluster;
 use node::internal::Question;
 use node::internal::metrics::Histogram;
 use node::internal::status::{self, Status};
-use node::kv::mvcc::TimerQuery;
+
 use node::protocol::{NodeId, Roster};
 use node::storage::{self, Disk};
 use serde_json::json;
-use tokio::time::sleep;
+use tokio::time::{sleep, sleep_until};
 use tracing::warn;
 
-use super::{Front, State, locked};
+use super::{Front, PAUSE, REPLY_TIME, State, locked};
 
 /// The file in the data directory with the URLs: a JSON object with a list for the id of each member.
 const FILE: &str = "client-urls.json";
-/// The longest round trip that is measured.
-const ROUND_TRIP_MAX: Duration = Duration::from_secs(5);
-/// Calls within this time share one round of requests.
-const FRESH: Duration = Duration::from_millis(200);
-/// The time between two rounds without a call, while a member does not reply, and while all do.
-const INTERVALS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(2)];
-
-/// The status of the members that have replied.
-pub type Statuses = Arc<BTreeMap<NodeId, Status>>;
+/// The time between two probes of a member. It is shorter than the time for which a client trusts its token.
+const PROBE_INTERVAL: Duration = Duration::from_millis(900);
+/// The time between two looks for new members.
+const ROSTER_INTERVAL: Duration = Duration::from_millis(100);
 
 type Urls = BTreeMap<u16, Vec<String>>;
 
@@ -49,8 +46,8 @@ pub struct Members {
     pub version: String,
     /// The lowest quota of all members, because each holds all keys.
     quota_bytes: AtomicU64,
-    /// The last round of requests: its roster, its replies and its end.
-    last: tokio::sync::Mutex<Option<(Roster, Statuses, Instant)>>,
+    /// Held while the file is written.
+    storing: tokio::sync::Mutex<()>,
     known: Mutex<Known>,
 }
 
@@ -71,11 +68,9 @@ struct Known {
     /// The content of the file.
     stored: Urls,
     quotas: BTreeMap<NodeId, u64>,
-    /// The members that have not replied to their last request.
-    silent: BTreeSet<NodeId>,
+    /// When each member has last replied to a probe.
+    replied: BTreeMap<NodeId, Instant>,
     probes: BTreeMap<NodeId, Probes>,
-    /// Of the members that reply, even if late.
-    round_trips: BTreeMap<NodeId, Duration>,
 }
 
 /// The requests for the status of another member.
@@ -107,7 +102,7 @@ impl Members {
             names: Names::default(),
             version: String::new(),
             quota_bytes: quota_bytes.into(),
-            last: Default::default(),
+            storing: Default::default(),
             known: Mutex::new(known),
         }
     }
@@ -174,35 +169,6 @@ impl Members {
         locked(&self.known).probes.clone()
     }
 
-    /// The latest round trip to a member; zero if it is down.
-    pub(super) fn round_trip(&self, node: NodeId) -> Duration {
-        locked(&self.known).round_trips.get(&node).copied().unwrap_or_default()
-    }
-
-    pub(super) fn longest_round_trip(&self) -> Duration {
-        locked(&self.known).round_trips.values().copied().max().unwrap_or_default()
-    }
-
-    /// `round_trip`: none if the member has not replied.
-    fn count_probe(&self, node: NodeId, round_trip: Option<Duration>) {
-        let Known { probes, round_trips, silent, .. } = &mut *locked(&self.known);
-        let of_node =
-            probes.entry(node).or_insert(Probes { round_trips: Histogram::new(), failures: 0 });
-        match round_trip {
-            Some(round_trip) => {
-                of_node.round_trips.record(round_trip);
-                round_trips.insert(node, round_trip.min(ROUND_TRIP_MAX));
-                silent.remove(&node);
-            }
-            None => of_node.failures += 1,
-        }
-    }
-
-    /// Lets the next call of [`Front::statuses`] send new requests.
-    pub(super) async fn forget_statuses(&self) {
-        *self.last.lock().await = None;
-    }
-
     pub(super) fn quota_bytes(&self) -> u64 {
         self.quota_bytes.load(Ordering::Relaxed)
     }
@@ -218,31 +184,57 @@ impl Members {
         }
     }
 
-    /// Takes the replies of a round.
-    fn learn(&self, roster: &Roster, statuses: &BTreeMap<NodeId, Status>) {
-        let Known { urls, quotas, silent, probes, round_trips, .. } = &mut *locked(&self.known);
-        *silent = roster.members.iter().filter(|node| !statuses.contains_key(node)).collect();
-        for (node, status) in statuses.iter().filter(|(node, _)| **node != self.node) {
-            for (other, theirs) in &status.front.member_urls {
-                if let Ok(other) = other.parse() {
-                    urls.entry(other).or_insert_with(|| theirs.clone());
-                }
+    /// Whether a member has replied to one of its last probes.
+    fn has_replied(&self, node: NodeId) -> bool {
+        locked(&self.known)
+            .replied
+            .get(&node)
+            .is_some_and(|time| time.elapsed() < 2 * PROBE_INTERVAL)
+    }
+
+    /// Takes the result of a probe.
+    fn learn(&self, node: NodeId, status: Option<Status>, round_trip: Duration) {
+        let Known { urls, quotas, replied, probes, .. } = &mut *locked(&self.known);
+        let probes =
+            probes.entry(node).or_insert(Probes { round_trips: Histogram::new(), failures: 0 });
+        let Some(Status { front, .. }) = status else {
+            probes.failures += 1;
+            return;
+        };
+        probes.round_trips.record(round_trip);
+        replied.insert(node, Instant::now());
+        for (other, theirs) in front.member_urls {
+            if let Ok(other) = other.parse() {
+                urls.entry(other).or_insert(theirs);
             }
-            urls.insert(node.0, status.front.client_urls.clone());
-            quotas.insert(*node, status.front.quota_bytes.unwrap_or(u64::MAX));
         }
+        urls.insert(node.0, front.client_urls);
+        quotas.insert(node, front.quota_bytes.unwrap_or(u64::MAX));
+        self.set_quota(quotas);
+    }
+
+    /// Forgets the nodes that are not members.
+    fn forget_former(&self, roster: &Roster) {
+        let Known { urls, quotas, replied, probes, .. } = &mut *locked(&self.known);
         let is_member = |node: NodeId| node == self.node || roster.members.position(node).is_some();
-        // After a start, the first rosters may be old.
-        urls.retain(|node, _| is_member(NodeId(*node)) || !silent.is_empty());
+        // After a start, the first rosters may be old. Then some of their members never reply.
+        let is_current =
+            roster.members.iter().all(|node| node == self.node || replied.contains_key(&node));
+        urls.retain(|node, _| is_member(NodeId(*node)) || !is_current);
         quotas.retain(|node, _| is_member(*node));
         probes.retain(|node, _| is_member(*node));
-        round_trips.retain(|node, _| is_member(*node));
+        replied.retain(|node, _| is_member(*node));
+        self.set_quota(quotas);
+    }
+
+    fn set_quota(&self, quotas: &BTreeMap<NodeId, u64>) {
         let lowest = quotas.values().copied().fold(self.own_quota_bytes, u64::min);
         self.quota_bytes.store(lowest, Ordering::Relaxed);
     }
 
     /// Writes the URLs, if they have changed.
     async fn store(&self) {
+        let Ok(_storing) = self.storing.try_lock() else { return };
         let urls = {
             let Known { urls, stored, .. } = &mut *locked(&self.known);
             if std::mem::replace(stored, urls.clone()) == *urls {
@@ -260,73 +252,79 @@ impl Members {
 }
 
 impl Front {
-    /// Requests the status of all members.
-    pub async fn statuses(&self, roster: &Roster) -> Statuses {
-        let mut last = self.members.last.lock().await;
-        if let Some((known, statuses, ended)) = &*last
-            && known == roster
-            && ended.elapsed() < FRESH
-        {
-            return statuses.clone();
-        }
-        let status = async |node| {
-            let (sent, reply) = (Instant::now(), self.ask(node, None, Question::Status).await);
-            let json = reply.and_then(|done| match done {
-                Done::Status(json) => Some(json),
-                _ => None,
-            });
-            if node != self.node {
-                self.members.count_probe(node, json.as_ref().map(|_| sent.elapsed()));
-            }
-            Some((node, Status::parse(&json?)?))
+    /// Waits briefly for the URLs of members that run, but have only just joined.
+    pub async fn await_new_members(&self, roster: &Roster) {
+        let is_new = |node: NodeId| {
+            self.members.urls(node).is_empty()
+                && self.mailbox.round_trip(node).is_some()
+                && !self.members.has_replied(node)
         };
-        let replies = join_all(roster.members.iter().map(status)).await;
-        let statuses: Statuses = Arc::new(replies.into_iter().flatten().collect());
-        // Otherwise the replies may be of any cluster.
-        if self.state().cluster_id.is_some() {
-            self.members.learn(roster, &statuses);
+        let deadline = Instant::now() + REPLY_TIME;
+        while roster.members.iter().any(is_new) && Instant::now() < deadline {
+            sleep(PAUSE).await;
         }
-        *last = Some((roster.clone(), statuses.clone(), Instant::now()));
-        statuses
     }
 
-    /// Returns the answers of the other members, in milliseconds. It does not wait for one that is down.
-    pub(super) async fn ask_timers(&self, query: TimerQuery) -> Vec<u64> {
-        let Some(roster) = self.state().roster.clone() else { return Vec::new() };
-        let silent = locked(&self.members.known).silent.clone();
-        let others = roster.members.iter().filter(|it| *it != self.node && !silent.contains(it));
-        let answer = async |node| match self.ask(node, None, Question::Timer(query)).await? {
-            Done::Found(bytes) => Some(u64::from_le_bytes(bytes[..].try_into().ok()?)),
+    /// Requests the status of a node.
+    pub(super) async fn status_of(&self, node: NodeId, patience: Duration) -> Option<Status> {
+        match self.ask_within(node, None, Question::Status, patience).await? {
+            Done::Status(json) => Status::parse(&json),
             _ => None,
+        }
+    }
+
+    /// Returns the present status of the members that reply, for a decision that needs all of them.
+    pub(super) async fn statuses(&self, roster: &Roster) -> BTreeMap<NodeId, Status> {
+        let status =
+            async |node| Some((node, self.status_of(node, self.reply_timeout(node)).await?));
+        join_all(roster.members.iter().map(status)).await.into_iter().flatten().collect()
+    }
+
+    /// Returns the other members that reply. One whose disk is stalled replies to probes, but not to heartbeats.
+    pub(super) fn running_members(&self) -> Vec<NodeId> {
+        let state = self.state();
+        let members = state.roster.iter().flat_map(|roster| roster.members.iter());
+        let runs = |node: &NodeId| {
+            self.mailbox.round_trip(*node).is_some() || self.members.has_replied(*node)
         };
-        join_all(others.map(answer)).await.into_iter().flatten().collect()
+        members.filter(|node| *node != self.node).filter(runs).collect()
+    }
+
+    /// Learns the status of a member, however late its reply is. Returns the member when its next probe is due.
+    async fn probe(&self, node: NodeId) -> NodeId {
+        let sent = Instant::now();
+        let status = self.status_of(node, self.timeout).await;
+        self.members.learn(node, status, sent.elapsed());
+        self.members.store().await;
+        sleep_until((sent + PROBE_INTERVAL).into()).await;
+        node
     }
 }
 
+/// Probes each member by itself, so that a slow one delays no other.
 pub(super) async fn run(front: Arc<Front>) {
-    let mut pause = FRESH;
+    let mut probes = FuturesUnordered::new();
+    let mut probed = BTreeSet::new();
     loop {
-        sleep(pause).await;
-        let Some(roster) = front.state().roster.clone() else { continue };
-        let has_all = front.statuses(&roster).await.len() == roster.members.count();
-        front.members.store().await;
-        pause = INTERVALS[usize::from(has_all)].min(2 * pause);
-    }
-}
-
-/// Measures the round trips to the members that do not reply in time, so that later requests wait long enough.
-pub(super) async fn time_slow_ones(front: Arc<Front>) {
-    loop {
-        sleep(INTERVALS[0]).await;
-        let silent = locked(&front.members.known).silent.clone();
-        let time = async |node| {
-            let sent = Instant::now();
-            if front.ask_within(node, None, Question::Status, ROUND_TRIP_MAX).await.is_some() {
-                front.members.count_probe(node, Some(sent.elapsed()));
-            } else {
-                locked(&front.members.known).round_trips.remove(&node);
+        let state = front.state();
+        // Without an id, the replies may be of any cluster.
+        if let Some(roster) = &state.roster
+            && state.cluster_id.is_some()
+        {
+            front.members.forget_former(roster);
+            for node in roster.members.iter().filter(|node| *node != front.node) {
+                if probed.insert(node) {
+                    probes.push(front.probe(node));
+                }
             }
-        };
-        join_all(silent.into_iter().filter(|node| *node != front.node).map(time)).await;
+        }
+        drop(state);
+
+        tokio::select! {
+                   Some(node) = probes.next() => {
+        probed.remove(&node);
+        }
+                   () = sleep(ROSTER_INTERVAL) => {}
+               }
     }
 }

@@ -3,24 +3,25 @@
 //! A change names the roster that it follows, and the leader refuses one after which the cluster could not go on.
 //! So any number of fronts may act at once, beside `kv member`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use node::client::Done;
 use node::internal::Question;
-use node::internal::status::Status;
+
 use node::internal::view::View;
 use node::protocol::{DiskId, Member, Members, NodeId, Roster};
+use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use tonic::Code;
 use tracing::{info, warn};
 
 use super::seats::{self, Seat, Standing};
-use super::{Front, PAUSE, State, TIMEOUT};
+use super::{Front, PAUSE, State};
 use crate::error::{Error, Result};
 
 /// A new leader needs a moment until it knows which members reply, and how many entries they have.
@@ -42,7 +43,7 @@ impl Front {
         let (started, mut pending) = (Instant::now(), None);
         loop {
             let unknown = |error| if pending.is_some() { Error::TimedOut } else { error };
-            let (leader, view) = self.led(started + TIMEOUT).await.map_err(unknown)?;
+            let (leader, view) = self.led(started + self.timeout).await.map_err(unknown)?;
             let (mut members, number) = (view.members(), view.roster + 1);
             let state = self.barrier().await;
             edit(&mut members, state.as_ref().unwrap_or(&self.state()))?;
@@ -69,7 +70,7 @@ impl Front {
                 Some(refusal) if started.elapsed() > REFUSED_MAX.max(self.election_timeout) => {
                     return Err(refusal);
                 }
-                _ if started.elapsed() > TIMEOUT => return Err(Error::TimedOut),
+                _ if started.elapsed() > self.timeout => return Err(Error::TimedOut),
                 _ => sleep(PAUSE).await,
             }
         }
@@ -77,7 +78,7 @@ impl Front {
 
     /// Lets this node hand its leadership over.
     pub async fn hand_over(&self, to: NodeId) -> Result<()> {
-        let deadline = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         while self.state().leader != Some(to) {
             if Instant::now() > deadline {
                 return Err(Error::Unknown(
@@ -113,8 +114,10 @@ impl Front {
             let view = self.view_of(it.node, it.address, None).await;
             view.is_some_and(|view| view.disk() == it.disk)
         };
-        let replies = join_all(members.list().iter().filter(|it| it.votes).map(replies)).await;
-        2 * replies.iter().filter(|has_replied| **has_replied).count() > replies.len()
+        let voters = members.list().iter().filter(|member| member.votes);
+        let replied = FuturesUnordered::from_iter(voters.map(replies))
+            .filter(|has_replied| ready(*has_replied));
+        replied.take(members.quorum()).count().await == members.quorum()
     }
 
     async fn view_of(
@@ -131,7 +134,7 @@ impl Front {
 
     /// Takes the next step for an awaited seat. Returns what keeps a running node from it.
     async fn fill(&self, node: NodeId, seat: &Seat) -> Result<Option<&'static str>> {
-        let listed = self.led(Instant::now() + TIMEOUT).await?.1.member(node);
+        let listed = self.led(Instant::now() + self.timeout).await?.1.member(node);
         if listed.is_some_and(|it| it.votes || seat.awaited == Some(Standing::Learner)) {
             info!("{node} has joined");
             return self
@@ -149,10 +152,8 @@ impl Front {
         } else if view.level_max < 3 {
             return Ok(Some("runs an earlier release; start it with this one"));
         }
-        let Some(Done::Status(json)) = self.ask(node, None, Question::Status).await else {
-            return Ok(None);
-        };
-        let name = Status::parse(&json).and_then(|status| status.front.name);
+        let Some(status) = self.status_of(node, self.timeout).await else { return Ok(None) };
+        let name = status.front.name;
         if name != seat.name {
             return self.edit_seat(node, seat, Seat { name, ..seat.clone() }).await.map(|()| None);
         }
@@ -171,6 +172,10 @@ impl Front {
         .map(|_| None)
     }
 
+    fn seat_interval(&self) -> Duration {
+        TICKS[usize::from(self.state().leader != Some(self.node))]
+    }
+
     async fn edit_seat(&self, node: NodeId, old: &Seat, new: Seat) -> Result<()> {
         let edits = |state: &State| {
             Ok(Vec::from_iter((state.seat(node).as_ref() == Some(old)).then(|| new.set(node))))
@@ -179,24 +184,31 @@ impl Front {
     }
 }
 
+/// Fills each seat in a task of its own, because one whose node does not run waits for a whole timeout.
 pub(super) async fn run(front: Arc<Front>) {
-    let mut warned = BTreeSet::new();
+    let mut tasks = BTreeMap::<NodeId, JoinHandle<()>>::new();
     loop {
-        sleep(TICKS[usize::from(front.state().leader != Some(front.node))]).await;
-        if front.state().awaited_seats().next().is_none() {
-            warned.clear();
-            continue;
+        sleep(front.seat_interval()).await;
+        tasks.retain(|_, task| !task.is_finished());
+        for (node, _) in front.state().awaited_seats() {
+            tasks.entry(node).or_insert_with(|| tokio::spawn(await_member(front.clone(), node)));
         }
-        let Ok(seats) = front.confirmed().await.map(|it| Vec::from_iter(it.awaited_seats())) else {
-            continue;
-        };
-        for (node, seat) in seats {
-            // After an error, the next round tries again.
-            if let Ok(Some(obstacle)) = front.fill(node, &seat).await
-                && warned.insert((node, obstacle))
-            {
-                warn!("the new member {node} {obstacle}");
-            }
+    }
+}
+
+/// Takes the steps for the seat of `node`, until that is no longer awaited.
+async fn await_member(front: Arc<Front>, node: NodeId) {
+    let mut warned = BTreeSet::new();
+    let awaited = |state: &State| state.seat(node).filter(|seat| seat.awaited.is_some());
+    while awaited(&front.state()).is_some() {
+        let seat = front.confirmed().await.ok().and_then(|state| awaited(&state));
+        // After an error, the next round tries again.
+        if let Some(seat) = seat
+            && let Ok(Some(obstacle)) = front.fill(node, &seat).await
+            && warned.insert(obstacle)
+        {
+            warn!("the new member {node} {obstacle}");
         }
+        sleep(front.seat_interval()).await;
     }
 }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use node::client::{Cause, Done, Outcome};
 use node::internal::{Demand, Permit, Proposer, Question, Throttle, Unfinished};
 use node::kv::mvcc::{Receipt, Upgrade};
-use node::protocol::{Index, NodeId};
+use node::protocol::{Health, Index, NodeId};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot};
@@ -18,7 +18,7 @@ use tokio::time::sleep_until;
 use tracing::warn;
 
 use super::mailbox::Need;
-use super::{CALL_BYTES, Condition, Front, Reserved, State, TIMEOUT, WAITING_BYTES, locked};
+use super::{CALL_BYTES, Condition, Front, Reserved, State, WAITING_BYTES, locked};
 use crate::error::{Error, Result};
 
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
@@ -70,6 +70,14 @@ pub struct Caller {
     pub _reserved: Reserved,
 }
 
+/// An encoded operation that has not been proposed.
+struct Write {
+    operation: Vec<u8>,
+    caller: Caller,
+    need: Need,
+    arrived: Instant,
+}
+
 struct Pump {
     front: Arc<Front>,
     state: Arc<State>,
@@ -81,7 +89,7 @@ struct Pump {
     /// With what each needs of this node before its reply.
     writes: HashMap<u64, (Caller, Need, Option<Permit>)>,
     /// The encoded operations that wait until the cluster has room for them.
-    throttle: Throttle<(Vec<u8>, Caller, Need)>,
+    throttle: Throttle<Write>,
     /// The time of the present round.
     now: Instant,
     asked: HashMap<u64, oneshot::Sender<Done>>,
@@ -106,6 +114,7 @@ pub fn start(
     orders: mpsc::UnboundedReceiver<Order>,
 ) -> io::Result<()> {
     let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
+    proposer.expect_stream();
     let pump = Pump {
         throttle: Throttle::new(
             front.budget.limit_bytes() as u64 / 8 * QUEUE_EIGHTHS,
@@ -195,7 +204,8 @@ impl Pump {
             Request::Operation(operation, sender) => (operation, Need::Applied, sender),
             Request::Prompt(operation, sender) => (operation, Need::Nothing, sender),
             Request::Renewal(operation) => {
-                return self.propose((operation, caller, Need::Nothing), None);
+                let write = Write { operation, caller, need: Need::Nothing, arrived: self.now };
+                return self.propose(write, None);
             }
             Request::Upgrade(upgrade) => {
                 self.writes.insert(self.count, (caller, Need::Applied, None));
@@ -208,7 +218,7 @@ impl Pump {
             }
         };
         let size_bytes = operation.len();
-        let write = (operation, caller, need);
+        let write = Write { operation, caller, need, arrived: self.now };
         let Sender::Client { connection, deadline } = sender else {
             return self.propose(write, None);
         };
@@ -217,42 +227,42 @@ impl Pump {
             size_bytes,
             // Its call holds the request, too.
             memory_bytes: (2 * size_bytes + CALL_BYTES + WAITING_BYTES) as u64,
-            deadline: deadline.unwrap_or(self.now + TIMEOUT).min(self.now + WAIT_MAX),
+            deadline: deadline
+                .unwrap_or(self.now + self.front.timeout)
+                .min(self.now + WAIT_MAX.max(self.front.timeout)),
         };
-        if let Some(permit) = self.throttle.start(size_bytes, self.now) {
+        if let Some(permit) = self.throttle.start(&demand, self.now) {
             self.propose(write, Some(permit));
-        } else if let Err((_, caller, _)) = self.throttle.enqueue(demand, write, self.now) {
-            self.refuse(caller);
+        } else if let Err((write, _)) = self.throttle.enqueue(demand, write, self.now) {
+            self.refuse(write.caller);
         }
     }
 
-    fn propose(
-        &mut self,
-        (operation, caller, need): (Vec<u8>, Caller, Need),
-        permit: Option<Permit>,
-    ) {
+    fn propose(&mut self, write: Write, permit: Option<Permit>) {
+        let Write { operation, caller, need, arrived } = write;
         self.count += 1;
         if self.writes.is_empty() {
             // Other clients may have evicted the sessions of an idle front.
             let State { store, applied, .. } = &*self.state;
             self.proposer.retain_sessions(|id| id.0 > applied.0 || store.has_session(id));
         }
-        self.proposer.propose(self.count, operation);
+        let end = self.is_cut_off().then(|| arrived + self.front.timeout);
+        self.proposer.propose_until(self.count, operation, end);
         self.writes.insert(self.count, (caller, need, permit));
     }
 
     /// Sends and receives. Returns when to do that again.
     fn turn(&mut self) -> Instant {
-        for (_, caller, _) in self.throttle.take_overdue(self.now) {
-            self.refuse(caller);
+        let wait_max = if self.is_cut_off() { self.front.timeout } else { Duration::MAX };
+        for write in self.throttle.take_overdue(wait_max, self.now) {
+            self.refuse(write.caller);
         }
         loop {
-            while let Some(((operation, caller, need), permit)) = self.throttle.start_next(self.now)
-            {
-                if caller.reply.is_closed() {
+            while let Some((write, permit)) = self.throttle.start_next(self.now) {
+                if write.caller.reply.is_closed() {
                     self.throttle.finish(permit, false, self.now);
                 } else {
-                    self.propose((operation, caller, need), Some(permit));
+                    self.propose(write, Some(permit));
                 }
             }
             if self.may_send_barrier() {
@@ -261,6 +271,13 @@ impl Pump {
                 self.barriers.push((self.count, std::mem::take(&mut self.reads)));
             }
             let next = self.proposer.turn();
+            while let Some(tag) = self.proposer.delivered() {
+                if let Some(permit) =
+                    self.writes.get_mut(&tag).and_then(|(.., permit)| permit.take())
+                {
+                    self.throttle.finish(permit, true, self.now);
+                }
+            }
             while let Some((tag, result)) = self.proposer.finished() {
                 self.finish(tag, result);
             }
@@ -274,6 +291,12 @@ impl Pump {
                 return self.throttle.next_timer(self.now).map_or(next, |timer| timer.min(next));
             }
         }
+    }
+
+    /// At a member that is cut off, the queue counts towards the timeout of a write, whatever its deadline. Its client
+    /// can then try another member.
+    fn is_cut_off(&self) -> bool {
+        self.state.health == Health::CutOff
     }
 
     fn may_send_barrier(&self) -> bool {
@@ -306,7 +329,10 @@ impl Pump {
 
     /// Refuses a write that has not run. Logs the cause, because the client must get etcd's text, which does not name it.
     fn refuse(&mut self, caller: Caller) {
-        caller.fail(if self.state.leader.is_some() { Error::Busy } else { Error::NoLeader });
+        if self.state.leader.is_none() {
+            return caller.fail(Error::NoLeader);
+        }
+        caller.fail(Error::Busy);
         if self.warned.is_none_or(|warned| warned.elapsed() >= WARNING_INTERVAL) {
             self.warned = Some(Instant::now());
             warn!(

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use tonic::Code;
 use tracing::info;
 
-use super::{Front, PAUSE, State, TIMEOUT};
+use super::{Front, PAUSE, State};
 use crate::error::{Error, Result};
 use crate::users::Edit;
 
@@ -25,9 +25,13 @@ impl Front {
         &self,
         edits: impl Fn(&State) -> Result<Vec<Edit>>,
     ) -> Result<Arc<State>> {
-        let (_turn, deadline) = (self.registering.lock().await, Instant::now() + TIMEOUT);
+        let (_turn, deadline) = (self.registering.lock().await, Instant::now() + self.timeout);
+        let mut raised = None;
         while Instant::now() < deadline {
-            let state = self.confirmed().await?;
+            let state = match raised.take() {
+                Some(state) => state,
+                None => self.confirmed().await?,
+            };
             let (edits, version) = (edits(&state)?, state.view().registry().version());
             if edits.is_empty() {
                 return Ok(state);
@@ -35,7 +39,10 @@ impl Front {
             check_size(&state, &edits)?;
             if version == 0 {
                 self.check_members_for_level_3(&state).await?;
-                self.propose(&Operation::Register { version: Some(0), edits: Vec::new() }).await?;
+                let (receipt, state) = self
+                    .propose(&Operation::Register { version: Some(0), edits: Vec::new() })
+                    .await?;
+                raised = Some(self.reach(receipt.applied, state).await?);
                 info!("the cluster is at level 3");
                 continue;
             }
@@ -53,7 +60,6 @@ impl Front {
     async fn check_members_for_level_3(&self, state: &State) -> Result<()> {
         let (roster, started) = (state.roster.as_ref().ok_or(Error::NoLeader)?, Instant::now());
         let obstacle = loop {
-            self.members.forget_statuses().await;
             let statuses = self.statuses(roster).await;
             let is_fit = |node: &_| statuses.get(node).is_some_and(|it| it.level_max() >= 3);
             let Some(node) = roster.members.iter().find(|node| !is_fit(node)) else {

@@ -7,14 +7,14 @@
 //! the lease would end earlier than the client expects.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::Shared;
 use node::kv::mvcc::{LeaseId, Receipt};
 use tokio::sync::oneshot;
 
-use super::{Reserved, TIMEOUT};
+use super::Reserved;
 use crate::error::{Error, Result};
 
 /// The most renewals in flight. The sessions of a proposer have room for twice as many commands.
@@ -39,6 +39,8 @@ pub struct Renewals {
     last_number: u64,
     /// The number of receipts so far.
     receipts: u64,
+    /// The time for which a request is repeated.
+    timeout: Duration,
 }
 
 struct Renewal {
@@ -49,6 +51,10 @@ struct Renewal {
 }
 
 impl Renewals {
+    pub fn new(timeout: Duration) -> Renewals {
+        Renewals { timeout, ..Renewals::default() }
+    }
+
     /// Adds a request. Drops `reserved` if the request shares an earlier renewal.
     pub fn add(&mut self, lease: LeaseId, reserved: Reserved, now: Instant) -> Renewed {
         if let Some((_, renewed)) = self.waiting.get(&lease) {
@@ -116,7 +122,7 @@ impl Renewals {
     fn fail_overdue(&mut self, error: &Error, now: Instant) {
         while let Some(&number) = self.ready.first() {
             let Renewal { lease, arrived, .. } = self.unfinished[&number];
-            if now < arrived + TIMEOUT {
+            if now < arrived + self.timeout {
                 return;
             }
             self.ready.remove(&number);
@@ -139,6 +145,8 @@ mod tests {
     use super::super::Budget;
     use super::*;
 
+    const TIMEOUT: Duration = Duration::from_secs(7);
+
     fn add(renewals: &mut Renewals, lease: usize, now: Instant) -> Renewed {
         renewals.add(LeaseId(lease as i64), Budget::new(1).count(1), now)
     }
@@ -157,7 +165,7 @@ mod tests {
 
     #[test]
     fn requests_share_a_renewal_only_until_it_is_proposed() {
-        let mut renewals = Renewals::default();
+        let mut renewals = Renewals::new(TIMEOUT);
         let now = Instant::now();
         let early = [7, 7].map(|lease| add(&mut renewals, lease, now));
         assert_eq!(proposals(&mut renewals), [1]);
@@ -177,7 +185,7 @@ mod tests {
 
     #[test]
     fn renewal_fails_only_if_no_other_has_succeeded_meanwhile() {
-        let mut renewals = Renewals::default();
+        let mut renewals = Renewals::new(TIMEOUT);
         let now = Instant::now();
         let [_, slow] = [7, 8].map(|lease| add(&mut renewals, lease, now));
         assert_eq!(proposals(&mut renewals), [1, 2]);
@@ -192,7 +200,7 @@ mod tests {
 
     #[test]
     fn long_queue_fails_after_one_timeout_without_a_leader() {
-        let mut renewals = Renewals::default();
+        let mut renewals = Renewals::new(TIMEOUT);
         let now = Instant::now();
         let all: Vec<_> =
             (0..3 * IN_FLIGHT_MAX).map(|lease| add(&mut renewals, lease, now)).collect();

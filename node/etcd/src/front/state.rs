@@ -4,7 +4,7 @@ use node::internal::ClusterId;
 use node::internal::{Observed, mark};
 use node::kv::Store;
 use node::kv::mvcc::{Revision, View};
-use node::protocol::{Index, NodeId, Roster};
+use node::protocol::{Health, Index, NodeId, Roster};
 
 use crate::error::{Error, Result};
 use crate::users::Users;
@@ -18,6 +18,8 @@ pub struct State {
     pub store: Store,
     pub applied: Index,
     pub leader: Option<NodeId>,
+    /// A node that is not a member counts as serving, because it passes writes on.
+    pub health: Health,
     /// See [`Observed::round`].
     pub round: u64,
     /// None until the cluster has formed, or has listed this node.
@@ -37,6 +39,7 @@ impl State {
             store: observed.store().clone(),
             applied: observed.applied,
             leader: observed.leader.filter(|_| !is_removed),
+            health: if is_removed { Health::Serving } else { observed.health },
             round: observed.round,
             cluster_id: observed.cluster_id,
             roster: Some(observed.roster()),

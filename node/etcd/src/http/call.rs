@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
+use node::protocol::Health;
 use serde::de::DeserializeOwned;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::sleep;
@@ -188,7 +189,8 @@ impl Call {
     }
 
     fn admit_stream(&self) -> Result<OwnedSemaphorePermit> {
-        if self.requires_leader() && self.front.is_leaderless() && !self.front.is_removed() {
+        // A new stream should go elsewhere even before the open ones end.
+        if self.requires_leader() && self.front.state().health != Health::Serving {
             return Err(Error::NoLeader);
         }
         self.front.streams.clone().try_acquire_owned().map_err(|_| Error::Busy)

@@ -15,7 +15,7 @@ use crate::front::Front;
 
 /// A node is alive if its loop has turned within this time. The longest heartbeat is 10 s.
 const ALIVE: Duration = Duration::from_secs(15);
-/// The time for a barrier in a check. Probes usually wait for a few seconds.
+/// The time for a barrier in a check, unless two election timeouts are longer. Probes usually wait for a few seconds.
 const READY: Duration = Duration::from_secs(2);
 
 pub async fn respond(port: Port, request: Request, connection: Arc<Connection>) -> Response {
@@ -69,7 +69,10 @@ fn alive(front: &Front) -> Result<()> {
 }
 
 async fn ready(front: &Front) -> Result<()> {
-    timeout(READY, front.confirmed()).await.unwrap_or(Err(Error::NoLeader))?.check_restored()
+    timeout(READY.max(2 * front.election_timeout), front.confirmed())
+        .await
+        .unwrap_or(Err(Error::NoLeader))?
+        .check_restored()
 }
 
 fn plain(result: Result<()>) -> Response {

@@ -172,6 +172,13 @@ impl Requests {
                 let group = *group;
                 self.forget_only_copy(place, group, from, now);
             }
+            WriteState::Late if *sent_count == 1 => {
+                *sent_count = 0;
+                self.give_up(place, Cause::OVERLOADED, now);
+            }
+            WriteState::Delivered if *kind == Kind::Operation => {
+                self.delivered.push_back(self.pending[place].tag);
+            }
             // After a refusal, the node also sends *busy*.
             _ => {}
         }

@@ -54,8 +54,10 @@ impl Requests {
         // The leader also returns some writes of a burst that it can serve. Unlike a flood, that loses no request.
         let was_returned = self.pending[place].has_met_overload || self.pending[place].is_refused;
         let has_lost_one = self.given_up.is_some_and(|time| now - time < self.timeout);
-        let is_flood = has_newer && (!was_returned || has_lost_one);
-        let needed = if is_flood {
+        let needed = if has_newer && has_lost_one {
+            // Not all requests can succeed, and the newest ones are the most likely to.
+            self.timeout * 7 / 8
+        } else if has_newer && !was_returned {
             (latency * 5 / 4 + self.timeout / 8).min(self.timeout * 7 / 8)
         } else {
             latency.min(self.timeout / 2)
@@ -172,13 +174,15 @@ impl Requests {
                 group,
                 body: RequestBody::Write(INQUIRY),
             };
-            link.send(target, &inquiry, Way { is_streamed, is_after_loss }, now);
+            link.send(target, &inquiry, Way { is_streamed, is_after_loss, time_left: None }, now);
             return;
         }
         // A node that probably does not lead would discard the command, which would only delay others.
         let body = kind.body(bytes, search.is_guess() && (is_streamed || holder.is_some()));
         let is_query = matches!(body, RequestBody::Route(_));
-        let way = Way { is_streamed: is_streamed && !is_query, is_after_loss };
+        let time_left =
+            (kind.is_command() && !is_query).then(|| self.pending[place].deadline - now);
+        let way = Way { is_streamed: is_streamed && !is_query, is_after_loss, time_left };
         if link.send(target, &wire::Request { client: self.client, number, group, body }, way, now)
             && !is_query
         {

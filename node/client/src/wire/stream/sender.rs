@@ -286,6 +286,15 @@ impl<Label> Sender<Label> {
         (self.end() - self.acknowledged) as usize
     }
 
+    pub fn delay(&self) -> Duration {
+        let windows = 1 + self.queued_bytes() / self.window_bytes();
+        self.round_trip.smoothed().unwrap_or_default() * windows as u32
+    }
+
+    pub fn progressed(&self) -> Option<Instant> {
+        self.progressed
+    }
+
     pub fn is_stalled(&self) -> bool {
         self.probes >= STALLED_PROBES
     }

@@ -110,7 +110,10 @@ impl Pair {
         for number in numbers {
             let body = RequestBody::Write(&content(number));
             let request = Request { client: 1, number, group: GroupId(0), body };
-            assert_eq!(stream.request(packer, &request, number), Ok(true));
+            assert_eq!(
+                stream.request(packer, &request, crate::internal::TimeLeft::UNKNOWN, number),
+                Ok(true)
+            );
         }
     }
 

@@ -254,7 +254,14 @@ fn damaged_datagrams_never_panic_a_link() {
 fn sending_stream(packer: &mut Packer, now: Instant) -> Stream<()> {
     let mut stream = Stream::new(DATAGRAM_BYTES_MIN);
     let body = RequestBody::Write(&[7; 2_000]);
-    stream.request(packer, &Request { client: 1, number: 1, group: GroupId(0), body }, ()).unwrap();
+    stream
+        .request(
+            packer,
+            &Request { client: 1, number: 1, group: GroupId(0), body },
+            quorate_client::internal::TimeLeft::UNKNOWN,
+            (),
+        )
+        .unwrap();
     stream.transmit(packer, now);
     stream
 }

@@ -19,6 +19,9 @@ pub(in super::super) struct Accept {
     /// The requests for the entries from `origins_start` on.
     pub origins: VecDeque<Origin>,
     pub origins_start: Index,
+    /// The end of the entries that were reported as delivered, and the end of the log at that report.
+    pub reported: Index,
+    pub end_at_report: Index,
 }
 
 impl Accept {
@@ -30,6 +33,8 @@ impl Accept {
             batch: Batch::default(),
             origins: VecDeque::new(),
             origins_start: adopted,
+            reported: adopted,
+            end_at_report: adopted,
         }
     }
 

@@ -11,6 +11,7 @@ use super::super::ballot::{Ballot, Index, Members, NodeId};
 use super::super::entries::Entries;
 use super::super::failure_detector::Detector;
 use super::super::interface::{Body, Config, Origin, Outcome, Output, Request, StateMachine};
+use super::super::log::Log;
 use super::super::message::{Leading, Message, Report};
 use super::super::reads::Reads;
 use super::super::roster::Roster;
@@ -19,6 +20,9 @@ use super::adoption::{Adopted, Adoption};
 use super::prepare::{Prepare, Queued};
 use super::progress::{Progress, Stage};
 use core::mem::take;
+
+/// A follower may have received this many windows that its disk has not synced. So slow syncs do not limit the rate.
+const UNSYNCED_WINDOWS: u64 = 4;
 
 /// One leadership, from its own promise until a higher ballot is promised.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -231,13 +235,61 @@ impl<M: StateMachine> Leader<M> {
         self.peers[peer].replied();
     }
 
+    pub fn is_late(&self, peer: usize) -> bool {
+        self.peers[peer].is_late
+    }
+
+    pub fn set_late(&mut self, peer: usize, is_late: bool) {
+        self.peers[peer].is_late = is_late;
+    }
+
+    /// The entries that `peer` has accepted durably; none unless it gets the entries as they come.
+    pub fn acked(&self, peer: usize) -> Option<Index> {
+        let progress = &self.peers[peer];
+        (progress.stage == Stage::Accepting).then_some(progress.acked)
+    }
+
     pub fn set_reliable(&mut self, peer: usize, is_reliable: bool) {
         self.peers[peer].is_reliable = is_reliable;
     }
 
-    /// Starts the time until entries are sent to `peer` again from zero.
-    pub fn postpone_retransmission(&mut self, peer: usize) {
-        self.peers[peer].postpone();
+    /// Records the first entry that the transport is still delivering to `peer`; none if it has delivered all.
+    pub fn set_in_transit(&mut self, peer: usize, first: Option<Index>) {
+        let progress = &mut self.peers[peer];
+        if first.is_some() {
+            progress.postpone();
+        }
+        if progress.is_reliable && progress.stage == Stage::Accepting {
+            progress.received = first.unwrap_or(progress.next);
+        }
+    }
+
+    /// Returns the requests whose entries have reached a quorum since the last call, and were in the log by then.
+    /// They wait only for disks. Entries that are far ahead of the `applied` ones do not count, because then the
+    /// disks or the processor are too slow for the load.
+    pub fn take_delivered(&mut self, config: &Config, log: &Log, applied: Index) -> Vec<Origin> {
+        let Phase::Accept(accept) = &mut self.phase else { return Vec::new() };
+        let aged = core::mem::replace(&mut accept.end_at_report, log.accepted());
+        let delivered = of_quorum(config, &self.peers, aged, Progress::delivered).min(aged);
+        let end_bytes = log.position_bytes(applied) + UNSYNCED_WINDOWS * config.window_bytes;
+        let mut origins = Vec::new();
+        accept.reported = accept.reported.max(accept.origins_start).max(applied);
+        while accept.reported < delivered && log.position_bytes(accept.reported) < end_bytes {
+            origins
+                .extend(accept.origins.get(accept.reported.since(accept.origins_start) as usize));
+            accept.reported = accept.reported.plus(1);
+        }
+        origins
+    }
+
+    /// Whether entries must still reach a quorum, or this replica.
+    pub fn awaits_entries(&self, acceptor: &Acceptor) -> bool {
+        match &self.phase {
+            Phase::Prepare(prepare) => {
+                prepare.adoption.is_under_way() && !prepare.adoption.is_saving()
+            }
+            Phase::Accept(_) => acceptor.decided < acceptor.log.accepted(),
+        }
     }
 
     /// Decides the entries that a quorum has accepted under this ballot. This replica counts with
@@ -247,16 +299,9 @@ impl<M: StateMachine> Leader<M> {
             return;
         }
         let durable = acceptor.durable;
-        let mut accepted = [Index::ZERO; Members::MAX];
-        let accepted = &mut accepted[..config.members.count()];
-        for (peer, _) in config.peers().filter(|(peer, _)| config.members.votes(*peer)) {
-            accepted[peer] = self.peers[peer].acked;
-        }
-        if durable.accepted_ballot == self.ballot {
-            accepted[config.me()] = durable.accepted;
-        }
-        accepted.sort_unstable_by(|a, b| b.cmp(a));
-        acceptor.decide(accepted[config.members.quorum() - 1]);
+        let own =
+            if durable.accepted_ballot == self.ballot { durable.accepted } else { Index::ZERO };
+        acceptor.decide(of_quorum(config, &self.peers, own, |progress| progress.acked));
     }
 
     /// Sends new entries to each follower, as far as its window allows.
@@ -285,10 +330,10 @@ impl<M: StateMachine> Leader<M> {
                 true => 1,
                 false => progress.window_bytes(config.window_bytes),
             };
-            let acked = log.position_bytes(progress.acked.max(log.first()));
-            while progress.next < log.accepted()
-                && log.position_bytes(progress.next) - acked < window
-            {
+            let position = |index: Index| log.position_bytes(index.max(log.first()));
+            let end_bytes = (position(progress.delivered()) + window)
+                .min(position(progress.acked) + UNSYNCED_WINDOWS * config.window_bytes);
+            while progress.next < log.accepted() && log.position_bytes(progress.next) < end_bytes {
                 let index = progress.next;
                 let entries = log.slice(index, log.accepted(), config.message_bytes);
                 progress.sent(index.plus(entries.len()), decided);
@@ -480,4 +525,21 @@ impl<M: StateMachine> Leader<M> {
             out.answer(origin, Outcome::Redirect(successor));
         }
     }
+}
+
+/// Returns the highest index that a quorum has reached. `own`: that of the leader.
+fn of_quorum(
+    config: &Config,
+    peers: &[Progress],
+    own: Index,
+    index: impl Fn(&Progress) -> Index,
+) -> Index {
+    let mut reached = [Index::ZERO; Members::MAX];
+    let reached = &mut reached[..config.members.count()];
+    for (peer, _) in config.peers().filter(|(peer, _)| config.members.votes(*peer)) {
+        reached[peer] = index(&peers[peer]);
+    }
+    reached[config.me()] = own;
+    reached.sort_unstable_by(|a, b| b.cmp(a));
+    reached[config.members.quorum() - 1]
 }

@@ -12,6 +12,10 @@ pub(super) struct Progress {
     pub next: Index,
     /// Entries that the follower has accepted durably under the leader's ballot.
     pub acked: Index,
+    /// Entries that the transport has delivered to the follower, whether or not they are durable there.
+    pub received: Index,
+    /// Whether the follower acknowledges entries later than the others do, as the driver measures it.
+    pub is_late: bool,
     /// The highest decided index that was sent to the follower.
     pub decided_sent: Index,
     /// Whether the transport repeats lost entries itself.
@@ -110,12 +114,18 @@ impl Progress {
     pub fn rewind(&mut self, index: Index) {
         if index < self.next && !self.rewound {
             self.next = index.max(self.acked);
+            self.received = self.received.min(self.next);
             self.rewound = true;
             self.halvings = (self.halvings + 1).min(HALVINGS_MAX);
         }
     }
 
-    /// Bytes that may be unacknowledged: fewer if a slow follower or a lossy link drops them.
+    /// The entries that have arrived at the follower.
+    pub fn delivered(&self) -> Index {
+        self.acked.max(self.received.min(self.next))
+    }
+
+    /// Bytes that may be on their way: fewer if a slow follower or a lossy link drops them.
     pub fn window_bytes(&self, full_bytes: u64) -> u64 {
         (full_bytes >> self.halvings).max(1)
     }
