@@ -106,7 +106,9 @@ fn inject(world: &mut World, fault: Fault, for_us: u64) -> Result<(), Violation>
         | Fault::Flapping
         | Fault::BrokenLinks
         | Fault::DiskPause
-        | Fault::Burst => unreachable!("not drawn in the fault phase"),
+        | Fault::Burst
+        | Fault::BlackHole
+        | Fault::WorseReturn => unreachable!("not drawn in the fault phase"),
     }
     Ok(())
 }

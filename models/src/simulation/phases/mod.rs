@@ -23,6 +23,7 @@
 
 mod convergence;
 mod deadlines;
+mod health;
 mod lasting;
 mod majorities;
 mod operator;

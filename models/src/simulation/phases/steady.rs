@@ -2,6 +2,7 @@
 //! keep a healthy leader, and fail no write that could succeed in its client's time.
 
 use super::deadlines::{describe, wait};
+use super::health;
 use super::lasting::{check_named_leaders, repair_disks};
 use super::overload::{ONE_AT_A_TIME, SECOND_US, narrow_links};
 use crate::simulation::faults::cut;
@@ -11,15 +12,15 @@ use node::client::Outcome;
 use node::protocol::Index;
 
 /// The position of the preferred node.
-const PREFERRED: usize = 0;
+pub const PREFERRED: usize = 0;
 /// The promise of the manual, in election timeouts.
 const FAILOVER_TIMEOUTS_MAX: u64 = 4;
 /// The round trips for an election, the copy of a log, the search of a client and its write.
 const ROUND_TRIPS_MAX: u64 = 20;
 /// The longest time until the preferred node leads again.
-const FAIL_BACK_US_MAX: u64 = 30 * SECOND_US;
+pub const FAIL_BACK_US_MAX: u64 = 30 * SECOND_US;
 /// The timeout of `kv` and etcdctl.
-const TIMEOUT_US: u64 = 5 * SECOND_US;
+pub const TIMEOUT_US: u64 = 5 * SECOND_US;
 
 const IDLE: Demand = Demand { in_flight_max: 0, ..ONE_AT_A_TIME };
 
@@ -32,18 +33,25 @@ pub fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> 
     if fault == Fault::Flapping && (world.leaderships() != 1 || world.leader() != Some(PREFERRED)) {
         return Err(describe(world, "the first leader of a new cluster is not the preferred node"));
     }
-    let host = world.draw_node();
-    world.add_load(if fault == Fault::BrokenLinks { PREFERRED } else { host }, IDLE);
+    let drawn = world.draw_node();
+    let host = match fault {
+        Fault::BrokenLinks => PREFERRED,
+        Fault::BlackHole | Fault::WorseReturn => world.plan().nodes - 1,
+        _ => drawn,
+    };
+    world.add_load(host, IDLE);
     put_within(world, SECOND_US)?;
 
     world.note(|| format!("nemesis: {}", fault.name()));
     match fault {
         Fault::SlowLinks => slow_down_links(world)?,
-        Fault::SlowPeer => slow_down_follower(world)?,
+        Fault::SlowPeer => slow_down_node(world)?,
         Fault::Flapping => flap(world)?,
         Fault::BrokenLinks => break_links(world)?,
         Fault::DiskPause => pause_disks(world)?,
         Fault::Burst => send_burst(world)?,
+        Fault::BlackHole => health::lose_large_datagrams(world)?,
+        Fault::WorseReturn => health::return_worse(world)?,
         _ => unreachable!("not a steady trouble"),
     }
     world.check_outcomes()?;
@@ -103,13 +111,18 @@ fn let_follower_lag(world: &mut World) -> Result<(), Violation> {
     world.restart(follower)
 }
 
-fn slow_down_follower(world: &mut World) -> Result<(), Violation> {
-    let slow = draw_other_node(world);
+fn slow_down_node(world: &mut World) -> Result<(), Violation> {
+    let slow = world.draw_node();
     let latency_us = world.random().u64(100_000..SECOND_US);
     let pairs = (0..world.plan().nodes).flat_map(|other| [(slow, other), (other, slow)]);
     let latencies_us = pairs.map(|pair| (pair, latency_us)).collect();
     world.start_link_fault(LinkFault { latencies_us, ..LinkFault::new(Fault::SlowPeer) }, None);
-    with_changes_of_leader(world, 0, |world| world.run_for(4 * latency_us))?;
+    // The sudden silence of a leader cannot be told from its crash.
+    let changes = usize::from(slow == PREFERRED);
+    with_changes_of_leader(world, changes, |world| world.run_for(SECOND_US + 4 * latency_us))?;
+    if slow == PREFERRED && world.random().bool() {
+        with_changes_of_leader(world, 0, |world| world.run_for(FAIL_BACK_US_MAX))?;
+    }
     with_changes_of_leader(world, 1, |world| {
         check_failover(world)?;
         world.run_for(3 * latency_us)
@@ -171,11 +184,18 @@ fn pause_disks(world: &mut World) -> Result<(), Violation> {
         timeout_us: TIMEOUT_US,
     };
     world.set_demand(0, demand);
-    world.run_for(pause_us)?;
-    repair_disks(world)?;
-    (0..world.plan().nodes).for_each(|at| world.resume(at));
-    world.run_for(SECOND_US / 10)?;
-    check_all_succeed(world)
+    with_changes_of_leader(world, 0, |world| {
+        world.run_for(pause_us)?;
+        health::check_none_is_cut_off(world)?;
+        repair_disks(world)?;
+        // The pauses end at slightly different times.
+        for at in (0..world.plan().nodes).rev() {
+            world.resume(at);
+            let gap_us = world.random().u64(0..SECOND_US / 5);
+            world.run_for(gap_us)?;
+        }
+        check_all_succeed(world)
+    })
 }
 
 /// A fixed number of workers keeps a queue standing, although it cannot grow.
@@ -196,7 +216,7 @@ fn send_burst(world: &mut World) -> Result<(), Violation> {
     check_all_succeed(world)
 }
 
-fn check_all_succeed(world: &mut World) -> Result<(), Violation> {
+pub fn check_all_succeed(world: &mut World) -> Result<(), Violation> {
     world.stop_load(0);
     wait(world, 1 + TIMEOUT_US / world.plan().deadline_unit_us(), |world| {
         (!world.loads()[0].started.is_empty()).then_some("a request has no outcome")
@@ -237,7 +257,7 @@ fn check_failover(world: &mut World) -> Result<(), Violation> {
     })
 }
 
-fn with_changes_of_leader(
+pub fn with_changes_of_leader(
     world: &mut World,
     most: usize,
     run: impl FnOnce(&mut World) -> Result<(), Violation>,

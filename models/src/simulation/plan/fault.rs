@@ -111,10 +111,14 @@ pub enum Fault {
     DiskPause,
     /// Clients send more at once than the window takes, but no more than their timeout allows.
     Burst,
+    /// Some links lose all large datagrams, while heartbeats pass.
+    BlackHole,
+    /// The preferred node returns with longer links or a slower disk than the others have.
+    WorseReturn,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 53] = [
+    pub const ALL: [Fault; 55] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -168,6 +172,8 @@ impl Fault {
         Fault::BrokenLinks,
         Fault::DiskPause,
         Fault::Burst,
+        Fault::BlackHole,
+        Fault::WorseReturn,
     ];
 
     /// The name in the printed table.
@@ -226,16 +232,20 @@ impl Fault {
             Fault::BrokenLinks => "steady: broken links",
             Fault::DiskPause => "steady: disks pause once",
             Fault::Burst => "steady: burst of writes",
+            Fault::BlackHole => "steady: large datagrams lost",
+            Fault::WorseReturn => "steady: worse preferred node",
         }
     }
 }
 
 /// The ordinary troubles, during which a cluster must serve.
-pub const TROUBLES: [Fault; 6] = [
+pub const TROUBLES: [Fault; 8] = [
     Fault::SlowLinks,
     Fault::SlowPeer,
     Fault::Flapping,
     Fault::BrokenLinks,
     Fault::DiskPause,
     Fault::Burst,
+    Fault::BlackHole,
+    Fault::WorseReturn,
 ];

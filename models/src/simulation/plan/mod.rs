@@ -293,10 +293,7 @@ impl Plan {
         plan.clients = 0;
         plan.tick_us = Timing::default().heartbeat_ms * 1_000;
         plan.limits.keep = 2_000;
-        if matches!(fault, Fault::WriteFlood | Fault::ReadFlood) {
-            // The links are so narrow that the first windows of three streams take longer than the default timeout.
-            plan.tick_us *= 3;
-        }
+
         plan
     }
 

@@ -30,6 +30,8 @@ pub struct LinkFault {
     pub fault: Fault,
     /// Ordered pairs of positions whose link is cut.
     pub cuts: Vec<(usize, usize)>,
+    /// Ordered pairs of positions whose link loses the datagrams above [`SMALL_BYTES_MAX`].
+    pub black_holes: Vec<(usize, usize)>,
     /// Additional loss, per mille.
     pub loss: u64,
     /// Additional delay of each datagram.
@@ -48,6 +50,7 @@ impl LinkFault {
         LinkFault {
             fault,
             cuts: Vec::new(),
+            black_holes: Vec::new(),
             loss: 0,
             delay_us: 0,
             latencies_us: Vec::new(),
@@ -70,6 +73,8 @@ impl Link {
     }
 }
 
+/// The largest datagram that passes a black hole.
+const SMALL_BYTES_MAX: usize = 1_000;
 /// The longest delay of a replayed datagram. Most delays are much shorter.
 const REPLAY_AFTER_US_MAX: u64 = 3_000_000;
 
@@ -128,7 +133,8 @@ impl Links {
         tally.sent_bytes += size_bytes as u64;
         let (mut loss, mut extra_us, mut cut) = (self.behaviour.loss, 0, false);
         for (_, active) in &mut self.active {
-            let affected = active.cuts.contains(&(from, to));
+            let affected = active.cuts.contains(&(from, to))
+                || size_bytes > SMALL_BYTES_MAX && active.black_holes.contains(&(from, to));
             cut |= affected;
             loss += active.loss;
             extra_us += active.delay_us;

@@ -60,7 +60,7 @@ fn flood_narrow_links(world: &mut World, fault: Fault) -> Result<(), Violation> 
     narrow_links(world, fault, Bottleneck { rate_mbit, queue_bytes });
 
     let per_second = 10 * bytes_per_second / value_bytes as u64;
-    let timeout_us = world.random().u64(3 * SECOND_US..5 * SECOND_US);
+    let timeout_us = world.random().u64(3 * SECOND_US / 2..5 * SECOND_US);
     let flood = Demand { per_second, in_flight_max: usize::MAX, value_bytes, reads, timeout_us };
     let start = measure_flood(world, flood, timeout_us)?;
     let steady = measure_flood(world, flood, 3 * SECOND_US)?;
