@@ -86,7 +86,7 @@ impl<T> Throttle<T> {
     pub fn start(&mut self, demand: &Demand, now: Instant) -> Option<Permit> {
         self.window.advance(now);
         let may_start = self.queue.is_empty() && self.window.has_room();
-        // In an idle cluster, each write gets its chance. Only that corrects the needed time after an overload.
+        // The needed time includes the wait behind a full window, so in a short one each write gets its chance.
         let is_hopeless =
             self.window.is_busy() && is_late(demand, now, self.window.needed_time(), now);
         (may_start && !is_hopeless)
@@ -140,6 +140,7 @@ impl<T> Throttle<T> {
             return Vec::new();
         }
         self.next_sweep = now + SWEEP_INTERVAL;
+        self.window.advance(now);
         let needed = self.window.needed_time();
         let overdue = self.queue.take_if(|queued| {
             is_late(&queued.demand, queued.arrived, needed, now) || now - queued.arrived >= wait_max
@@ -310,6 +311,21 @@ mod tests {
         let started = std::iter::from_fn(|| Some(throttle.start_next(later)?.0));
         assert_eq!(Vec::from_iter(started), [10, 20, 11, 21, 12, 22]);
         assert!(throttle.is_empty() && throttle.queue.memory_bytes() == 0);
+    }
+
+    #[test]
+    fn earlier_outages_cause_no_refusal() {
+        let mut now = Instant::now();
+        let mut throttle = Throttle::new(16 << 20, 1, now);
+        for _ in 0..4 {
+            let permit = throttle.start(&demand(1, 200_000, now), now).unwrap();
+            now += 4_500 * MS;
+            throttle.finish(permit, true, now);
+            now += 2_000 * MS;
+        }
+        let _in_flight = throttle.start(&demand(1, 200_000, now), now).unwrap();
+        throttle.enqueue(demand(1, 200_000, now), (), now).unwrap();
+        assert!(throttle.take_overdue(Duration::MAX, now + 4_000 * MS).is_empty());
     }
 
     #[test]

@@ -24,7 +24,7 @@ class Call:
 @dataclass(frozen=True)
 class Service:
     outage_s: float
-    # The median time of the successful writes late in the run, when the trouble has lasted, but has not been healed.
+    # The mean time of the successful writes late in the run, when the trouble has lasted, but has not been healed.
     latency_s: float
     failed_calls: int
     # The longest time for which a call has waited until it failed.
@@ -59,7 +59,7 @@ def measure(run: Path) -> Service:
     logs = [log.read_text(errors="replace") for log in (run / "nodes").glob("*/*.log")]
     return Service(
         outage_s=(gap["to_ns"] - gap["from_ns"]) / 1e9 if gap else 0,
-        latency_s=statistics.median(latencies) if latencies else 0,
+        latency_s=statistics.mean(latencies) if latencies else 0,
         failed_calls=len(failures),
         failure_s=max((call.end_s - call.start_s for call in failures), default=0),
         ended_watches=sum(log.count("ended-watch") for log in logs),

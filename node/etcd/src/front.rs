@@ -60,6 +60,7 @@ use crate::users::tokens::Tokens;
 const TIMEOUT_BASE: Duration = Duration::from_secs(5);
 /// That time with the default timing of etcd. Shorter election timeouts do not make disks or links faster.
 const TIMEOUT_MIN: Duration = Duration::from_secs(7);
+const WAIT_MAX: Duration = Duration::from_secs(60);
 /// What a member may take for a reply, besides the round trips.
 const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
@@ -350,23 +351,34 @@ impl Front {
         replied.await.ok()
     }
 
-    /// Returns `state` if it has `applied` entries, and otherwise waits for one that has.
+    /// Returns `state` if it has `applied` entries, and otherwise waits for one that has. As in etcd, a node that lags
+    /// may take longer than the timeout, while it applies entries.
     pub async fn reach(&self, applied: Index, mut state: Arc<State>) -> Result<Arc<State>> {
         if state.applied >= applied {
             return Ok(state);
         }
-        let reached = async {
-            loop {
-                drop(state);
-                state = self.await_state(applied).await?;
-                if state.applied >= applied {
-                    return Ok(state);
-                } else if state.is_removed {
-                    return Err(Error::Removed);
-                }
+        let started = Instant::now();
+        let mut progressed = started;
+        loop {
+            let before = state.applied;
+            drop(state);
+            state = Box::pin(self.await_state(applied)).await?;
+            if state.applied >= applied {
+                return Ok(state);
+            } else if state.is_removed {
+                return Err(Error::Removed);
+            } else if state.applied > before {
+                progressed = Instant::now();
             }
-        };
-        Box::pin(timeout(self.timeout, reached)).await.unwrap_or(Err(Error::TimedOut))
+            if progressed.elapsed() >= self.timeout || started.elapsed() >= self.wait_max() {
+                return Err(Error::TimedOut);
+            }
+        }
+    }
+
+    /// The longest wait in a queue or for entries, whatever the deadline.
+    fn wait_max(&self) -> Duration {
+        WAIT_MAX.max(self.timeout)
     }
 
     /// As [`Front::confirmed`], at any level.

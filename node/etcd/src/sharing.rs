@@ -224,8 +224,10 @@ impl Sharing {
     }
 
     async fn request(&self, own: &Url, arrival: Arrival, url: &Url) -> io::Result<String> {
+        let started = Instant::now();
+        let stream = timeout(TIMEOUT, self.connect(url)).await??;
+        let round_trip = started.elapsed();
         let exchange = async {
-            let stream = self.connect(url).await?;
             let mut stream: Box<dyn Stream> = match &self.connector {
                 Some(tls) => Box::new(
                     tls.connect(server_name(url).map_err(io::Error::other)?, stream).await?,
@@ -236,7 +238,7 @@ impl Sharing {
             send(&mut stream, &format!("{}\n{own}\n{state}", self.cluster)).await?;
             receive(&mut stream).await
         };
-        timeout(TIMEOUT, exchange).await?
+        timeout(TIMEOUT + 4 * round_trip, exchange).await?
     }
 
     async fn connect(&self, url: &Url) -> io::Result<TcpStream> {

@@ -1,5 +1,6 @@
 //! The replicas of this node, their timers, and the disk they share.
 
+use super::Link;
 use super::host::{Applied, CostlyEntry, Host, Job};
 use super::lateness::Lateness;
 use super::leaders::Leaders;
@@ -335,15 +336,16 @@ impl Groups {
         (leader != replica.config().node || replica.status().leads.is_some()).then_some(leader)
     }
 
-    /// Runs due timers. `note_transit` reports to a replica which of its messages are still on their way.
-    pub fn run_timers(
-        &mut self,
-        host: &mut dyn Host,
-        note_transit: impl Fn(&mut Replica<Store>, Timer),
-    ) {
+    /// Runs due timers. Before each, the replica learns what its messages do on the `links`.
+    pub(super) fn run_timers(&mut self, host: &mut dyn Host, links: &[Link]) {
         while let Some((at, timer)) = self.timers.fire(self.now) {
             let Group { replica, next_delivery, .. } = &mut self.groups[at];
-            note_transit(replica, timer);
+            for Link { peer, .. } in links {
+                match timer {
+                    Timer::Retransmit => peer.note_transit(replica, self.now),
+                    Timer::Heartbeat => peer.note_transfer(replica, self.now),
+                }
+            }
             if next_delivery.is_none_or(|due| self.now >= due) {
                 *next_delivery = Some(self.now + DELIVERY_INTERVAL);
                 self.delivered.extend(replica.take_delivered());
@@ -352,7 +354,10 @@ impl Groups {
             if timer == Timer::Heartbeat {
                 let Group { id, replica, output, leaders, stall, lateness, .. } =
                     &mut self.groups[at];
-                lateness.report(replica);
+                lateness.report(replica, |node| {
+                    let link = links.iter().find(|link| link.node == node);
+                    link.map_or(Duration::ZERO, |link| link.peer.burst_time(self.now))
+                });
                 leaders.update(replica);
                 stall.update(*id, &replica.status(), self.now);
                 if self.recovering.contains(&at) {

@@ -1,5 +1,8 @@
 //! Measures by how long each follower acknowledges entries after their decision. A narrow link or a slow disk shows
 //! here long before the follower falls behind, and by much less than a heartbeat, so the core cannot see it.
+//!
+//! Few or small writes do not show a narrow link. So before a preferred node takes the lead back, the leader also times
+//! a burst on each link.
 
 use crate::kv::Store;
 use crate::protocol::{Index, NodeId, Replica};
@@ -13,6 +16,9 @@ const SAMPLE_MAX: Duration = Duration::from_millis(60);
 /// The latest lag has one part in this many of the average.
 const SAMPLES: u32 = 8;
 
+/// The heartbeats between two bursts. Several fit into the time that a preferred node waits.
+pub const BURST_TICKS: u32 = 100;
+
 /// The lags of the followers of one leader.
 #[derive(Clone, Default)]
 pub struct Lateness {
@@ -22,6 +28,7 @@ pub struct Lateness {
 #[derive(Clone, Default)]
 struct Lag {
     average: Duration,
+    burst_time: Duration,
     /// The decided index at the start of the latest measurement, and that time until the follower has the entries.
     measured: Index,
     since: Option<Instant>,
@@ -51,7 +58,14 @@ impl Lateness {
     }
 
     /// Passes the results to the replica, at each heartbeat. A follower that is down is measured again from the start.
-    pub fn report(&mut self, replica: &mut Replica<Store>) {
+    pub fn report(
+        &mut self,
+        replica: &mut Replica<Store>,
+        burst_time: impl Fn(NodeId) -> Duration,
+    ) {
+        for (node, lag) in &mut self.followers {
+            lag.burst_time = burst_time(*node);
+        }
         let late = Vec::from_iter(self.followers.keys().map(|node| (*node, self.is_late(*node))));
         for (node, is_late) in late {
             let is_alive = replica.round_trip_ticks(node).is_some();
@@ -63,11 +77,16 @@ impl Lateness {
     }
 
     fn is_late(&self, node: NodeId) -> bool {
+        self.exceeds_others(node, |lag| lag.average)
+            || self.exceeds_others(node, |lag| lag.burst_time)
+    }
+
+    fn exceeds_others(&self, node: NodeId, time: impl Fn(&Lag) -> Duration) -> bool {
         let others = self.followers.iter().filter(|(other, _)| **other != node);
-        let mut lags = Vec::from_iter(others.map(|(_, lag)| lag.average));
+        let mut lags = Vec::from_iter(others.map(|(_, lag)| time(lag)));
         lags.sort();
-        let usual = lags.get(lags.len().saturating_sub(1) / 2).copied().unwrap_or_default();
-        self.followers[&node].average > 2 * usual + LAG_MAX
+        let usual = lags.get(lags.len().saturating_sub(1) / 2);
+        usual.is_some_and(|usual| time(&self.followers[&node]) > 2 * *usual + LAG_MAX)
     }
 }
 

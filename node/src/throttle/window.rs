@@ -2,7 +2,6 @@
 //! law, that way then takes about so long at most. While it takes less, the window grows with each arrival. A write
 //! that has arrived and waits for a sync takes no room, so the latency of disks does not limit the rate.
 
-use quorate_client::internal::ServiceTime;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
@@ -29,7 +28,10 @@ pub struct Window {
 
     /// The least latency since the last write that was alone.
     latency: Duration,
-    service_time: ServiceTime,
+    /// Since when writes have arrived without a pause longer than the horizon; none during a pause.
+    flowing_since: Option<Instant>,
+    /// The average time of the writes that have started since. Earlier ones say nothing about the next.
+    service_time: Duration,
 }
 
 #[derive(Clone)]
@@ -58,13 +60,14 @@ impl Window {
             slot_end: now,
 
             latency: Duration::ZERO,
-            service_time: ServiceTime::default(),
+            flowing_since: None,
+            service_time: Duration::ZERO,
         }
     }
 
-    /// The time within which a write that starts now will very likely have arrived.
+    /// The time within which a write that starts now will very likely have arrived. Zero unless writes flow.
     pub fn needed_time(&self) -> Duration {
-        self.service_time.expected() * 3 / 2
+        self.service_time * 3 / 2
     }
 
     pub fn has_room(&self) -> bool {
@@ -89,12 +92,15 @@ impl Window {
         if !has_succeeded {
             return;
         }
-        self.service_time.add(permit.started, now);
+        let latency = now - permit.started;
+        if permit.started >= *self.flowing_since.get_or_insert(now) {
+            self.service_time = (self.service_time * 7 + latency) / 8;
+        }
         self.limit_bytes += permit.size_bytes;
         let slot = self.slots.back_mut().expect("one has just started");
         slot.size_bytes += permit.size_bytes;
         let step = if permit.is_alone { LATENCY_STEP } else { Duration::ZERO };
-        self.latency = (now - permit.started).min(self.latency + step);
+        self.latency = latency.min(self.latency + step);
     }
 
     /// Updates the limit, at the start of each slot.
@@ -107,6 +113,10 @@ impl Window {
         while self.slots.pop_front_if(|slot| now - slot.start > horizon).is_some() {}
         self.slots.push_back(Slot { start: now, size_bytes: 0 });
         let recent_bytes: u64 = self.slots.iter().map(|slot| slot.size_bytes).sum();
+        if recent_bytes == 0 {
+            self.flowing_since = None;
+            self.service_time = Duration::ZERO;
+        }
         self.limit_bytes =
             (LIMIT_BYTES_MIN / self.sharers).max(GROWTH_BYTES / self.sharers + recent_bytes);
     }

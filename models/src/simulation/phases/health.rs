@@ -31,7 +31,7 @@ pub fn lose_large_datagrams(world: &mut World) -> Result<(), Violation> {
     match world.random().u8(0..4) {
         0 => {
             start_black_holes(world, |_, to| to == follower);
-            with_changes_of_leader(world, 0, |world| world.run_for(2 * SECOND_US))?;
+            with_changes_of_leader(world, 0, |world| world.run_for(6 * SECOND_US))?;
             if health(world, follower) != Health::CutOff {
                 return Err(describe(world, "a follower gets no entries, but is not cut off"));
             }
@@ -56,7 +56,8 @@ pub fn return_worse(world: &mut World) -> Result<(), Violation> {
     world.crash(PREFERRED)?;
     world.run_for(SECOND_US)?;
     let lag_us = world.random().u64(20_000..90_000);
-    if world.random().bool() {
+    let has_slow_disk = world.random().bool();
+    if has_slow_disk {
         world.set_ailment(PREFERRED, Some(Ailment::SlowSyncs(lag_us)));
     } else {
         let pairs =
@@ -68,7 +69,10 @@ pub fn return_worse(world: &mut World) -> Result<(), Violation> {
         );
     }
     world.restart(PREFERRED)?;
-    world.set_demand(0, Demand { value_bytes: 100, ..TRICKLE });
+    // Only writes show a slow disk.
+    if has_slow_disk || world.random().bool() {
+        world.set_demand(0, Demand { value_bytes: 100, ..TRICKLE });
+    }
     with_changes_of_leader(world, 0, |world| world.run_for(STABLE_US))?;
 
     world.end_link_faults();

@@ -274,12 +274,16 @@ impl<E: Endpoint> Transport for Link<E> {
 
     fn has_room(&self, node: NodeId) -> bool {
         // A request for a silent node must reach its timeout, and go on to another one.
-        self.peer(node).is_none_or(|peer| peer.has_room() || peer.stream.is_stalled())
+        self.peer(node).is_none_or(|peer| {
+            peer.has_room() || peer.stream.is_stalled() || peer.stands_still(self.now())
+        })
     }
 
     fn upload(&self, node: NodeId, number: u64) -> Upload {
         match self.peer(node).filter(|peer| peer.stream.queued().any(|queued| *queued == number)) {
-            Some(peer) if peer.stream.is_acknowledged() => Upload::Progressing,
+            Some(peer) if peer.stream.is_acknowledged() && !peer.stands_still(self.now()) => {
+                Upload::Progressing
+            }
             Some(_) => Upload::Stalled,
             None => Upload::Ended,
         }
@@ -403,6 +407,11 @@ impl Peer {
 
     fn has_room(&self) -> bool {
         self.stream.queued_bytes() < QUEUED_BYTES_MIN.max(2 * self.stream.window_bytes())
+    }
+
+    /// Whether the stream delivers nothing. The node may still acknowledge its probes, which are small.
+    fn stands_still(&self, now: Instant) -> bool {
+        self.stream.pause(now).is_some_and(|pause| pause > SILENCE_MAX + 2 * self.stream.delay())
     }
 
     /// Packs a request, or queues it in the stream. Returns false if that is full.

@@ -32,9 +32,6 @@ const OWN: u64 = 1 << 63;
 /// Marks the tags of the requests whose outcome is not a receipt.
 const PLAIN: u64 = 1 << 62;
 
-/// The sessions with which a stream of operations starts. Opening a further one takes as long as a write.
-const STREAM_SESSIONS: usize = 8;
-
 /// The sizes at which a proposer acts. The simulator makes them small.
 #[derive(Clone, Copy, Debug)]
 pub struct Sizes {
@@ -121,8 +118,7 @@ struct Large {
     operation: Vec<u8>,
     /// No further request is sent after this time.
     deadline: Instant,
-    /// Whether the requests also end at that time. Otherwise each has a whole timeout.
-    is_strict: bool,
+
     /// The parts that were sent, with the index of each that has arrived.
     parts: Vec<Option<Index>>,
 }
@@ -327,19 +323,19 @@ impl<T: Transport> Proposer<T> {
 
     /// Proposes an operation, [encoded](Operation::encode). Panics above [`JOINED_BYTES_MAX`].
     pub fn propose(&mut self, tag: u64, operation: Vec<u8>) {
-        self.propose_until(tag, operation, None);
+        self.propose_until(tag, operation, self.link.now() + self.timeout);
     }
 
-    /// As [`Proposer::propose`]. With an `end`, the operation has its result by then, even if it has many parts.
-    pub fn propose_until(&mut self, tag: u64, operation: Vec<u8>, end: Option<Instant>) {
+    /// As [`Proposer::propose`]. It is repeated until `deadline`.
+    pub fn propose_until(&mut self, tag: u64, operation: Vec<u8>, deadline: Instant) {
         assert!(tag < PLAIN && operation.len() <= JOINED_BYTES_MAX, "the caller checks the limits");
         let now = self.link.now();
-        let deadline = end.unwrap_or(now + self.timeout);
+
         if operation.len() <= self.sizes.small_bytes_max {
             return submit(&mut self.requests, tag, &operation, deadline - now, now);
         }
         self.count += 1;
-        let large = Large { tag, operation, deadline, is_strict: end.is_some(), parts: Vec::new() };
+        let large = Large { tag, operation, deadline, parts: Vec::new() };
         self.large.insert(self.count, large);
         self.waiting.push_back(self.count);
     }
@@ -382,11 +378,11 @@ impl<T: Transport> Proposer<T> {
         self.finished.pop_front()
     }
 
-    /// Prepares for a steady stream of operations: each sync may then take seconds without delaying later ones. The
+    /// Prepares for a stream of operations that the caller throttles. Slow syncs then do not limit its rate. The
     /// caller must read [`Proposer::delivered`].
     pub fn expect_stream(&mut self) {
         self.delivered = Some(VecDeque::new());
-        self.requests.first_sessions = STREAM_SESSIONS;
+        self.requests.is_throttled = true;
     }
 
     /// Returns the tag of the next operation whose bytes have reached a quorum, so that it waits only for disks. A
@@ -465,7 +461,9 @@ impl<T: Transport> Proposer<T> {
         self.count += 1;
         self.sent_bytes += sent.size_bytes;
         let large = &self.large[&sent.large];
-        let timeout = if large.is_strict { large.deadline - now } else { self.timeout };
+        // Once a part has arrived, the cluster works, and the link may only be slow.
+        let has_progress = large.parts.iter().any(Option::is_some);
+        let timeout = if has_progress { self.timeout } else { large.deadline - now };
         self.sent.insert(OWN | self.count, sent);
         submit(&mut self.requests, OWN | self.count, operation, timeout, now);
     }

@@ -29,6 +29,8 @@ const PLACE_BITS: u32 = 20;
 /// The largest number of sessions of one client in one group. A session allows over a hundred
 /// commands in flight; a group holds some thousands of sessions for all clients.
 const SESSIONS_MAX: usize = 64;
+/// The sessions with which a stream of writes starts. Opening a further one takes as long as a write.
+const STREAM_SESSIONS: usize = 8;
 /// A check of the timeouts reads all requests. So it is followed by this pause for each of them.
 const CHECK_PAUSE: Duration = Duration::from_micros(1);
 
@@ -71,8 +73,8 @@ pub(super) struct Requests {
     completions: VecDeque<Completion>,
     /// The tags of the commands of level 2 that were reported as [`WriteState::Delivered`].
     pub delivered: VecDeque<u64>,
-    /// The number of sessions that a client without any opens at once.
-    pub first_sessions: usize,
+    /// Whether the caller sends a stream of writes through a throttle, which decides which of them are too late.
+    pub is_throttled: bool,
     /// No timeout or deadline ends before this time.
     next_check: Instant,
     /// A buffer for encoding a request.
@@ -88,6 +90,8 @@ pub(super) struct Requests {
     last_submission: Instant,
     /// When a request was last given up.
     given_up: Option<Instant>,
+    /// When the leader has last refused a write as [`WriteState::Late`].
+    refused_as_late: Option<Instant>,
     /// Whether a large reply was arriving at the last check of the timeouts.
     is_downloading: bool,
     /// The node whose response has ended a request last, since the latest submission.
@@ -184,7 +188,7 @@ impl Requests {
             to_send: VecDeque::new(),
             completions: VecDeque::new(),
             delivered: VecDeque::new(),
-            first_sessions: 1,
+            is_throttled: false,
             next_check: now,
             spare: Vec::new(),
             refusals: BTreeMap::new(),
@@ -193,6 +197,7 @@ impl Requests {
             blocked: BTreeMap::new(),
             last_submission: now,
             given_up: None,
+            refused_as_late: None,
             is_downloading: false,
             served_by: None,
             pinned: None,
@@ -593,8 +598,8 @@ impl Requests {
     fn open_session(&mut self, group: GroupId, now: Instant) {
         let Group { sessions, opening, waiting, .. } = &mut self.groups[group.0 as usize];
         let mut needed = waiting.len().div_ceil(WINDOW as usize);
-        if sessions.count() == 0 {
-            needed = needed.max(self.first_sessions);
+        if self.is_throttled && sessions.count() == 0 {
+            needed = needed.max(STREAM_SESSIONS);
         }
         let added =
             needed.min(SESSIONS_MAX.saturating_sub(sessions.count())).saturating_sub(*opening);

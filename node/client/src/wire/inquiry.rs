@@ -57,3 +57,19 @@ impl WriteState {
 pub fn flip_number(number: u64) -> u64 {
     number ^ FLIPPED_BIT
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn states_for_writes_with_a_time_keep_their_encoding() {
+        let state = |size_bytes_max| {
+            WriteState::decode(flip_number(7), &ResponseBody::TooLarge { size_bytes_max })
+        };
+        assert_eq!(
+            [1, 2, 3].map(state),
+            [Some(WriteState::Late), Some(WriteState::Delivered), None]
+        );
+    }
+}

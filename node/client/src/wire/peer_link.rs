@@ -22,6 +22,10 @@ const WINDOWS_PER_PULL: usize = 4;
 /// After this time without new bytes, the replica's own timeout for a pull starts. Its source may have crashed.
 const PULL_PAUSE_MAX: Duration = Duration::from_millis(50);
 
+/// The size of a burst. It fits the first congestion window, and takes 64 ms at 1 Mbit/s.
+const BURST_BYTES: usize = 8_000;
+/// A burst that has not arrived after this time counts at once.
+const BURST_TIME_MAX: Duration = Duration::from_secs(2);
 /// A stream moves if it has delivered new bytes within this time.
 const TRANSFER_PAUSE_MAX: Duration = Duration::from_millis(200);
 
@@ -39,6 +43,9 @@ pub struct PeerLink {
     pub uses_streams: bool,
     /// The latest encrypted format. The stream never uses another one, whatever a late packet has.
     stream_format: Option<Format>,
+    /// When the burst in the stream was queued, and the times that the last two have taken.
+    burst_start: Option<Instant>,
+    burst_times: [Duration; 2],
 }
 
 /// The kind of a message in the stream.
@@ -48,6 +55,8 @@ enum Queued {
     Accept(Index),
     /// A part of the reply to a pull.
     Pulled,
+    /// A part of a [burst](PeerLink::send_burst).
+    Burst,
     Other,
 }
 
@@ -63,6 +72,8 @@ impl PeerLink {
             has_stream: false,
             uses_streams: true,
             stream_format: None,
+            burst_start: None,
+            burst_times: [Duration::ZERO; 2],
         }
     }
 
@@ -94,6 +105,12 @@ impl PeerLink {
         self.has_stream = self.uses_streams && packet.offers_streams();
         if let Err(reason) = self.stream.receive(packet, now) {
             drops.count(reason);
+        }
+
+        let has_arrived =
+            |_: &mut Instant| self.stream.queued().all(|(_, kind)| *kind != Queued::Burst);
+        if let Some(start) = self.burst_start.take_if(has_arrived) {
+            self.burst_times = [self.burst_times[1], now - start];
         }
 
         let mut malformed = 0;
@@ -140,6 +157,26 @@ impl PeerLink {
         }
     }
 
+    /// Times the link with many copies of a message that has no effect, unless the last burst is still on its way.
+    pub fn send_burst(&mut self, envelope: &Envelope, now: Instant) {
+        if !self.has_stream || self.burst_start.is_some() {
+            return;
+        }
+        self.burst_start = Some(now);
+        let end_bytes = self.stream.queued_bytes() + BURST_BYTES;
+        while self.stream.queued_bytes() < end_bytes {
+            let encode = |bytes: &mut Vec<u8>| message::encode(&envelope.message, bytes);
+            self.stream.push(envelope.group, (envelope.group, Queued::Burst), encode);
+        }
+    }
+
+    /// Returns the shorter time of the last two bursts, so that one hiccup does not count. Zero without two.
+    pub fn burst_time(&self, now: Instant) -> Duration {
+        let [earlier, last] = self.burst_times;
+        let pending = self.burst_start.map_or(Duration::ZERO, |start| now - start);
+        earlier.min(last).max(if pending > BURST_TIME_MAX { pending } else { Duration::ZERO })
+    }
+
     /// Returns the datagrams that are due, in runs of at most `datagrams_max`.
     pub fn transmit(
         &mut self,
@@ -184,7 +221,7 @@ impl PeerLink {
     /// Reports to a replica whether bytes move over this link. Call this before each heartbeat.
     pub fn note_transfer<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
         let moves = if replica.status().leads.is_some() {
-            self.stream.is_leaving(TRANSFER_PAUSE_MAX, now)
+            self.stream.pause(now).is_some_and(|pause| pause < TRANSFER_PAUSE_MAX)
         } else {
             self.stream.is_arriving(TRANSFER_PAUSE_MAX, now)
         };

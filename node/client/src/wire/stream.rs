@@ -239,9 +239,9 @@ impl<Label> Stream<Label> {
         self.sender.delay()
     }
 
-    /// Whether messages are queued, and the peer has acknowledged a part of them within `pause_max`.
-    pub fn is_leaving(&self, pause_max: Duration, now: Instant) -> bool {
-        self.sender.progressed().is_some_and(|progressed| now < progressed + pause_max)
+    /// Returns for how long the peer has acknowledged no new bytes; none if none wait for that.
+    pub fn pause(&self, now: Instant) -> Option<Duration> {
+        self.sender.progressed().map(|progressed| now - progressed)
     }
 
     /// Drops the queue. The peer drops what it has of these messages when the next one arrives.

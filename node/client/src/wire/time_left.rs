@@ -27,6 +27,7 @@ impl TimeLeft {
 
 #[cfg(test)]
 mod tests {
+    use super::super::Token;
     use super::*;
 
     #[test]
@@ -42,6 +43,7 @@ mod tests {
 
     #[test]
     fn times_keep_their_encoding() {
+        assert!(Token(*b"\0\0\0\0\0\0\0\x20any tag.").reads_time_left());
         let samples = [(0, None), (0xa0, Some(1_024)), (0xc3, Some(4_864)), (0xff, Some(63_488))];
         for (flags, ms) in samples {
             assert_eq!(TimeLeft(flags).duration(), ms.map(Duration::from_millis));

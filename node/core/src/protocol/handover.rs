@@ -33,7 +33,7 @@ impl<M: StateMachine> Replica<M> {
     /// Whether this replica leads, and the member at `peer` gets the log later than the others do. It would be a slower
     /// leader, too.
     pub(super) fn follows_late(&self, peer: usize) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.is_late(peer) || self.election.is_distant(&self.config, peer))
+        matches!(&self.role, Role::Leader(leader) if leader.is_late(peer))
     }
 
     /// The voters that could lead after this replica, each with its rank: whether it is punctual, and its priority.

@@ -16,6 +16,9 @@ use super::sequence_paxos::Role;
 /// The election timeouts without progress after which a member is in doubt, and is cut off. The latter is etcd's.
 const DOUBT_TIMEOUTS: u32 = 2;
 const CUT_OFF_TIMEOUTS: u32 = 3;
+/// A member that stands still may only wait for a slow sync, or for a lost packet. So it gets the extra time of
+/// [`Replica::health`] this many more times.
+const STANDSTILL_EXTRAS: u32 = 6;
 /// A leader is stuck after this many election timeouts and round trips, but not before [`STUCK_TICKS_MIN`], in which
 /// the transport repeats lost packets several times.
 const STUCK_TIMEOUTS: u32 = 4;
@@ -36,8 +39,11 @@ pub enum Health {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct ProgressWatch {
     leaderless_ticks: u32,
-    /// The decided index of a follower that lacks decided entries, and the leader's heartbeats since that has changed.
+    /// The decided index of a follower that lacks decided entries, and the ticks with a heartbeat of the leader since
+    /// that has changed.
     standstill: Option<(Index, u32)>,
+    /// Whether such a heartbeat has arrived since the last tick. After a pause of the process, many arrive at once.
+    is_behind: bool,
     /// The decided index of a leader that waits for a quorum, and the ticks since a quorum has had anything new.
     wait: Option<(Index, u32)>,
     /// The members that have the entry for which the leader waits, or are receiving it.
@@ -53,13 +59,26 @@ impl ProgressWatch {
     pub fn leader_heartbeat(&mut self, leading: Leading, complete: Index, decided: Index) {
         // `leading` ends with the entries that were sent here. If all of those are decided, later ones may be, too.
         let is_withheld = leading.decided == leading.accepted && leading.accepted < complete;
-        let is_behind = decided < leading.decided || is_withheld && decided < complete;
-        self.standstill = is_behind.then(|| (decided, ticks_at(self.standstill, decided)));
+        self.is_behind = decided < leading.decided || is_withheld && decided < complete;
+        if !self.is_behind {
+            self.standstill = None;
+        }
+    }
+
+    /// Counts a tick of a follower.
+    fn follower_tick(&mut self, decided: Index) {
+        self.wait = None;
+        self.served = NodeSet::default();
+        self.standstill.take_if(|(index, _)| *index != decided);
+        if core::mem::take(&mut self.is_behind) {
+            self.standstill = Some((decided, ticks_at(self.standstill, decided)));
+        }
     }
 
     /// Counts a tick of a leader. `waits_at`: its decided index, if anything waits for a quorum.
     fn leader_tick(&mut self, config: &Config, waits_at: Option<Index>) {
         self.standstill = None;
+        self.is_behind = false;
         self.served.insert(config.me());
         if config.members.is_quorum(self.served) {
             self.wait = None;
@@ -119,9 +138,7 @@ impl<M: StateMachine> Replica<M> {
             let waits = self.election.is_connected() && leader.awaits_entries(&self.acceptor);
             watch.leader_tick(config, waits.then_some(self.acceptor.decided));
         } else {
-            watch.wait = None;
-            watch.served = NodeSet::default();
-            watch.standstill.take_if(|(index, _)| *index != self.acceptor.decided);
+            watch.follower_tick(self.acceptor.decided);
         }
     }
 
@@ -185,7 +202,9 @@ impl<M: StateMachine> Replica<M> {
     /// slow election does not cause it when election timeouts are short.
     pub fn health(&self, extra_ticks: u32) -> Health {
         let watch = &self.progress_watch;
-        let ticks = watch.leaderless_ticks.max(watch.standstill_ticks());
+        let standstill_ticks =
+            watch.standstill_ticks().saturating_sub(STANDSTILL_EXTRAS * extra_ticks);
+        let ticks = watch.leaderless_ticks.max(standstill_ticks);
         if ticks > CUT_OFF_TIMEOUTS * self.config.election_ticks + extra_ticks {
             Health::CutOff
         } else if ticks > DOUBT_TIMEOUTS * self.config.election_ticks {

@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 use super::Replica;
 use super::ballot::{Index, NodeId};
 use super::compaction::PULL_BYTES_MAX;
-use super::interface::StateMachine;
+use super::interface::{Output, StateMachine};
+use super::message::{Envelope, Message};
 use super::sequence_paxos::Role;
 
 /// The most by which the reply to a pull is enlarged.
@@ -41,6 +42,23 @@ impl<M: StateMachine> Replica<M> {
         };
         let acked = |(peer, node)| Some((node, leader.acked(peer)?));
         Some((self.acceptor.decided, self.config.peers().filter(counts).filter_map(acked)))
+    }
+
+    /// Returns a message without an effect for each other voter, if this replica leads and one of them is preferred to
+    /// it. The driver can time the links with these before the lead moves.
+    pub fn link_probes(&self) -> Vec<Envelope> {
+        let Role::Leader(leader) = &self.role else { return Vec::new() };
+        let ballot = leader.ballot;
+        let is_preferred =
+            |(peer, _)| self.election.candidate(&self.config, peer) > Some(ballot.priority);
+        if !leader.is_accepting() || !self.config.peers().any(is_preferred) {
+            return Vec::new();
+        }
+        let mut out = Output::<M>::default();
+        for (_, node) in self.config.peers().filter(|(peer, _)| self.config.members.votes(*peer)) {
+            out.send(&self.config, node, Message::Decide { ballot, decided: Index::ZERO });
+        }
+        out.messages
     }
 
     /// Sets whether `peer` acknowledges entries later than the other followers. The lead then does not move to it.

@@ -23,6 +23,8 @@ const HEADROOM: u32 = 3;
 /// The largest factor by which one slow write raises the limit. A disk that paused once for a minute
 /// is still replaced soon if it then hangs.
 const GROWTH_MAX: u32 = 4;
+/// The most by which a pause that all disks share is expected to end later at another replica.
+const REMEMBERED_TICKS_MAX: u32 = 40;
 /// The election timeouts, of each [`PERIOD_TIMEOUTS`] in which the group waits for a blocked replica,
 /// in which that replica is stalled. They suffice for an election.
 const ABSENT_TIMEOUTS: core::ops::Range<u32> = 4..8;
@@ -39,8 +41,8 @@ pub(super) struct WriteWatch {
     has_completed: bool,
     /// Whether the last write took so long that it kept the limit up.
     was_slow: bool,
-    /// Three times the duration of the last slow write, less the ticks since.
-    pause_ticks: u32,
+    /// Three times the duration of a slow write, and the ticks for which that is still remembered.
+    pause: Option<(u32, u32)>,
 }
 
 impl WriteWatch {
@@ -54,9 +56,10 @@ impl WriteWatch {
         self.was_slow
     }
 
-    /// The ticks for which the disk of another replica may pause, and still be no worse than this one.
+    /// The ticks for which the disk of another replica may pause, and still be no worse than this one. Zero
+    /// unless this one has just paused.
     pub fn pause_ticks(&self) -> u32 {
-        self.pause_ticks
+        self.pause.map_or(0, |(ticks, _)| ticks)
     }
 
     /// Counts a tick, at which the oldest pending write has waited for `waited_ticks`. Returns whether
@@ -72,7 +75,14 @@ impl WriteWatch {
         }
         let is_slow = self.limit_ticks > 0 || waited_ticks > fast_ticks;
         self.needed_ticks = if is_slow { waited_ticks.saturating_mul(HEADROOM) } else { 0 };
-        self.pause_ticks = self.pause_ticks.saturating_sub(1).max(self.needed_ticks);
+        self.pause = if waited_ticks > fast_ticks {
+            Some((
+                self.needed_ticks.max(self.pause_ticks()),
+                waited_ticks.min(REMEMBERED_TICKS_MAX),
+            ))
+        } else {
+            self.pause.and_then(|(ticks, left)| Some((ticks, left.checked_sub(1)?)))
+        };
         waited_ticks > self.limit_ticks.max(fast_ticks)
     }
 }
@@ -199,6 +209,6 @@ mod tests {
         write(&mut watch, 10_000);
         assert_eq!(write(&mut watch.clone(), 10_000), Some(65));
         (0..12).for_each(|_| assert_eq!(write(&mut watch, 0), None));
-        assert_eq!(WriteWatch { pause_ticks: 0, ..watch }, WriteWatch::default());
+        assert_eq!(WriteWatch { pause: None, ..watch }, WriteWatch::default());
     }
 }

@@ -28,8 +28,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const BARRIERS_MAX: usize = 2;
 /// Queued operations take at most these eighths of the budget. The rest is for the calls of other clients.
 const QUEUE_EIGHTHS: u64 = 5;
-/// The longest wait in the queue, whatever the deadline.
-const WAIT_MAX: Duration = Duration::from_secs(60);
+
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 pub enum Order {
@@ -229,7 +228,7 @@ impl Pump {
             memory_bytes: (2 * size_bytes + CALL_BYTES + WAITING_BYTES) as u64,
             deadline: deadline
                 .unwrap_or(self.now + self.front.timeout)
-                .min(self.now + WAIT_MAX.max(self.front.timeout)),
+                .min(self.now + self.front.wait_max()),
         };
         if let Some(permit) = self.throttle.start(&demand, self.now) {
             self.propose(write, Some(permit));
@@ -246,8 +245,8 @@ impl Pump {
             let State { store, applied, .. } = &*self.state;
             self.proposer.retain_sessions(|id| id.0 > applied.0 || store.has_session(id));
         }
-        let end = self.is_cut_off().then(|| arrived + self.front.timeout);
-        self.proposer.propose_until(self.count, operation, end);
+        let start = if self.is_cut_off() { arrived } else { self.now };
+        self.proposer.propose_until(self.count, operation, start + self.front.timeout);
         self.writes.insert(self.count, (caller, need, permit));
     }
 

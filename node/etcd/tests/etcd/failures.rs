@@ -168,13 +168,15 @@ async fn renewed_leases_outlive_an_election_that_takes_longer_than_they_do() {
     let at = leader(&clients[0]).await;
     let client = &clients[(at + 1) % 3];
     let leases = join_all((0..20).map(|_| client.grant(5))).await;
+    // No lease is shorter than 1.5 election timeouts. After this, each has 5 s left.
+    tokio::time::sleep(Duration::from_secs(4)).await;
     cluster.nodes[at].signal(Signal::KILL);
     let keep = async |&id: &i64| {
         // The first renewal waits for the election, and the others follow any expiry.
         for _ in 0..4 {
             let renew = async || client.call("Lease/LeaseKeepAlive", LeaseId { id }).await.ok();
             let renewal: LeaseResponse = eventually("a renewal succeeds", renew).await;
-            assert_eq!(renewal.ttl, 5);
+            assert_eq!(renewal.ttl, 9);
             tokio::time::sleep(Duration::from_millis(400)).await;
         }
     };

@@ -79,6 +79,40 @@ async fn call_that_was_given_up_spares_the_lock_of_its_repetition() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
+async fn call_that_has_timed_out_spares_its_repetition_at_another_member() {
+    let (mut cluster, clients) = Cluster::new(&[]).await;
+    let at = leader(&clients[0]).await;
+    let [first, second] = [(at + 1) % 3, (at + 2) % 3];
+    let request = |lease| LockRequest { name: bytes("l"), lease };
+    let holder = request(clients[first].grant(600).await);
+    let waiter = request(clients[first].grant(600).await);
+    let held: LockResponse = clients[first].call("v3lockpb.Lock/Lock", holder).await.unwrap();
+
+    cluster.nodes[at].signal(Signal::KILL);
+    cluster.nodes[second].signal(Signal::KILL);
+    clients[first].call::<LockResponse>("v3lockpb.Lock/Lock", waiter.clone()).await.unwrap_err();
+    cluster.nodes[first].signal(Signal::STOP);
+    cluster.restart(at).await;
+    cluster.restart(second).await;
+    let client = cluster.nodes[second].ready().await;
+    let mut repeated = client.open("v3lockpb.Lock/Lock").await.unwrap();
+    let key = format!("l/{:x}", waiter.lease);
+    repeated.send(waiter, true);
+    eventually("the repeated call waits", async || client.get(&key).await).await;
+
+    cluster.nodes[first].signal(Signal::CONT);
+    eventually("the first member serves", async || clients[first].try_get("l").await.ok()).await;
+    // A cleanup would be repeated within this time.
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    client
+        .call::<HeaderResponse>("v3lockpb.Lock/Unlock", UnlockRequest { key: held.key })
+        .await
+        .unwrap();
+    assert_eq!(repeated.next::<LockResponse>().await.unwrap().key, key);
+}
+
+#[tokio::test]
 async fn election_passes_over_candidates_that_have_left() {
     let (_node, client, _dir) = Node::single(&[]).await;
     let mut observer = client.open("v3electionpb.Election/Observe").await.unwrap();

@@ -174,6 +174,7 @@ impl Requests {
             }
             WriteState::Late if *sent_count == 1 => {
                 *sent_count = 0;
+                self.refused_as_late = Some(now);
                 self.give_up(place, Cause::OVERLOADED, now);
             }
             WriteState::Delivered if *kind == Kind::Operation => {

@@ -46,7 +46,11 @@ impl Requests {
     pub(super) fn is_too_late(&self, place: usize, now: Instant) -> bool {
         let Pending { kind, group, started, deadline, sent_count, .. } = self.pending[place];
         let has_no_effect = kind == Kind::Get || kind.is_command() && sent_count == 0;
-        if !has_no_effect || !self.has_many() || now - started < self.timeout / 8 {
+        if self.is_throttled
+            || !has_no_effect
+            || !self.has_many()
+            || now - started < self.timeout / 8
+        {
             return false;
         }
         let latency = self.groups[group.0 as usize].service_time.expected();
@@ -54,10 +58,11 @@ impl Requests {
         // The leader also returns some writes of a burst that it can serve. Unlike a flood, that loses no request.
         let was_returned = self.pending[place].has_met_overload || self.pending[place].is_refused;
         let has_lost_one = self.given_up.is_some_and(|time| now - time < self.timeout);
-        let needed = if has_newer && has_lost_one {
-            // Not all requests can succeed, and the newest ones are the most likely to.
+        let was_late = self.refused_as_late.is_some_and(|time| now - time < self.timeout);
+        let needed = if has_newer && was_late {
+            // The leader cannot serve all requests in time, and the newest ones have the best chance.
             self.timeout * 7 / 8
-        } else if has_newer && !was_returned {
+        } else if has_newer && (!was_returned || has_lost_one) {
             (latency * 5 / 4 + self.timeout / 8).min(self.timeout * 7 / 8)
         } else {
             latency.min(self.timeout / 2)
