@@ -24,7 +24,8 @@ class Call:
 @dataclass(frozen=True)
 class Service:
     outage_s: float
-    # The mean time of the successful writes late in the run, when the trouble has lasted, but has not been healed.
+    # The time of the successful writes late in the run, when the trouble has lasted. It is the mean of their middle half:
+    # the few that wait for a failover count as an outage, and a median would jump between leader and followers.
     latency_s: float
     failed_calls: int
     # The longest time for which a call has waited until it failed.
@@ -53,13 +54,14 @@ def has_failed(call: Call) -> bool:
 def measure(run: Path) -> Service:
     calls = list(read_calls(run / "history.jsonl"))
     writes = [call for call in calls if call.function in WRITES and call.outcome == "ok"]
-    latencies = [call.end_s - call.start_s for call in writes if 0.55 < call.start_s / calls[-1].end_s < 0.8]
+    latencies = sorted(call.end_s - call.start_s for call in writes if 0.55 < call.start_s / calls[-1].end_s < 0.8)
+    quarter = len(latencies) // 4
     failures = [call for call in calls if has_failed(call)]
     gap = json.loads((run / "results.json").read_text()).get("longest_write_gap")
     logs = [log.read_text(errors="replace") for log in (run / "nodes").glob("*/*.log")]
     return Service(
         outage_s=(gap["to_ns"] - gap["from_ns"]) / 1e9 if gap else 0,
-        latency_s=statistics.mean(latencies) if latencies else 0,
+        latency_s=statistics.mean(latencies[quarter:len(latencies) - quarter]) if latencies else 0,
         failed_calls=len(failures),
         failure_s=max((call.end_s - call.start_s for call in failures), default=0),
         ended_watches=sum(log.count("ended-watch") for log in logs),

@@ -27,7 +27,7 @@ mod outcome;
 mod pipeline;
 pub(crate) mod proposer;
 mod request;
-mod requests;
+pub(crate) mod requests;
 mod search;
 mod secrets;
 pub(crate) mod service_time;

@@ -6,6 +6,7 @@ pub use crate::client::endpoint::Endpoint;
 pub use crate::client::link::Link;
 pub use crate::client::proposer::{Proposer, Question, Sizes, Unfinished};
 
+pub use crate::client::requests::AtDeadline;
 pub use crate::config::cluster::replication_default;
 pub use crate::config::hosts::{
     AddressError, Host, Refresher, address_argument, is_passing, is_unresolved,

@@ -16,7 +16,7 @@ use std::{fmt, io};
 use super::link::Link;
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Request};
-use super::requests::{Completion, Query, Requests};
+use super::requests::{AtDeadline, Completion, Query, Requests};
 use super::sessions::WINDOW;
 use super::transport::Transport;
 use crate::config::{Cluster, Secret};
@@ -118,6 +118,7 @@ struct Large {
     operation: Vec<u8>,
     /// No further request is sent after this time.
     deadline: Instant,
+    at_deadline: AtDeadline,
 
     /// The parts that were sent, with the index of each that has arrived.
     parts: Vec<Option<Index>>,
@@ -323,35 +324,49 @@ impl<T: Transport> Proposer<T> {
 
     /// Proposes an operation, [encoded](Operation::encode). Panics above [`JOINED_BYTES_MAX`].
     pub fn propose(&mut self, tag: u64, operation: Vec<u8>) {
-        self.propose_until(tag, operation, self.link.now() + self.timeout);
+        self.propose_until(tag, operation, self.link.now() + self.timeout, AtDeadline::GiveUp);
     }
 
     /// As [`Proposer::propose`]. It is repeated until `deadline`.
-    pub fn propose_until(&mut self, tag: u64, operation: Vec<u8>, deadline: Instant) {
+    pub fn propose_until(
+        &mut self,
+        tag: u64,
+        operation: Vec<u8>,
+        deadline: Instant,
+        at_deadline: AtDeadline,
+    ) {
         assert!(tag < PLAIN && operation.len() <= JOINED_BYTES_MAX, "the caller checks the limits");
         let now = self.link.now();
 
         if operation.len() <= self.sizes.small_bytes_max {
-            return submit(&mut self.requests, tag, &operation, deadline - now, now);
+            return submit(&mut self.requests, tag, &operation, (deadline - now, at_deadline), now);
         }
         self.count += 1;
-        let large = Large { tag, operation, deadline, parts: Vec::new() };
+        let large = Large { tag, operation, deadline, at_deadline, parts: Vec::new() };
         self.large.insert(self.count, large);
         self.waiting.push_back(self.count);
     }
 
     /// Requests a [barrier](BARRIER).
     pub fn barrier(&mut self, tag: u64) {
-        self.requests.submit_encoded(tag, Kind::Plain, self.timeout, self.link.now(), |bytes| {
-            bytes.extend(BARRIER)
-        });
+        self.requests.submit_encoded(
+            tag,
+            Kind::Plain,
+            (self.timeout, AtDeadline::GiveUp),
+            self.link.now(),
+            |bytes| bytes.extend(BARRIER),
+        );
     }
 
     /// Proposes the upgrade to level 2. The caller must have checked that all members support it.
     pub fn upgrade(&mut self, tag: u64, upgrade: Upgrade) {
-        self.requests.submit_encoded(tag, Kind::Plain, self.timeout, self.link.now(), |bytes| {
-            bytes.extend(upgrade.encode())
-        });
+        self.requests.submit_encoded(
+            tag,
+            Kind::Plain,
+            (self.timeout, AtDeadline::GiveUp),
+            self.link.now(),
+            |bytes| bytes.extend(upgrade.encode()),
+        );
     }
 
     /// Sends and receives without blocking. Returns when to call it again, unless a request is added or
@@ -464,8 +479,9 @@ impl<T: Transport> Proposer<T> {
         // Once a part has arrived, the cluster works, and the link may only be slow.
         let has_progress = large.parts.iter().any(Option::is_some);
         let timeout = if has_progress { self.timeout } else { large.deadline - now };
+        let at_deadline = if sent.part.is_none() { large.at_deadline } else { AtDeadline::GiveUp };
         self.sent.insert(OWN | self.count, sent);
-        submit(&mut self.requests, OWN | self.count, operation, timeout, now);
+        submit(&mut self.requests, OWN | self.count, operation, (timeout, at_deadline), now);
     }
 
     fn complete(&mut self, Completion { tag, outcome, .. }: Completion) {
@@ -519,9 +535,15 @@ impl Large {
     }
 }
 
-fn submit(requests: &mut Requests, tag: u64, operation: &[u8], timeout: Duration, now: Instant) {
+fn submit(
+    requests: &mut Requests,
+    tag: u64,
+    operation: &[u8],
+    limit: (Duration, AtDeadline),
+    now: Instant,
+) {
     let wrap = |entry: &mut Vec<u8>| Command::wrap(operation, (SessionId::NONE, 0, 0), entry);
-    requests.submit_encoded(tag, Kind::Operation, timeout, now, wrap);
+    requests.submit_encoded(tag, Kind::Operation, limit, now, wrap);
 }
 
 fn encoded(operation: &Operation<'_>) -> Vec<u8> {

@@ -3,6 +3,7 @@
 mod read_window;
 mod retries;
 mod sending;
+mod settling;
 mod steering;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -43,6 +44,16 @@ pub struct Completion {
     pub outcome: Outcome<Done>,
     /// The time from the submission until the reply was read.
     pub latency: Duration,
+}
+
+/// What becomes of an operation that has no receipt at its deadline.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum AtDeadline {
+    /// Its outcome is unknown.
+    GiveUp,
+    /// An operation that the store refuses takes its number, and is repeated for as long as that takes. A number runs
+    /// once, so the receipt is that of the original if that has run; and otherwise the original never runs.
+    Settle,
 }
 
 /// A request that only one node can answer.
@@ -133,6 +144,7 @@ struct Pending {
     /// When the latest copy was sent.
     last_sent: Instant,
     deadline: Instant,
+    at_deadline: AtDeadline,
     /// The key of a read, or the encoded command of a write.
     bytes: Vec<u8>,
     ticket: Option<Ticket>,
@@ -264,12 +276,13 @@ impl Requests {
         &mut self,
         tag: u64,
         kind: Kind,
-        timeout: Duration,
+        (timeout, at_deadline): (Duration, AtDeadline),
         now: Instant,
         encode: impl FnOnce(&mut Vec<u8>),
     ) {
         let place = self.place(tag, kind, GroupId(0), now);
         self.pending[place].deadline = now + timeout;
+        self.pending[place].at_deadline = at_deadline;
         encode(&mut self.pending[place].bytes);
         self.start(place, now);
     }
@@ -426,7 +439,12 @@ impl Requests {
                         group.leader = None;
                     }
                 }
-                self.give_up(place, self.cause_of_silence(place), now);
+                let Pending { at_deadline, sent_count, .. } = self.pending[place];
+                if at_deadline == AtDeadline::Settle && sent_count > 0 {
+                    self.settle(place, now);
+                } else {
+                    self.give_up(place, self.cause_of_silence(place), now);
+                }
                 continue;
             }
             if !pending.is_parked
@@ -684,6 +702,7 @@ impl Pending {
             sent: now,
             last_sent: now,
             deadline: now,
+            at_deadline: AtDeadline::GiveUp,
             bytes: Vec::new(),
             ticket: None,
             search: None,
@@ -708,6 +727,7 @@ impl Pending {
         self.is_refused = false;
         self.has_met_overload = false;
         self.was_uploading = false;
+        self.at_deadline = AtDeadline::GiveUp;
         self.bytes.clear();
     }
 }

@@ -5,16 +5,17 @@
 //!
 //! All calls with the same lease share one key, at any node: a client repeats a call that it has given up, and
 //! the first one may be handled later than the second. So a call that ends early never deletes the oldest key,
-//! which another call may have got as its lock. Nor does it delete a key unless it knows that its own put has created
-//! that. Such a key ends with its lease, or with an Unlock.
+//! which another call may have got as its lock. That key then ends with its lease, or with an Unlock.
+//! After a timeout, a call deletes a key only once a receipt shows that its own put has created that.
 
 use crate::front::Sender;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use node::kv::mvcc::{Refusal, Revision, Span};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use tokio::time::timeout_at;
 use tonic::Code;
 
 use super::{Client, kv, lease, watch};
@@ -85,10 +86,16 @@ pub(super) async fn acquire(
     let mut is_repeated = false;
     loop {
         // In a task of its own, because the key must be deleted even if the client leaves during the put.
-        let entering =
-            tokio::spawn(enter(client.clone(), wanted.clone(), value.clone(), has_own_lease));
+        let end = Instant::now() + client.front.timeout;
+        let entering = tokio::spawn(enter(
+            settled(client.clone(), end),
+            wanted.clone(),
+            value.clone(),
+            has_own_lease,
+        ));
+        let entering = timeout_at(end.into(), entering).await.map_err(|_| Error::TimedOut)?;
         let Entered { header, own, is_adopted, mut contender } =
-            match entering.await.unwrap_or(Err(Error::Stopped)) {
+            match entering.unwrap_or(Err(Error::Stopped)) {
                 Err(Error::Refused(Refusal::NoLease)) if is_repeated => return Err(EXPIRED),
                 entered => entered.map_err(without_code)?,
             };
@@ -102,6 +109,15 @@ pub(super) async fn acquire(
             None => return Err(EXPIRED),
         }
     }
+}
+
+/// Returns a client that learns whether its put has created the key, even if that happens after `end`.
+fn settled(mut client: Client, end: Instant) -> Client {
+    if let Sender::Client { connection, deadline } = client.sender {
+        let deadline = deadline.map_or(end, |deadline| deadline.min(end));
+        client.sender = Sender::Settled { connection, deadline };
+    }
+    client
 }
 
 /// Waits until a key is the oldest under its name. Returns the header of that read; none if the key is gone.
@@ -262,10 +278,7 @@ async fn enter(
         ..Default::default()
     });
     let created = if_missing(client.clone(), &own, put.clone()).await;
-    if has_own_lease && matches!(created, Err(Error::TimedOut)) {
-        // The put may still be decided.
-        tokio::spawn(clean_up(client.clone(), own.clone(), has_own_lease));
-    }
+
     let (header, old) = created?;
     own.rev = old.as_ref().map_or(header.unwrap_or_default().revision, |old| old.create_revision);
     // If its client has left by now, an adopted key is that of a call which may still wait.
@@ -297,8 +310,7 @@ async fn clean_up(mut client: Client, own: LeaderKey, has_own_lease: bool) {
     client.sender = Sender::Cleanup;
     loop {
         let left = if has_own_lease {
-            // No other call has this key. Unlike a read, a write follows a put without a result in the log.
-            kv::txn(client.clone(), kv::of_step(deletion_of(&own))).await
+            leave(client.clone(), own.clone()).await
         } else {
             leave_queue(client.clone(), own.clone()).await
         };

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -22,7 +23,7 @@ use node::internal::status::{self, Status};
 use node::protocol::{NodeId, Roster};
 use node::storage::{self, Disk};
 use serde_json::json;
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{sleep, sleep_until, timeout};
 use tracing::warn;
 
 use super::{Front, PAUSE, REPLY_TIME, State, locked};
@@ -78,6 +79,12 @@ struct Known {
 pub struct Probes {
     pub round_trips: Histogram,
     pub failures: u64,
+}
+
+impl Known {
+    fn probes_of(&mut self, node: NodeId) -> &mut Probes {
+        self.probes.entry(node).or_insert(Probes { round_trips: Histogram::new(), failures: 0 })
+    }
 }
 
 impl Members {
@@ -192,16 +199,11 @@ impl Members {
             .is_some_and(|time| time.elapsed() < 2 * PROBE_INTERVAL)
     }
 
-    /// Takes the result of a probe.
-    fn learn(&self, node: NodeId, status: Option<Status>, round_trip: Duration) {
-        let Known { urls, quotas, replied, probes, .. } = &mut *locked(&self.known);
-        let probes =
-            probes.entry(node).or_insert(Probes { round_trips: Histogram::new(), failures: 0 });
-        let Some(Status { front, .. }) = status else {
-            probes.failures += 1;
-            return;
-        };
-        probes.round_trips.record(round_trip);
+    /// Takes the reply to a probe.
+    fn learn(&self, node: NodeId, front: status::Front, round_trip: Duration) {
+        let mut known = locked(&self.known);
+        known.probes_of(node).round_trips.record(round_trip);
+        let Known { urls, quotas, replied, .. } = &mut *known;
         replied.insert(node, Instant::now());
         for (other, theirs) in front.member_urls {
             if let Ok(other) = other.parse() {
@@ -293,8 +295,18 @@ impl Front {
     /// Learns the status of a member, however late its reply is. Returns the member when its next probe is due.
     async fn probe(&self, node: NodeId) -> NodeId {
         let sent = Instant::now();
-        let status = self.status_of(node, self.timeout).await;
-        self.members.learn(node, status, sent.elapsed());
+        let mut reply = pin!(self.status_of(node, self.timeout));
+        let mut interval = REPLY_TIME;
+        let status = loop {
+            match timeout(interval, &mut reply).await {
+                Ok(status) => break status,
+                Err(_) => locked(&self.members.known).probes_of(node).failures += 1,
+            }
+            interval = PROBE_INTERVAL;
+        };
+        if let Some(status) = status {
+            self.members.learn(node, status.front, sent.elapsed());
+        }
         self.members.store().await;
         sleep_until((sent + PROBE_INTERVAL).into()).await;
         node
@@ -321,10 +333,10 @@ pub(super) async fn run(front: Arc<Front>) {
         drop(state);
 
         tokio::select! {
-                   Some(node) = probes.next() => {
-        probed.remove(&node);
+            Some(node) = probes.next() => {
+                probed.remove(&node);
+            }
+            () = sleep(ROSTER_INTERVAL) => {}
         }
-                   () = sleep(ROSTER_INTERVAL) => {}
-               }
     }
 }

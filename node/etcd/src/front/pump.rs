@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use node::client::{Cause, Done, Outcome};
-use node::internal::{Demand, Permit, Proposer, Question, Throttle, Unfinished};
+use node::internal::{AtDeadline, Demand, Permit, Proposer, Question, Throttle, Unfinished};
 use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::{Health, Index, NodeId};
 use tokio::io::Interest;
@@ -59,6 +59,9 @@ pub enum Request {
 pub enum Sender {
     /// Under overload, each connection gets an equal share. `deadline`: when the client gives up, if it has said so.
     Client { connection: u64, deadline: Option<Instant> },
+    /// As [`Sender::Client`], but the caller learns whether the write has run, however long that takes. If it has not,
+    /// the receipt has a refusal.
+    Settled { connection: u64, deadline: Instant },
     /// The node itself, after a client has left. Such a write bypasses the queue.
     Cleanup,
 }
@@ -75,6 +78,7 @@ struct Write {
     caller: Caller,
     need: Need,
     arrived: Instant,
+    at_deadline: AtDeadline,
 }
 
 struct Pump {
@@ -92,9 +96,9 @@ struct Pump {
     /// The time of the present round.
     now: Instant,
     asked: HashMap<u64, oneshot::Sender<Done>>,
-    barriers: Vec<(u64, Vec<Caller>)>,
+    barriers: Vec<(u64, Reads)>,
     /// Reads that arrived after the last barrier was sent.
-    reads: Vec<Caller>,
+    reads: Reads,
     /// Callers of writes that wait for this node to apply entries, so that its later reads have them.
     written: Waiting,
     /// Callers that wait for a state.
@@ -103,6 +107,9 @@ struct Pump {
     /// When a refused write was last logged.
     warned: Option<Instant>,
 }
+
+/// Callers that wait for a barrier, with their times of arrival, oldest first.
+type Reads = Vec<(Caller, Instant)>;
 
 /// Callers by the entries that they wait for, with the end of their patience.
 type Waiting = BTreeMap<(Index, u64), (Caller, Receipt, Instant)>;
@@ -202,24 +209,27 @@ impl Pump {
         let (operation, need, sender) = match request {
             Request::Operation(operation, sender) => (operation, Need::Applied, sender),
             Request::Prompt(operation, sender) => (operation, Need::Nothing, sender),
-            Request::Renewal(operation) => {
-                let write = Write { operation, caller, need: Need::Nothing, arrived: self.now };
-                return self.propose(write, None);
-            }
+            Request::Renewal(operation) => (operation, Need::Nothing, Sender::Cleanup),
             Request::Upgrade(upgrade) => {
                 self.writes.insert(self.count, (caller, Need::Applied, None));
                 return self.proposer.upgrade(self.count, upgrade);
             }
-            Request::Barrier => return self.reads.push(caller),
+            Request::Barrier => return self.reads.push((caller, self.now)),
             Request::Applied(_) if self.patience.is_zero() => return caller.fail(Error::Stopped),
             Request::Applied(applied) => {
                 return self.wait(caller, Receipt::of_barrier(applied, 0), Need::State);
             }
         };
         let size_bytes = operation.len();
-        let write = Write { operation, caller, need, arrived: self.now };
-        let Sender::Client { connection, deadline } = sender else {
-            return self.propose(write, None);
+        let mut write =
+            Write { operation, caller, need, arrived: self.now, at_deadline: AtDeadline::GiveUp };
+        let (connection, deadline) = match sender {
+            Sender::Client { connection, deadline } => (connection, deadline),
+            Sender::Settled { connection, deadline } => {
+                write.at_deadline = AtDeadline::Settle;
+                (connection, Some(deadline))
+            }
+            Sender::Cleanup => return self.propose(write, None),
         };
         let demand = Demand {
             client: connection,
@@ -238,7 +248,7 @@ impl Pump {
     }
 
     fn propose(&mut self, write: Write, permit: Option<Permit>) {
-        let Write { operation, caller, need, arrived } = write;
+        let Write { operation, caller, need, arrived, at_deadline } = write;
         self.count += 1;
         if self.writes.is_empty() {
             // Other clients may have evicted the sessions of an idle front.
@@ -246,7 +256,7 @@ impl Pump {
             self.proposer.retain_sessions(|id| id.0 > applied.0 || store.has_session(id));
         }
         let start = if self.is_cut_off() { arrived } else { self.now };
-        self.proposer.propose_until(self.count, operation, start + self.front.timeout);
+        self.proposer.propose_until(self.count, operation, start + self.front.timeout, at_deadline);
         self.writes.insert(self.count, (caller, need, permit));
     }
 
@@ -255,6 +265,12 @@ impl Pump {
         let wait_max = if self.is_cut_off() { self.front.timeout } else { Duration::MAX };
         for write in self.throttle.take_overdue(wait_max, self.now) {
             self.refuse(write.caller);
+        }
+        for reads in self.barriers.iter_mut().map(|(_, reads)| reads).chain([&mut self.reads]) {
+            let overdue = reads.partition_point(|(_, arrived)| self.now - *arrived >= wait_max);
+            for (reader, _) in reads.drain(..overdue) {
+                reader.fail(Error::TimedOut);
+            }
         }
         loop {
             while let Some((write, permit)) = self.throttle.start_next(self.now) {
@@ -292,7 +308,7 @@ impl Pump {
         }
     }
 
-    /// At a member that is cut off, the queue counts towards the timeout of a write, whatever its deadline. Its client
+    /// At a member that is cut off, a queue counts towards the timeout of a call, whatever its deadline. Its client
     /// can then try another member.
     fn is_cut_off(&self) -> bool {
         self.state.health == Health::CutOff
@@ -308,7 +324,7 @@ impl Pump {
         let is_refused =
             barrier.is_some() && result == Err(Unfinished::Unknown(Cause::UnexpectedReply));
         let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
-        let readers = readers.into_iter().map(|reader| (reader, Need::State));
+        let readers = readers.into_iter().map(|(reader, _)| (reader, Need::State));
         let writer = self.writes.remove(&tag).map(|(caller, need, permit)| {
             if let Some(permit) = permit {
                 self.throttle.finish(permit, result.is_ok(), self.now);
