@@ -87,15 +87,14 @@ impl<T> Throttle<T> {
         self.window.advance(now);
         let may_start = self.queue.is_empty() && self.window.has_room();
         // The needed time includes the wait behind a full window, so in a short one each write gets its chance.
-        let is_hopeless =
-            self.window.is_busy() && is_late(demand, now, self.window.needed_time(), now);
+        let is_hopeless = self.window.is_busy() && is_late(demand, now, self.needed_time(now), now);
         (may_start && !is_hopeless)
             .then(|| self.window.start(demand.size_bytes as u64 + OVERHEAD_BYTES, now))
     }
 
     /// Queues a write. Returns it if it is refused, with the reason.
     pub fn enqueue(&mut self, demand: Demand, write: T, now: Instant) -> Result<(), (T, Lack)> {
-        if is_late(&demand, now, self.window.needed_time(), now) {
+        if is_late(&demand, now, self.needed_time(now), now) {
             self.count_refusal(now);
             return Err((write, Lack::Time));
         }
@@ -141,7 +140,7 @@ impl<T> Throttle<T> {
         }
         self.next_sweep = now + SWEEP_INTERVAL;
         self.window.advance(now);
-        let needed = self.window.needed_time();
+        let needed = self.needed_time(now);
         let overdue = self.queue.take_if(|queued| {
             is_late(&queued.demand, queued.arrived, needed, now) || now - queued.arrived >= wait_max
         });
@@ -156,7 +155,12 @@ impl<T> Throttle<T> {
         (!self.queue.is_empty() || self.is_overloaded(now)).then_some(self.next_sweep)
     }
 
-    /// Frees the room of a write. `has_succeeded`: whether it has reached a quorum.
+    /// Frees the room of a write that has reached a quorum, and waits only for their disks.
+    pub fn deliver(&mut self, permit: &mut Permit, now: Instant) {
+        self.window.deliver(permit, now);
+    }
+
+    /// Ends a write. `has_succeeded`: whether it was decided.
     pub fn finish(&mut self, permit: Permit, has_succeeded: bool, now: Instant) {
         self.window.finish(permit, has_succeeded, now);
     }
@@ -168,6 +172,12 @@ impl<T> Throttle<T> {
             refused: self.refused,
             is_overloaded: self.is_overloaded(now),
         }
+    }
+
+    /// The time that a write needs once it starts. Syncs count only under overload, when another write could use the room.
+    fn needed_time(&self, now: Instant) -> Duration {
+        let way = self.window.needed_time();
+        if self.is_overloaded(now) && !way.is_zero() { way + self.window.sync_time } else { way }
     }
 
     fn is_overloaded(&self, now: Instant) -> bool {

@@ -32,6 +32,8 @@ pub struct Window {
     flowing_since: Option<Instant>,
     /// The average time of the writes that have started since. Earlier ones say nothing about the next.
     service_time: Duration,
+    /// The average time from the arrival of a write to its reply.
+    pub sync_time: Duration,
 }
 
 #[derive(Clone)]
@@ -47,6 +49,8 @@ pub struct Permit {
     size_bytes: u64,
     started: Instant,
     is_alone: bool,
+    /// When the write has reached a quorum.
+    delivered: Option<Instant>,
 }
 
 impl Window {
@@ -62,6 +66,7 @@ impl Window {
             latency: Duration::ZERO,
             flowing_since: None,
             service_time: Duration::ZERO,
+            sync_time: Duration::ZERO,
         }
     }
 
@@ -83,15 +88,26 @@ impl Window {
         let is_alone = self.in_flight_bytes == 0;
 
         self.in_flight_bytes += size_bytes;
-        Permit { size_bytes, started: now, is_alone }
+        Permit { size_bytes, started: now, is_alone, delivered: None }
     }
 
-    pub fn finish(&mut self, permit: Permit, has_succeeded: bool, now: Instant) {
-        self.advance(now);
-        self.in_flight_bytes -= permit.size_bytes;
-        if !has_succeeded {
+    pub fn finish(&mut self, mut permit: Permit, has_succeeded: bool, now: Instant) {
+        if has_succeeded {
+            self.deliver(&mut permit, now);
+            self.sync_time = (self.sync_time * 7 + (now - permit.delivered.unwrap_or(now))) / 8;
+        } else if permit.delivered.is_none() {
+            self.in_flight_bytes -= permit.size_bytes;
+        }
+    }
+
+    /// Frees the room of a write that has reached a quorum.
+    pub fn deliver(&mut self, permit: &mut Permit, now: Instant) {
+        if permit.delivered.is_some() {
             return;
         }
+        permit.delivered = Some(now);
+        self.advance(now);
+        self.in_flight_bytes -= permit.size_bytes;
         let latency = now - permit.started;
         if permit.started >= *self.flowing_since.get_or_insert(now) {
             self.service_time = (self.service_time * 7 + latency) / 8;

@@ -287,10 +287,8 @@ impl Pump {
             }
             let next = self.proposer.turn();
             while let Some(tag) = self.proposer.delivered() {
-                if let Some(permit) =
-                    self.writes.get_mut(&tag).and_then(|(.., permit)| permit.take())
-                {
-                    self.throttle.finish(permit, true, self.now);
+                if let Some((.., Some(permit))) = self.writes.get_mut(&tag) {
+                    self.throttle.deliver(permit, self.now);
                 }
             }
             while let Some((tag, result)) = self.proposer.finished() {
