@@ -150,7 +150,12 @@ impl Congestion {
     }
 
     /// Notes that an overtaken packet has arrived. Restores the window if no other loss justifies its reduction.
-    pub fn note_late(&mut self, packet: u64) {
+    /// `lateness`: see [`Queueing::add_lateness`].
+    pub fn note_late(&mut self, packet: u64, lateness: Duration) {
+        if self.queueing.add_lateness(lateness) {
+            // Until now, the jitter has looked like a queue, or like loss.
+            self.threshold_bytes = usize::MAX;
+        }
         let Some(undo) = &mut self.undo else { return };
         undo.lost_packets.remove(&packet);
         if undo.lost_packets.is_empty() {
@@ -183,6 +188,10 @@ impl Congestion {
     /// Adds the round-trip time of `packet`.
     pub fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
         self.queueing.add_sample(sample);
+        if let Some(share) = self.queueing.take_correction() {
+            let least_bytes = self.window_bytes.min(INITIAL_DATAGRAMS * self.datagram_bytes);
+            self.window_bytes = least_bytes.max((self.window_bytes as f64 * share) as usize);
+        }
         self.has_start_met_queue |= self.is_in_slow_start() && self.queueing.shows_queue();
         self.window_bytes = self.window_bytes.max(self.minimum_bytes());
         if packet < self.round_end {
@@ -332,6 +341,19 @@ mod tests {
     }
 
     #[test]
+    fn window_shrinks_with_the_base_delay_on_which_it_has_grown() {
+        for (first_ms, second_ms, expected_bytes) in
+            [(60, 0, 25_000), (60, 50, 100_000), (980, 0, 10_000)]
+        {
+            let mut congestion = Congestion::new(1_000);
+            congestion.note_delay(Duration::from_millis(first_ms), 0, 1);
+            congestion.grow(90_000, 0);
+            congestion.note_delay(Duration::from_millis(second_ms), 1, 2);
+            assert_eq!(congestion.window_bytes(), expected_bytes);
+        }
+    }
+
+    #[test]
     fn false_loss_behind_a_queue_is_no_overflow() {
         let round_trip = Duration::from_millis(16);
         let mut congestion = Congestion::new(1_000);
@@ -339,7 +361,7 @@ mod tests {
         congestion.note_delay(round_trip, 1, 2);
         congestion.note_loss(2, 10, Some(round_trip));
         assert!(congestion.has_overflowed);
-        congestion.note_late(2);
+        congestion.note_late(2, Duration::ZERO);
         assert!(!congestion.has_overflowed);
     }
 

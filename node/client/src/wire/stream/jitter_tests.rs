@@ -175,6 +175,17 @@ fn stream_keeps_its_rate_despite_reordering() {
 
 #[test]
 #[ignore = "slow"]
+fn wide_jitter_costs_no_more_than_its_longest_delay() {
+    for (round_trip_ms, jitter_us) in [(4, 20_000), (10, 50_000), (40, 180_000)] {
+        let longest_ms = round_trip_ms + 2 * jitter_us / 1_000;
+        let paths = [path(round_trip_ms, jitter_us, 8), path(longest_ms, 0, 8)];
+        let [share, control] = paths.map(|path| Pair::new().saturate(path, 10 * SECOND));
+        assert!(share > 0.7 * control, "{:?}: {share}, without jitter {control}", paths[0]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn stream_keeps_its_rate_if_only_some_packets_are_late() {
     for path in [path(20, 10_000, 8), path(100, 20_000, 8)] {
         let [jitter_us, _] = path.jitter_us;

@@ -11,7 +11,8 @@
 //! that the path has without it. To measure that delay, it drains its part for one round trip, as BBR does.
 //!
 //! A busy host adds delay, too, but a smaller window would only lower the rate. Such a host acknowledges many
-//! segments at once, whereas a bottleneck spreads the acknowledgements over the round trip.
+//! segments at once, whereas a bottleneck spreads the acknowledgements over the round trip. The same holds for jitter
+//! that lets packets overtake each other, because a queue keeps their order.
 
 use std::mem::{replace, take};
 use std::time::{Duration, Instant};
@@ -30,6 +31,8 @@ const PERIOD_ROUNDS: u32 = 12;
 pub struct Queueing {
     /// The lowest sample: the round-trip time of the path with empty queues.
     base_delay: Duration,
+    /// The base delay on which the window has grown; none before the first sample.
+    assumed_delay: Option<Duration>,
     /// The round-trip time with only the bytes of other flows in the queues.
     shared_delay: Duration,
     /// The lowest sample since the queue has filled again after the last drain.
@@ -53,6 +56,8 @@ pub struct Queueing {
     round_bytes: usize,
     /// How late this host has recently run the sender. The path has not caused that part of a delay.
     pub wake_delay: Duration,
+    /// How late overtaken packets have recently been. No queue has caused that part of a delay.
+    jitter: Duration,
 }
 
 /// The stream's part of the queue, throughout one round trip.
@@ -68,6 +73,7 @@ impl Default for Queueing {
     fn default() -> Queueing {
         Queueing {
             base_delay: Duration::MAX,
+            assumed_delay: None,
             shared_delay: Duration::MAX,
             period_delay: Duration::MAX,
             round_delay: Duration::MAX,
@@ -80,6 +86,7 @@ impl Default for Queueing {
             round_batch_bytes: 0,
             round_bytes: 0,
             wake_delay: Duration::ZERO,
+            jitter: Duration::ZERO,
         }
     }
 }
@@ -91,6 +98,27 @@ impl Queueing {
         self.period_delay = self.period_delay.min(round_trip);
         self.round_delay = self.round_delay.min(round_trip);
         self.latest_delay = round_trip;
+    }
+
+    /// Adds the time by which an overtaken packet has exceeded the usual round trip. Returns whether the path has far
+    /// more jitter than was known.
+    pub fn add_lateness(&mut self, lateness: Duration) -> bool {
+        let is_unexpected = lateness > HARMLESS_DELAY.max(2 * self.jitter);
+        self.jitter = self.jitter.max(lateness);
+        is_unexpected
+    }
+
+    /// Returns the share of the window that remains valid, if the base delay has fallen far below that on which the window
+    /// has grown. The earlier samples have then all included a queue.
+    pub fn take_correction(&mut self) -> Option<f64> {
+        let assumed_delay = self.assumed_delay.get_or_insert(self.base_delay);
+        let share =
+            (self.base_delay + HARMLESS_DELAY).div_duration_f64(*assumed_delay + HARMLESS_DELAY);
+        if share > 0.75 {
+            return None;
+        }
+        *assumed_delay = self.base_delay;
+        Some(share)
     }
 
     pub fn add_acknowledged(&mut self, size_bytes: usize, now: Instant) {
@@ -121,13 +149,13 @@ impl Queueing {
 
     /// Whether the latest sample is longer than the usual jitter of the path and of this host explains.
     pub fn shows_queue(&self) -> bool {
-        let jitter = (HARMLESS_DELAY / 2).max(self.base_delay / 3) + 2 * self.wake_delay;
+        let jitter = (HARMLESS_DELAY / 2).max(self.base_delay / 3) + self.noise();
         self.latest_delay.saturating_sub(self.base_delay) >= jitter
     }
 
     /// Whether the stream is alone on its path, and the latest sample shows the start of a queue.
     pub fn builds_own_queue(&self) -> bool {
-        let added_max = HARMLESS_DELAY.max(self.shared_delay) / 4 + 2 * self.wake_delay;
+        let added_max = HARMLESS_DELAY.max(self.shared_delay) / 4 + self.noise();
         !self.is_shared && self.latest_delay.saturating_sub(self.shared_delay) > added_max
     }
 
@@ -140,8 +168,7 @@ impl Queueing {
     pub fn allows_growth(&self) -> bool {
         let added_max = if self.is_shared { self.allowance() } else { HARMLESS_DELAY };
         !self.is_draining()
-            && self.latest_delay.saturating_sub(self.shared_delay)
-                <= added_max + 2 * self.wake_delay
+            && self.latest_delay.saturating_sub(self.shared_delay) <= added_max + self.noise()
     }
 
     /// Ends a round trip with at least one sample.
@@ -157,8 +184,9 @@ impl Queueing {
         self.period_rounds = self.period_rounds.saturating_add(1);
         self.is_shared |= self.seems_shared();
 
-        let added = (delay - self.shared_delay).saturating_sub(2 * self.wake_delay);
+        let added = (delay - self.shared_delay).saturating_sub(self.noise());
         self.wake_delay = self.wake_delay * 7 / 8;
+        self.jitter = self.jitter * 7 / 8;
         let is_excess = added > self.allowance();
         let is_host_busy = is_batched && added <= HARMLESS_DELAY;
         let is_too_large = is_excess && !is_host_busy;
@@ -185,6 +213,11 @@ impl Queueing {
 
         let own_delay = undrained_delay.saturating_sub(delay);
         if own_delay < self.allowance() / 2 { Part::TooSmall } else { Part::Acceptable }
+    }
+
+    /// Returns the part of a delay that has other causes than a queue.
+    fn noise(&self) -> Duration {
+        2 * (self.wake_delay + self.jitter)
     }
 
     /// Returns the delay that this stream may add. The link then stays busy when the window shrinks by a quarter.

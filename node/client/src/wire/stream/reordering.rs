@@ -2,11 +2,12 @@
 //!
 //! Once a path has reordered packets, their count no longer shows a loss. Only time does, with a margin.
 //! Differences from RACK: the margin follows the measured lateness, instead of growing in steps, and may exceed a
-//! short round trip. Samples of the round trip come from the packets that overtake, so they omit most of the jitter.
+//! round trip. Samples of the round trip come from the packets that overtake, so they omit most of the jitter.
 
 use std::time::Duration;
 
-/// The margin is at most a round trip, or this time if that is longer. It delays the repair of each real loss.
+/// The margin delays the repair of each real loss, so it is at most this many round trips, or this time if that is longer.
+const MARGIN_ROUND_TRIPS_MAX: u32 = 3;
 const SHORT_PATH_MARGIN_MAX: Duration = Duration::from_millis(50);
 /// The number of round trips with losses in a period. Without losses, an outdated margin costs nothing.
 const PERIOD_ROUNDS: u32 = 16;
@@ -54,7 +55,7 @@ impl Reordering {
 }
 
 fn margin_max(round_trip: Duration) -> Duration {
-    round_trip.max(SHORT_PATH_MARGIN_MAX)
+    (MARGIN_ROUND_TRIPS_MAX * round_trip).max(SHORT_PATH_MARGIN_MAX)
 }
 
 #[cfg(test)]
@@ -67,7 +68,7 @@ mod tests {
         let mut reordering = Reordering::default();
         reordering.note_late(ms(1_200), Some(ms(800)));
         assert_eq!(reordering.margin(Some(ms(800))), Some(ms(600)));
-        assert_eq!(reordering.margin(Some(ms(200))), Some(ms(200)));
+        assert_eq!(reordering.margin(Some(ms(100))), Some(ms(300)));
         assert_eq!(reordering.margin(Some(ms(2))), Some(ms(50)));
     }
 }

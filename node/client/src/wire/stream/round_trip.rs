@@ -43,10 +43,14 @@ impl RoundTrip {
         self.latest.map(|_| self.smoothed)
     }
 
+    /// Returns the average, or the latest sample if that is longer, as it is behind a growing queue.
+    pub fn usual(&self) -> Duration {
+        self.smoothed.max(self.latest.unwrap_or_default())
+    }
+
     /// Returns the age at which a segment is lost if a later one has arrived (RFC 9002, section 6.1.2).
     pub fn loss_delay(&self) -> Duration {
-        let round_trip = self.smoothed.max(self.latest.unwrap_or_default());
-        (round_trip * 9 / 8).max(GRANULARITY)
+        (self.usual() * 9 / 8).max(GRANULARITY)
     }
 
     /// Returns the time without an acknowledgement after which the first probe is due.

@@ -350,16 +350,14 @@ impl<Label> Sender<Label> {
             }
 
             let late = segment.late_packet(ack);
-            if let Some(late) = late {
-                let age = now.saturating_duration_since(late.time);
-                self.reordering.note_late(age, self.round_trip.smoothed());
-            }
             self.congestion.note_arrival(segment.size_bytes(), now);
             if uses_window {
                 self.congestion.grow(segment.size_bytes(), segment.packet);
             }
             if let Some(late) = late {
-                self.congestion.note_late(late.packet);
+                let age = now.saturating_duration_since(late.time);
+                self.reordering.note_late(age, self.round_trip.smoothed());
+                self.congestion.note_late(late.packet, age.saturating_sub(self.round_trip.usual()));
             }
             if segment.is_offloaded || late.is_some_and(|late| late.is_offloaded) {
                 self.offload = Offload::Works;
