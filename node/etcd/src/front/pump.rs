@@ -24,8 +24,11 @@ use crate::error::{Error, Result};
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
 /// needs no state succeeds although the node lags.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// The most barriers in flight. Further reads wait, and share the next one.
-const BARRIERS_MAX: usize = 2;
+/// With this many barriers in flight, further reads wait, and share the next one.
+const PROMPT_BARRIERS: usize = 2;
+/// They wait at most for this time after the latest barrier. On a long link, they would lose a whole round trip.
+const BARRIER_INTERVAL: Duration = Duration::from_millis(20);
+const BARRIERS_MAX: usize = 64;
 /// Queued operations take at most these eighths of the budget. The rest is for the calls of other clients.
 const QUEUE_EIGHTHS: u64 = 5;
 
@@ -97,6 +100,7 @@ struct Pump {
     now: Instant,
     asked: HashMap<u64, oneshot::Sender<Done>>,
     barriers: Vec<(u64, Reads)>,
+    barrier_sent: Instant,
     /// Reads that arrived after the last barrier was sent.
     reads: Reads,
     /// Callers of writes that wait for this node to apply entries, so that its later reads have them.
@@ -136,6 +140,7 @@ pub fn start(
         writes: HashMap::new(),
         asked: HashMap::new(),
         barriers: Vec::new(),
+        barrier_sent: Instant::now(),
         reads: Vec::new(),
         written: Waiting::new(),
         reading: Waiting::new(),
@@ -283,6 +288,7 @@ impl Pump {
             if self.may_send_barrier() {
                 self.count += 1;
                 self.proposer.barrier(self.count);
+                self.barrier_sent = self.now;
                 self.barriers.push((self.count, std::mem::take(&mut self.reads)));
             }
             let next = self.proposer.turn();
@@ -301,7 +307,8 @@ impl Pump {
             }
             if !self.may_send_barrier() && !self.throttle.can_start() {
                 *locked(&self.front.pressure) = self.throttle.pressure(self.now);
-                return self.throttle.next_timer(self.now).map_or(next, |timer| timer.min(next));
+                let timers = [self.throttle.next_timer(self.now), self.barrier_due()];
+                return timers.into_iter().flatten().fold(next, Instant::min);
             }
         }
     }
@@ -313,7 +320,18 @@ impl Pump {
     }
 
     fn may_send_barrier(&self) -> bool {
-        !self.reads.is_empty() && self.barriers.len() < BARRIERS_MAX
+        self.barrier_due().is_some_and(|due| due <= self.now)
+    }
+
+    /// Returns when the waiting reads get a barrier, unless one in flight ends before.
+    fn barrier_due(&self) -> Option<Instant> {
+        if self.reads.is_empty() || self.barriers.len() == BARRIERS_MAX {
+            None
+        } else if self.barriers.len() < PROMPT_BARRIERS {
+            Some(self.now)
+        } else {
+            Some(self.barrier_sent + BARRIER_INTERVAL)
+        }
     }
 
     fn finish(&mut self, tag: u64, result: std::result::Result<Receipt, Unfinished>) {
