@@ -5,7 +5,8 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-const LIMIT_BYTES_MIN: u64 = 128 << 10;
+/// The limit before writes flow, and the least while they arrive within the horizon.
+const INITIAL_BYTES: u64 = 128 << 10;
 /// What may be in flight in addition, so that the window also grows if writes take the whole horizon.
 const GROWTH_BYTES: u64 = 32 << 10;
 const HORIZON_MIN: Duration = Duration::from_millis(400);
@@ -58,7 +59,7 @@ impl Window {
         Window {
             sharers,
             in_flight_bytes: 0,
-            limit_bytes: LIMIT_BYTES_MIN / sharers,
+            limit_bytes: INITIAL_BYTES / sharers,
 
             slots: VecDeque::new(),
             slot_end: now,
@@ -133,7 +134,9 @@ impl Window {
             self.flowing_since = None;
             self.service_time = Duration::ZERO;
         }
-        self.limit_bytes =
-            (LIMIT_BYTES_MIN / self.sharers).max(GROWTH_BYTES / self.sharers + recent_bytes);
+        self.limit_bytes = GROWTH_BYTES / self.sharers + recent_bytes;
+        if self.service_time <= horizon {
+            self.limit_bytes = self.limit_bytes.max(INITIAL_BYTES / self.sharers);
+        }
     }
 }

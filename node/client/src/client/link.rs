@@ -23,8 +23,9 @@ use crate::wire::{
 /// and copies.
 const PARTIAL_MAX: usize = 64;
 
-/// A stream takes further requests while it holds less than this, or less than two congestion windows.
-const QUEUED_BYTES_MIN: usize = 64 << 10;
+/// A stream takes further requests while it holds less than this many congestion windows. A request cannot be taken
+/// back from a stream, so a longer queue would deliver requests after their deadlines.
+const QUEUED_WINDOWS_MAX: usize = 2;
 
 /// After this time without a packet from a node, the client assumes that the node has restarted and
 /// no longer accepts its token.
@@ -406,7 +407,7 @@ impl Peer {
     }
 
     fn has_room(&self) -> bool {
-        self.stream.queued_bytes() < QUEUED_BYTES_MIN.max(2 * self.stream.window_bytes())
+        self.stream.queued_bytes() < QUEUED_WINDOWS_MAX * self.stream.window_bytes()
     }
 
     /// Whether the stream delivers nothing. The node may still acknowledge its probes, which are small.

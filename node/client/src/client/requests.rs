@@ -1,10 +1,10 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
-mod read_window;
 mod retries;
 mod sending;
 mod settling;
 mod steering;
+mod window;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -21,8 +21,8 @@ use crate::config::{Cluster, Limits};
 use crate::placement::Table;
 use crate::wire::inquiry::{WriteState, flip_number};
 use crate::wire::{Command, GroupId, Mismatch, NodeId, Response, ResponseBody, SessionId};
-use read_window::ReadWindow;
 use retries::Retries;
+use window::Windows;
 
 /// The number of low bits of a request number that contain the request's place in `pending`. The
 /// other bits are a count.
@@ -101,8 +101,6 @@ pub(super) struct Requests {
     last_submission: Instant,
     /// When a request was last given up.
     given_up: Option<Instant>,
-    /// When the leader has last refused a write as [`WriteState::Late`].
-    refused_as_late: Option<Instant>,
     /// Whether a large reply was arriving at the last check of the timeouts.
     is_downloading: bool,
     /// The node whose response has ended a request last, since the latest submission.
@@ -117,7 +115,7 @@ struct Group {
     /// The node that sent the latest reply, and when that arrived.
     leader: Option<NodeId>,
     replied: Option<Instant>,
-    read_window: ReadWindow,
+    windows: Windows,
     read_retries: Retries,
     write_retries: Retries,
     latency: Latency,
@@ -164,7 +162,7 @@ struct Pending {
     is_refused: bool,
     /// Whether an overloaded leader has ever refused this write.
     has_met_overload: bool,
-    /// Whether it counts in the [`ReadWindow`] of its group.
+    /// Whether it counts in the [`Windows`] of its group.
     is_in_window: bool,
     /// Whether the link was still delivering the request at its last timeout.
     was_uploading: bool,
@@ -178,7 +176,7 @@ impl Requests {
             members: table.preference(group).iter().copied().chain(joined()).collect(),
             leader: None,
             replied: None,
-            read_window: ReadWindow::new(),
+            windows: Windows::new(),
             read_retries: Retries::default(),
             write_retries: Retries::default(),
             latency: Latency::default(),
@@ -209,7 +207,6 @@ impl Requests {
             blocked: BTreeMap::new(),
             last_submission: now,
             given_up: None,
-            refused_as_late: None,
             is_downloading: false,
             served_by: None,
             pinned: None,
@@ -502,11 +499,9 @@ impl Requests {
         let Pending { kind, group, sent, sent_count, ticket, .. } = self.pending[place];
         let timeout = self.pending[place].search.as_ref().and_then(Search::first_timeout);
         if let ResponseBody::Reply(_) = response.body {
-            let Group { leader, replied, latency, service_time, read_window, .. } =
+            let Group { leader, replied, latency, service_time, windows, .. } =
                 &mut self.groups[group.0 as usize];
-            if kind == Kind::Get {
-                read_window.note_reply(now.saturating_duration_since(sent), self.timeout);
-            }
+            windows.note_reply(kind, now.saturating_duration_since(sent), self.timeout);
             *leader = Some(from);
             *replied = Some(now);
             service_time.add(sent, now);

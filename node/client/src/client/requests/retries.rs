@@ -83,9 +83,9 @@ impl Requests {
     /// Notes that the leader has responded to a request with *busy*.
     pub(super) fn note_refusal(&mut self, place: usize, leader: NodeId, now: Instant) {
         self.pending[place].is_refused = true;
-        let Pending { is_in_window, group, .. } = self.pending[place];
-        if is_in_window {
-            self.groups[group.0 as usize].read_window.shrink();
+        let Pending { is_in_window, group, kind, .. } = self.pending[place];
+        if is_in_window && kind == Kind::Get {
+            self.groups[group.0 as usize].windows.shrink_reads();
         }
         let Some(retries) = self.retries(place) else { return };
         retries.last_refusal = Some(now);
@@ -174,7 +174,7 @@ impl Requests {
             }
             WriteState::Late if *sent_count == 1 => {
                 *sent_count = 0;
-                self.refused_as_late = Some(now);
+                self.note_late_write(place, now);
                 self.give_up(place, Cause::OVERLOADED, now);
             }
             WriteState::Delivered if *kind == Kind::Operation => {

@@ -58,11 +58,7 @@ impl Requests {
         // The leader also returns some writes of a burst that it can serve. Unlike a flood, that loses no request.
         let was_returned = self.pending[place].has_met_overload || self.pending[place].is_refused;
         let has_lost_one = self.given_up.is_some_and(|time| now - time < self.timeout);
-        let was_late = self.refused_as_late.is_some_and(|time| now - time < self.timeout);
-        let needed = if has_newer && was_late {
-            // The leader cannot serve all requests in time, and the newest ones have the best chance.
-            self.timeout * 7 / 8
-        } else if has_newer && (!was_returned || has_lost_one) {
+        let needed = if has_newer && (!was_returned || has_lost_one) {
             (latency * 5 / 4 + self.timeout / 8).min(self.timeout * 7 / 8)
         } else {
             latency.min(self.timeout / 2)
