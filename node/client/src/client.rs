@@ -30,7 +30,7 @@ mod request;
 pub(crate) mod requests;
 mod search;
 mod secrets;
-pub(crate) mod service_time;
+mod service_time;
 mod sessions;
 pub(crate) mod transport;
 

@@ -117,7 +117,7 @@ fn slow_down_node(world: &mut World) -> Result<(), Violation> {
     let pairs = (0..world.plan().nodes).flat_map(|other| [(slow, other), (other, slow)]);
     let latencies_us = pairs.map(|pair| (pair, latency_us)).collect();
     world.start_link_fault(LinkFault { latencies_us, ..LinkFault::new(Fault::SlowPeer) }, None);
-    // The sudden silence of a leader cannot be told from its crash.
+    // The sudden silence of a leader looks the same as its crash.
     let changes = usize::from(slow == PREFERRED);
     with_changes_of_leader(world, changes, |world| world.run_for(SECOND_US + 4 * latency_us))?;
     if slow == PREFERRED && world.random().bool() {

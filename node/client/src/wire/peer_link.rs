@@ -220,7 +220,7 @@ impl PeerLink {
 
     /// Reports to a replica whether bytes move over this link. Call this before each heartbeat.
     pub fn note_transfer<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
-        let moves = if replica.status().leads.is_some() {
+        let moves = if replica.leads() {
             self.stream.pause(now).is_some_and(|pause| pause < TRANSFER_PAUSE_MAX)
         } else {
             self.stream.is_arriving(TRANSFER_PAUSE_MAX, now)

@@ -177,7 +177,9 @@ impl<M: StateMachine> Replica<M> {
         waited_ticks.checked_sub(ticks_max.max(STUCK_TICKS_MIN))
     }
 
-    fn leads(&self) -> bool {
+    /// Whether this replica leads, and has completed its prepare phase.
+    #[doc(hidden)]
+    pub fn leads(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_accepting())
     }
 
@@ -195,7 +197,7 @@ impl<M: StateMachine> Replica<M> {
 impl<M: StateMachine> Replica<M> {
     /// The ballot of the leader whose decisions this replica receives, which may be its own.
     pub fn heard_leader(&self) -> Option<Ballot> {
-        self.seen_leader().filter(|_| !self.stands_still())
+        if self.stands_still() { None } else { self.seen_leader() }
     }
 
     /// Whether clients can trust the state of this replica. `extra_ticks`: a time that delays the cut-off, so that a

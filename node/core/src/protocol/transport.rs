@@ -45,8 +45,8 @@ impl<M: StateMachine> Replica<M> {
     }
 
     /// Returns a message without an effect for each other voter, if this replica leads and one of them is preferred to
-    /// it. The driver can time the links with these before the lead moves.
-    pub fn link_probes(&self) -> Vec<Envelope> {
+    /// it. The driver can time the links with bursts of these before the lead moves.
+    pub fn burst_messages(&self) -> Vec<Envelope> {
         let Role::Leader(leader) = &self.role else { return Vec::new() };
         let ballot = leader.ballot;
         let is_preferred =

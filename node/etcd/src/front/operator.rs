@@ -196,7 +196,7 @@ pub(super) async fn run(front: Arc<Front>) {
     }
 }
 
-/// Takes the steps for the seat of `node`, until that is no longer awaited.
+/// Takes the steps for the seat of `node`, until the seat is filled or given up.
 async fn await_member(front: Arc<Front>, node: NodeId) {
     let mut warned = BTreeSet::new();
     let awaited = |state: &State| state.seat(node).filter(|seat| seat.awaited.is_some());
