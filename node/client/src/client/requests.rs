@@ -1,5 +1,6 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
+mod pending;
 mod retries;
 mod sending;
 mod settling;
@@ -21,6 +22,7 @@ use crate::config::{Cluster, Limits};
 use crate::placement::Table;
 use crate::wire::inquiry::{WriteState, flip_number};
 use crate::wire::{Command, GroupId, Mismatch, NodeId, Response, ResponseBody, SessionId};
+use pending::Pending;
 use retries::Retries;
 use window::Windows;
 
@@ -126,46 +128,6 @@ struct Group {
     /// Places and numbers of the commands that wait for a session. If the number differs by now,
     /// the place has a new request.
     waiting: VecDeque<(usize, u64)>,
-}
-
-/// A request, or a free place.
-#[derive(Clone)]
-struct Pending {
-    /// The request number; zero if the place is free. A restarted request gets a new one.
-    number: u64,
-    tag: u64,
-    kind: Kind,
-    group: GroupId,
-    started: Instant,
-    /// When the request was first sent to a node. It may have waited for a session before.
-    sent: Instant,
-    /// When the latest copy was sent.
-    last_sent: Instant,
-    deadline: Instant,
-    at_deadline: AtDeadline,
-    /// The key of a read, or the encoded command of a write.
-    bytes: Vec<u8>,
-    ticket: Option<Ticket>,
-    /// None while a command waits for a session.
-    search: Option<Search>,
-    /// Whether the place is in `to_send`.
-    is_queued: bool,
-    /// How often the request was sent with a token, so that a node may have accepted it.
-    sent_count: u32,
-    /// The node under which the request is in `blocked`.
-    blocked_at: Option<NodeId>,
-    /// The node that has the command, or gets it in a stream, and has not responded. It gets inquiries, not copies.
-    holder: Option<NodeId>,
-    /// Whether the request waits for the retries of another one.
-    is_parked: bool,
-    /// Whether the leader was busy, and the request was not sent since.
-    is_refused: bool,
-    /// Whether an overloaded leader has ever refused this write.
-    has_met_overload: bool,
-    /// Whether it counts in the [`Windows`] of its group.
-    is_in_window: bool,
-    /// Whether the link was still delivering the request at its last timeout.
-    was_uploading: bool,
 }
 
 impl Requests {
@@ -683,47 +645,6 @@ impl Requests {
     fn next_number(&mut self, place: usize) -> u64 {
         self.count += 1;
         self.count << PLACE_BITS | place as u64
-    }
-}
-
-impl Pending {
-    fn vacant(now: Instant) -> Pending {
-        Pending {
-            number: 0,
-            tag: 0,
-            kind: Kind::Get,
-            group: GroupId(0),
-            started: now,
-            sent: now,
-            last_sent: now,
-            deadline: now,
-            at_deadline: AtDeadline::GiveUp,
-            bytes: Vec::new(),
-            ticket: None,
-            search: None,
-            is_queued: false,
-            sent_count: 0,
-            blocked_at: None,
-            holder: None,
-            is_parked: false,
-            is_refused: false,
-            has_met_overload: false,
-            is_in_window: false,
-            was_uploading: false,
-        }
-    }
-
-    /// Frees the place. Its buffer stays, and so does its entry in `to_send`, if any: the next
-    /// request uses both.
-    fn vacate(&mut self) {
-        (self.number, self.sent_count, self.ticket, self.search) = (0, 0, None, None);
-        self.blocked_at = None;
-        self.holder = None;
-        self.is_refused = false;
-        self.has_met_overload = false;
-        self.was_uploading = false;
-        self.at_deadline = AtDeadline::GiveUp;
-        self.bytes.clear();
     }
 }
 
