@@ -71,8 +71,8 @@ def compare(arguments: argparse.Namespace, etcd: Path, work: Path, seed: int) ->
     store = work / str(seed)
     code = run_checker(programs / "checker", programs / "quorate-etcd", seed, case, store / "quorate")
     run_checker(programs / "checker", etcd, seed, case, store / "etcd")
-    ours = measure(store / "quorate/latest")
-    theirs = measure(store / "etcd/latest")
+    ours = measure(case, store / "quorate/latest")
+    theirs = measure(case, store / "etcd/latest")
 
     found = deficits(case, ours, theirs)
     # A run is vacuous if a fault has had no effect, or few calls succeed. The measurements show the latter.

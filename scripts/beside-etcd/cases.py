@@ -30,6 +30,8 @@ class Case:
     timing: Timing
     load: Load
     schedule: list[str]
+    # Whether the trouble is a single pause, which ends before the run does.
+    is_pause: bool
 
 
 # etcd refuses an election timeout below five heartbeats, so the first is the closest to the default of Quorate.
@@ -94,16 +96,18 @@ TROUBLES: list[tuple[Trouble, list[Timing]]] = [
 ]
 
 
-def draw_load(draw: random.Random, trouble: Trouble) -> Load:
+def draw_load(draw: random.Random, trouble: Trouble, nodes: int) -> Load:
+    # Clients go to the nodes in pairs. If the first node had more, the store that prefers it would lose more calls.
+    few_clients = 4 * nodes
     if trouble is slow_syncs and draw.random() < 0.5:
         return Load("register", 200, 100, draw.choice([8_000, 32_000]), draw.choice([5, 60]))
 
     workload = draw.choice(["register", "register", "register", "register", "watch", "lock"])
     if workload != "register":
-        return Load(workload, 12, 20, 0, draw.choice([1, 5, 60]))
+        return Load(workload, few_clients, 20, 0, draw.choice([1, 5, 60]))
 
     # Each client has one call in flight, so many of them keep sending while others wait.
-    clients, rate, value_bytes = draw.choice([(12, 20, 100), (48, 30, 8_000), (72, 30, 32_000)])
+    clients, rate, value_bytes = draw.choice([(few_clients, 20, 100), (48, 30, 8_000), (72, 30, 32_000)])
     return Load(workload, clients, rate, value_bytes, draw.choice([1, 5, 60, 60]))
 
 
@@ -113,8 +117,9 @@ def draw_case(seed: int) -> Case:
     trouble, timings = TROUBLES[seed % len(TROUBLES)]
     timing = draw.choice(timings)
     nodes = draw.choice([3, 3, 3, 5])
-    load = draw_load(draw, trouble)
+    load = draw_load(draw, trouble, nodes)
     schedule = trouble(draw, timing)
     if "heal" not in schedule:
         schedule.append("heal")
-    return Case(trouble.__name__.replace("_", " "), nodes, timing, load, ["wait 1s", *schedule, "wait 2s"])
+    name = trouble.__name__.replace("_", " ")
+    return Case(name, nodes, timing, load, ["wait 1s", *schedule, "wait 2s"], is_pause=trouble is disks_pause)

@@ -24,7 +24,7 @@ class Call:
 @dataclass(frozen=True)
 class Service:
     outage_s: float
-    # The time of the successful writes late in the run, when the trouble has lasted. It is the mean of their middle half:
+    # The time of the successful writes when the trouble has lasted, or after a pause. It is the mean of their middle half:
     # the few that wait for a failover count as an outage, and a median would jump between leader and followers.
     latency_s: float
     failed_calls: int
@@ -51,10 +51,16 @@ def has_failed(call: Call) -> bool:
     return call.outcome != "ok" and not is_answer and "Connection refused" not in str(call.error)
 
 
-def measure(run: Path) -> Service:
-    calls = list(read_calls(run / "history.jsonl"))
+def late_writes(case: Case, calls: list[Call]) -> list[Call]:
     writes = [call for call in calls if call.function in WRITES and call.outcome == "ok"]
-    latencies = sorted(call.end_s - call.start_s for call in writes if 0.55 < call.start_s / calls[-1].end_s < 0.8)
+    if case.is_pause:
+        return [call for call in writes if call.start_s > writes[-1].start_s - 1]
+    return [call for call in writes if 0.55 < call.start_s / calls[-1].end_s < 0.8]
+
+
+def measure(case: Case, run: Path) -> Service:
+    calls = list(read_calls(run / "history.jsonl"))
+    latencies = sorted(call.end_s - call.start_s for call in late_writes(case, calls))
     quarter = len(latencies) // 4
     failures = [call for call in calls if has_failed(call)]
     gap = json.loads((run / "results.json").read_text()).get("longest_write_gap")
