@@ -151,8 +151,8 @@ impl Congestion {
 
     /// Notes that an overtaken packet has arrived. Restores the window if no other loss justifies its reduction.
     /// `lateness`: see [`Queueing::add_lateness`].
-    pub fn note_late(&mut self, packet: u64, lateness: Duration) {
-        if self.queueing.add_lateness(lateness) {
+    pub fn note_late(&mut self, packet: u64, lateness: Duration, now: Instant) {
+        if self.queueing.add_lateness(lateness, now) {
             // Until now, the jitter has looked like a queue, or like loss.
             self.threshold_bytes = usize::MAX;
         }
@@ -189,8 +189,7 @@ impl Congestion {
     pub fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
         self.queueing.add_sample(sample);
         if let Some(share) = self.queueing.take_correction() {
-            let least_bytes = self.window_bytes.min(INITIAL_DATAGRAMS * self.datagram_bytes);
-            self.window_bytes = least_bytes.max((self.window_bytes as f64 * share) as usize);
+            self.scale(share);
         }
         self.has_start_met_queue |= self.is_in_slow_start() && self.queueing.shows_queue();
         self.window_bytes = self.window_bytes.max(self.minimum_bytes());
@@ -232,6 +231,16 @@ impl Congestion {
         let gain = if self.is_in_slow_start() { 2.0 } else { 1.25 };
         let duration = round_trip.mul_f64(size_bytes as f64 / (gain * self.window_bytes as f64));
         self.paced_until = Some(self.paced_until.map_or(now, |until| until.max(now)) + duration);
+    }
+
+    /// Shrinks the window to this share, but not below the initial one. An undo does not take that back.
+    fn scale(&mut self, share: f64) {
+        let initial_bytes = INITIAL_DATAGRAMS * self.datagram_bytes;
+        let scaled = |bytes: usize| ((bytes as f64 * share) as usize).max(bytes.min(initial_bytes));
+        self.window_bytes = scaled(self.window_bytes);
+        if let Some(undo) = &mut self.undo {
+            undo.window_bytes = scaled(undo.window_bytes);
+        }
     }
 
     fn reduce(&mut self, window_bytes: usize, next_packet: u64) {
@@ -354,6 +363,17 @@ mod tests {
     }
 
     #[test]
+    fn packets_that_are_late_together_hide_no_long_queue() {
+        let now = Instant::now();
+        let mut congestion = Congestion::new(1_000);
+        congestion.note_delay(Duration::from_millis(1), 0, 1);
+        (1..9).for_each(|packet| congestion.note_late(packet, Duration::from_millis(500), now));
+        congestion.note_delay(Duration::from_millis(50), 0, 20);
+        congestion.grow(5_000, 10);
+        assert_eq!(congestion.window_bytes(), 10_000);
+    }
+
+    #[test]
     fn false_loss_behind_a_queue_is_no_overflow() {
         let round_trip = Duration::from_millis(16);
         let mut congestion = Congestion::new(1_000);
@@ -361,7 +381,7 @@ mod tests {
         congestion.note_delay(round_trip, 1, 2);
         congestion.note_loss(2, 10, Some(round_trip));
         assert!(congestion.has_overflowed);
-        congestion.note_late(2, Duration::ZERO);
+        congestion.note_late(2, Duration::ZERO, Instant::now());
         assert!(!congestion.has_overflowed);
     }
 

@@ -58,6 +58,8 @@ pub struct Queueing {
     pub wake_delay: Duration,
     /// How late overtaken packets have recently been. No queue has caused that part of a delay.
     jitter: Duration,
+    jitter_raised: Option<Instant>,
+    has_had_jitter: bool,
 }
 
 /// The stream's part of the queue, throughout one round trip.
@@ -87,6 +89,8 @@ impl Default for Queueing {
             round_bytes: 0,
             wake_delay: Duration::ZERO,
             jitter: Duration::ZERO,
+            jitter_raised: None,
+            has_had_jitter: false,
         }
     }
 }
@@ -100,12 +104,15 @@ impl Queueing {
         self.latest_delay = round_trip;
     }
 
-    /// Adds the time by which an overtaken packet has exceeded the usual round trip. Returns whether the path has far
-    /// more jitter than was known.
-    pub fn add_lateness(&mut self, lateness: Duration) -> bool {
-        let is_unexpected = lateness > HARMLESS_DELAY.max(2 * self.jitter);
-        self.jitter = self.jitter.max(lateness);
-        is_unexpected
+    /// Adds the time by which an overtaken packet has exceeded the usual round trip. Returns whether the jitter is, for
+    /// the first time, large enough to look like a queue.
+    pub fn add_lateness(&mut self, lateness: Duration, now: Instant) -> bool {
+        if lateness <= self.jitter || self.jitter_raised.replace(now) == Some(now) {
+            return false;
+        }
+        // Packets that are late together may have met a pause of a host.
+        self.jitter = lateness.min(2 * self.jitter + HARMLESS_DELAY / 2);
+        self.jitter > HARMLESS_DELAY && !replace(&mut self.has_had_jitter, true)
     }
 
     /// Returns the share of the window that remains valid, if the base delay has fallen far below that on which the window

@@ -357,7 +357,11 @@ impl<Label> Sender<Label> {
             if let Some(late) = late {
                 let age = now.saturating_duration_since(late.time);
                 self.reordering.note_late(age, self.round_trip.smoothed());
-                self.congestion.note_late(late.packet, age.saturating_sub(self.round_trip.usual()));
+                self.congestion.note_late(
+                    late.packet,
+                    age.saturating_sub(self.round_trip.usual()),
+                    now,
+                );
             }
             if segment.is_offloaded || late.is_some_and(|late| late.is_offloaded) {
                 self.offload = Offload::Works;
