@@ -609,7 +609,7 @@ impl Requests {
         pending.search = Some(search);
         pending.sent = now;
         pending.last_sent = now;
-        if self.enter_window(place) {
+        if self.enter_window(place, now) {
             self.queue_new(place, now);
         }
     }

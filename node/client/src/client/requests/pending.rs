@@ -40,7 +40,7 @@ pub(super) struct Pending {
     pub is_parked: bool,
     /// Whether the leader was busy, and the request was not sent since.
     pub is_refused: bool,
-    /// Whether an overloaded leader has ever refused this write.
+    /// Whether an overloaded leader has ever refused this write, or has made it wait in the client.
     pub has_met_overload: bool,
     /// Whether it counts in the [windows](super::window) of its group.
     pub is_in_window: bool,

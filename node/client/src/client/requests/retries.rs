@@ -63,15 +63,16 @@ impl Requests {
         self.queue(place);
     }
 
+    pub(super) fn is_reachable(&self, now: Instant) -> bool {
+        self.responded.is_some_and(|responded| now < responded + SILENCE_MAX)
+    }
+
     /// Sends a new request, unless many refused ones wait.
     pub(super) fn queue_new(&mut self, place: usize, now: Instant) {
         let number = self.pending[place].number;
-        let is_recent = |responded: Instant| now < responded + SILENCE_MAX;
-        let responded = self.responded;
+        let is_reachable = self.is_reachable(now);
         match self.retries(place) {
-            Some(retries)
-                if retries.refused.len() >= REFUSED_MIN && responded.is_some_and(is_recent) =>
-            {
+            Some(retries) if retries.refused.len() >= REFUSED_MIN && is_reachable => {
                 retries.refused.push_back((place, number));
                 self.pending[place].is_parked = true;
                 self.pending[place].is_refused = true;

@@ -176,6 +176,28 @@ fn flood_of_reads_waits_in_the_client_and_each_prompt_reply_releases_two() {
 }
 
 #[test]
+fn late_write_limits_the_next_ones_only_until_the_overload_has_ended() {
+    for (pause, expected) in [(Duration::ZERO, 16), (2 * TIMEOUT, 100)] {
+        let mut uploading = Uploading::new(usize::MAX);
+        let Uploading { requests, link } = &mut uploading;
+        for place in 0..COUNT {
+            let number = flip_number(requests.pending[place].number);
+            let refusal =
+                Response { client: 7, number, group: GroupId(0), body: WriteState::Late.encode() };
+            requests.handle_event(NodeId(1), Event::Response(refusal), link.now);
+            let outcome = requests.completion().unwrap().outcome;
+            assert_eq!(outcome, Outcome::Fail(Failure::NotSent(Cause::OVERLOADED)));
+        }
+
+        link.now += pause;
+        for _ in 0..100 {
+            requests.submit(0, Request::Put { key: b"k", value: b"v" }, link.now);
+        }
+        assert_eq!(uploading.count_sent(1), expected);
+    }
+}
+
+#[test]
 fn wait_after_an_upload_does_not_count_the_time_at_earlier_nodes() {
     let wait_after = |earlier_s| {
         let mut uploading = Uploading::with_timeout(usize::MAX, 10 * TIMEOUT);

@@ -2,7 +2,7 @@
 //! and refusals then wait for seconds at a narrow link, and take its capacity.
 //!
 //! Reads have a limit from the start, which follows their delay. A write may be slow because of a sync, so writes have a
-//! limit only once the leader has refused one as late.
+//! limit only from the leader's refusal of one as late until the end of that overload.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -74,6 +74,15 @@ impl Windows {
         }
     }
 
+    /// Lifts the limit of writes if none waits, and the last refusal is older than `timeout`.
+    fn end_overload(&mut self, timeout: Duration, now: Instant) {
+        if self.writes.held.is_empty()
+            && self.writes_shrunk.take_if(|shrunk| now - *shrunk > timeout).is_some()
+        {
+            self.writes.limit = usize::MAX;
+        }
+    }
+
     fn of(&mut self, kind: Kind) -> &mut Window {
         if kind == Kind::Get { &mut self.reads } else { &mut self.writes }
     }
@@ -81,20 +90,23 @@ impl Windows {
 
 impl Requests {
     /// Returns whether a new request may be sent. Otherwise it waits for room.
-    pub(super) fn enter_window(&mut self, place: usize) -> bool {
+    pub(super) fn enter_window(&mut self, place: usize, now: Instant) -> bool {
+        let is_reachable = self.is_reachable(now);
         let pending = &mut self.pending[place];
         let is_limited = pending.kind == Kind::Get || pending.kind.is_command();
         if !is_limited || self.pinned.is_some() || pending.is_in_window {
             return true;
         }
-        let window = self.groups[pending.group.0 as usize].windows.of(pending.kind);
+        let windows = &mut self.groups[pending.group.0 as usize].windows;
+        windows.end_overload(self.timeout, now);
+        let window = windows.of(pending.kind);
         pending.is_in_window = window.in_flight < window.limit;
         if pending.is_in_window {
             window.in_flight += 1;
         } else {
             window.held.push_back((place, pending.number));
             pending.is_parked = true;
-            pending.has_met_overload |= pending.kind.is_command();
+            pending.has_met_overload |= pending.kind.is_command() && is_reachable;
         }
         pending.is_in_window
     }
@@ -129,7 +141,9 @@ impl Requests {
     pub(super) fn note_late_write(&mut self, place: usize, now: Instant) {
         let Pending { group, sent, .. } = self.pending[place];
         let windows = &mut self.groups[group.0 as usize].windows;
-        if self.is_throttled || windows.writes_shrunk >= Some(sent) {
+        let has_limit_applied =
+            windows.writes_shrunk < Some(sent) && windows.writes.in_flight <= windows.writes.limit;
+        if self.is_throttled || !has_limit_applied {
             return;
         }
         let is_at_leader = |other: &&Pending| {
