@@ -464,7 +464,7 @@ impl Requests {
             let Group { leader, replied, latency, service_time, windows, .. } =
                 &mut self.groups[group.0 as usize];
             windows.note_reply(kind, now.saturating_duration_since(sent), self.timeout);
-            *leader = Some(from);
+            let is_new_leader = leader.replace(from) != Some(from);
             *replied = Some(now);
             service_time.add(sent, now);
             match timeout {
@@ -472,6 +472,9 @@ impl Requests {
                 None => latency.add(sent, now),
             }
             self.note_reply(place, from, now);
+            if is_new_leader && kind.has_leader() {
+                self.redirect_unsent(group, from, now);
+            }
         }
         let is_group = |named| named != group && self.table.has(named);
         match kind.interpret(response, sent_count <= 1, is_group) {

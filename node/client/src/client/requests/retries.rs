@@ -226,7 +226,7 @@ impl Requests {
         }
     }
 
-    fn continue_at(&mut self, place: usize, leader: NodeId, now: Instant) {
+    pub(super) fn continue_at(&mut self, place: usize, leader: NodeId, now: Instant) {
         if let Some(search) = &mut self.pending[place].search {
             search.continue_at(leader, now);
             self.next_check = self.next_check.min(search.until());

@@ -9,7 +9,9 @@ use super::super::request::Kind;
 use super::super::transport::{Transport, Upload, Way};
 use super::{Pending, Requests};
 use crate::wire::inquiry::{INQUIRY, flip_number};
-use crate::wire::{self, NodeId, RequestBody, Response, ResponseBody, SMALL_REQUEST_BYTES_MAX};
+use crate::wire::{
+    self, GroupId, NodeId, RequestBody, Response, ResponseBody, SMALL_REQUEST_BYTES_MAX,
+};
 
 /// Up to this many small requests in flight bypass the stream, and need no acknowledgements. They fit its first window.
 const UNSTREAMED_MAX: usize = 10;
@@ -86,6 +88,24 @@ impl Requests {
             }
             pending.blocked_at = None;
             self.queue(place);
+        }
+    }
+
+    /// Moves the requests that still wait for the link to another node to a new leader. Each would otherwise wait for its
+    /// own timeout.
+    pub(super) fn redirect_unsent(&mut self, group: GroupId, leader: NodeId, now: Instant) {
+        for place in 0..self.pending.len() {
+            let pending = &mut self.pending[place];
+            let is_unsent = pending.group == group
+                && (pending.kind.is_command() || pending.kind == Kind::Get)
+                && pending.sent_count == 0
+                && !pending.is_parked;
+            if is_unsent && pending.search.as_ref().is_some_and(|search| search.target() != leader)
+            {
+                pending.blocked_at = None;
+                self.continue_at(place, leader, now);
+                self.queue(place);
+            }
         }
     }
 

@@ -101,6 +101,15 @@ fn blocked_requests_follow_the_redirect_of_the_first() {
 }
 
 #[test]
+fn blocked_requests_follow_a_reply_of_a_new_leader() {
+    let mut uploading = Uploading::new(1);
+    uploading.respond_to_oldest(NodeId(2), ResponseBody::Reply(crate::wire::Reply::Put));
+    uploading.link.sent_max = usize::MAX;
+    assert_eq!(uploading.count_sent(1), COUNT - 1);
+    assert!(uploading.link.sent.iter().all(|(node, _)| *node == NodeId(2)));
+}
+
+#[test]
 fn only_the_oldest_request_is_repeated_while_no_node_replies() {
     let mut uploading = Uploading::new(usize::MAX);
     assert_eq!(uploading.count_sent(4_900), 1);
