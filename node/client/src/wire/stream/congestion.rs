@@ -224,9 +224,13 @@ impl Congestion {
         self.paced_until = None;
     }
 
-    /// Counts a sent segment for the pacer. Before the first sample, only the window limits the sender.
+    /// Counts a sent segment for the pacer. Before the first sample, only the window limits the sender. That also holds
+    /// after a restart, when the round trip may be outdated.
     pub fn note_sent(&mut self, size_bytes: usize, round_trip: Option<Duration>, now: Instant) {
         let Some(round_trip) = round_trip else { return };
+        if self.base_delay() == Duration::MAX {
+            return;
+        }
         // Faster than the window, or the pacer would keep the window from filling and growing.
         let gain = if self.is_in_slow_start() { 2.0 } else { 1.25 };
         let duration = round_trip.mul_f64(size_bytes as f64 / (gain * self.window_bytes as f64));
