@@ -20,6 +20,7 @@ const STEADY_TIMEOUTS_MAX: u64 = 4;
 const PREFERRED_TIMEOUTS_MAX: u64 = 50;
 /// The longest delay of a message, and of a write to disk, without faults.
 const FAST_US: u64 = 300;
+const MEAN_SYNC_US: u64 = (50 + FAST_US) / 2;
 /// The snapshots that may follow the last write, one after another, with the syncs of their trims.
 const SAVES_IN_A_ROW: u64 = 4;
 /// After this time without a message, a stream has forgotten the losses of the faults.
@@ -134,6 +135,8 @@ fn missing(world: &World) -> Option<&'static str> {
 fn burst(world: &mut World) -> Result<(), Violation> {
     let leader = world.leader().expect("all replicas see the leader");
     world.heal_links(FAST_US - 1..FAST_US, 0);
+    // A voter whose syncs are slower by chance would fall behind the few entries that a simulated leader keeps.
+    world.set_sync_time(MEAN_SYNC_US..MEAN_SYNC_US + 1);
     let mut entry = Vec::new();
     Command::OPEN.encode(&mut entry);
     let (limits, bytes) = (&world.plan().limits, entry.len() as u64);
