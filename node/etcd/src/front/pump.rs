@@ -26,7 +26,7 @@ use crate::error::{Error, Result};
 const PATIENCE: Duration = Duration::from_secs(1);
 /// With this many barriers in flight, further reads wait, and share the next one.
 const PROMPT_BARRIERS: usize = 2;
-/// They wait at most for this time after the latest barrier. On a long link, they would lose a whole round trip.
+/// Reads wait at most for this time after the latest barrier. A wait for a reply would cost a round trip on a long link.
 const BARRIER_INTERVAL: Duration = Duration::from_millis(20);
 const BARRIERS_MAX: usize = 64;
 /// Queued operations take at most these eighths of the budget. The rest is for the calls of other clients.

@@ -78,6 +78,9 @@ struct Saving<M> {
     digest: u64,
     /// The decoded state, if the driver has passed it in.
     state: Option<State<M>>,
+    /// Whether the source has replaced this snapshot. It would answer each further pull with its newer snapshot, and slow
+    /// its clients down for that copy.
+    is_replaced: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -229,7 +232,8 @@ impl<M: StateMachine> Adoption<M> {
         match &mut self.bridge {
             Bridge::Fetching(fetch) => fetch.holder = source,
             Bridge::Saved(_) => self.close_gap(),
-            Bridge::Saving(_) | Bridge::Outdated(_) | Bridge::NotNeeded => {}
+            Bridge::Saving(saving) => saving.is_replaced = false,
+            Bridge::Outdated(_) | Bridge::NotNeeded => {}
         }
         self.pull(config, out);
     }
@@ -264,6 +268,7 @@ impl<M: StateMachine> Adoption<M> {
     fn pull(&self, config: &Config, out: &mut Output<M>) {
         let Adoption { ballot, accepted_ballot, staged_end: from, end, .. } = *self;
         match &self.bridge {
+            Bridge::Saving(saving) if saving.is_replaced => {}
             // No piece is missing. This request only makes the holder keep the entries after its
             // snapshot.
             Bridge::Saving(saving) => {
@@ -328,6 +333,9 @@ impl<M: StateMachine> Adoption<M> {
             unreachable!("dispatched by kind");
         };
         let is_requested = self.is_under_way() && accepted_ballot == self.accepted_ballot;
+        if let Bridge::Saving(saving) = &mut self.bridge {
+            saving.is_replaced |= is_requested && from == self.source && index > saving.index;
+        }
         let Bridge::Fetching(fetch) = &mut self.bridge else { return };
         // A snapshot that ends before the logs differ would not close the gap.
         let useful = is_requested && index > self.from && size_bytes > 0;
@@ -357,7 +365,13 @@ impl<M: StateMachine> Adoption<M> {
         if fetch.fetched_bytes == size_bytes {
             let content = Content::Image(core::mem::take(&mut fetch.pieces));
             out.saves.push(Save { index, content });
-            self.bridge = Bridge::Saving(Saving { index, size_bytes, digest, state: None });
+            self.bridge = Bridge::Saving(Saving {
+                index,
+                size_bytes,
+                digest,
+                state: None,
+                is_replaced: false,
+            });
         } else if answered {
             self.pull(config, out);
         }
