@@ -1,6 +1,7 @@
 //! Encoding of byte strings and numbers: little-endian, each string after its `u32` length. Reading
 //! never panics, copies or allocates.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use core::fmt::{self, Write};
@@ -18,6 +19,13 @@ pub fn put_bytes(image: &mut Vec<u8>, bytes: &[u8]) {
 pub(crate) fn put_count(image: &mut Vec<u8>, count: usize) {
     let count = u32::try_from(count).expect("counts are within limits of 32 bits");
     image.extend_from_slice(&count.to_le_bytes());
+}
+
+/// Returns `size_bytes` shared bytes, which `fill` writes. A vector would have to be copied once more.
+pub(crate) fn shared(size_bytes: usize, fill: impl FnOnce(&mut [u8])) -> Arc<[u8]> {
+    let mut bytes: Arc<[u8]> = core::iter::repeat_n(0, size_bytes).collect();
+    fill(Arc::get_mut(&mut bytes).expect("it has no clone yet"));
+    bytes
 }
 
 /// Reads values from the start of a byte slice, and keeps the rest. A read beyond the end fails.

@@ -4,6 +4,8 @@
 //! detects replicas that differ by mistake. It does not resist a client that searches for
 //! collisions; such a client cannot make replicas differ, because all apply the same log.
 
+use core::num::NonZeroU64;
+
 /// The digest of a set of items. Add each item once, and remove only items that were added.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Digest(u64);
@@ -81,6 +83,15 @@ impl Fingerprint {
                 hash.number(u64::from_le_bytes(*word))
             })
             .number(u64::from_le_bytes(last))
+    }
+
+    /// The hash in a form whose `Option` takes no further memory; none for the one hash that has no such form.
+    pub(crate) fn pack(self) -> Option<NonZeroU64> {
+        NonZeroU64::new(self.0)
+    }
+
+    pub(crate) fn unpack(packed: NonZeroU64) -> Fingerprint {
+        Fingerprint(packed.get())
     }
 
     /// Spreads the last field over all bits, as the sum requires. Source: the finaliser of

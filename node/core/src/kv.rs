@@ -33,7 +33,7 @@ use core::hash::{Hash, Hasher};
 
 use self::entry::Entry;
 use self::keys::Keys;
-use self::leaf::NewValue;
+use self::leaf::{NewValue, Value};
 use self::mvcc::{Horizon, View};
 use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
@@ -305,17 +305,18 @@ impl StateMachine for Store {
 impl Map {
     fn remove(&mut self, key: &[u8]) {
         self.pairs.remove(key, |value| {
-            self.digest.remove(fingerprint_of_pair(key, value));
-            self.size_bytes -= pair_bytes(key, value);
+            self.digest.remove(fingerprint_of_stored(key, value));
+            self.size_bytes -= pair_bytes(key, value.bytes());
         });
     }
 
     fn set(&mut self, key: &[u8], value: impl NewValue) {
-        self.digest.add(fingerprint_of_pair(key, value.as_ref()));
-        self.size_bytes += pair_bytes(key, value.as_ref());
-        self.pairs.set(key, value, |current| {
-            self.digest.remove(fingerprint_of_pair(key, current));
-            self.size_bytes -= pair_bytes(key, current);
+        let fingerprint = fingerprint_of_pair(key, value.as_bytes());
+        self.digest.add(fingerprint);
+        self.size_bytes += pair_bytes(key, value.as_bytes());
+        self.pairs.set(key, (value, fingerprint), |current| {
+            self.digest.remove(fingerprint_of_stored(key, current));
+            self.size_bytes -= pair_bytes(key, current.bytes());
         });
     }
 
@@ -341,6 +342,10 @@ impl Map {
 
 fn fingerprint_of_pair(key: &[u8], value: &[u8]) -> Fingerprint {
     Fingerprint::of(Kind::Pair).bytes(key).bytes(value)
+}
+
+fn fingerprint_of_stored(key: &[u8], value: Value<'_>) -> Fingerprint {
+    value.fingerprint().unwrap_or_else(|| fingerprint_of_pair(key, value.bytes()))
 }
 
 /// The size of a pair in an image, with its two lengths.

@@ -19,7 +19,7 @@ pub(super) struct Keys<'a> {
 impl Keys<'_> {
     pub fn put(&mut self, key: &[u8], value: impl NewValue) -> Reply {
         match &mut self.mvcc {
-            Some(state) => state.put(self.map, key, value.as_ref()),
+            Some(state) => state.put(self.map, key, value.as_bytes()),
             None => self.map.set(key, value),
         }
         Reply::Put

@@ -4,6 +4,7 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::num::NonZeroU64;
 use core::ops::Range;
 
 use super::key::Key;
@@ -31,27 +32,76 @@ pub(super) struct Leaf {
     hashes: [u8; CAPACITY],
     starts: [u16; CAPACITY + 1],
     small: Vec<u8>,
-    large: Vec<(Key, Arc<[u8]>)>,
+    large: Vec<(Key, Large)>,
+}
+
+/// The value of a pair that is not small.
+#[derive(Clone)]
+pub(super) struct Large {
+    bytes: Arc<[u8]>,
+    /// That of the pair, if it is known. It spares hashing the value again when it is replaced.
+    fingerprint: Option<NonZeroU64>,
 }
 
 /// A value in a leaf.
 #[derive(Clone, Copy)]
 pub(super) enum Value<'a> {
     Small(&'a [u8]),
-    Large(&'a Arc<[u8]>),
+    Large(&'a Large),
 }
 
 /// A value to store: borrowed bytes, or shared ones, which are not copied if they are many.
-pub(super) trait NewValue: AsRef<[u8]> + Into<Arc<[u8]>> {}
+pub(super) trait NewValue: Sized {
+    fn as_bytes(&self) -> &[u8];
+    fn into_large(self) -> Large;
+}
 
-impl NewValue for &[u8] {}
-impl NewValue for Arc<[u8]> {}
+impl NewValue for &[u8] {
+    fn as_bytes(&self) -> &[u8] {
+        self
+    }
+
+    fn into_large(self) -> Large {
+        Arc::<[u8]>::from(self).into_large()
+    }
+}
+
+impl NewValue for Arc<[u8]> {
+    fn as_bytes(&self) -> &[u8] {
+        self
+    }
+
+    fn into_large(self) -> Large {
+        Large { bytes: self, fingerprint: None }
+    }
+}
+
+impl NewValue for Value<'_> {
+    fn as_bytes(&self) -> &[u8] {
+        self.bytes()
+    }
+
+    fn into_large(self) -> Large {
+        self.shared().into_large()
+    }
+}
+
+/// A value with the fingerprint of its pair.
+impl<V: NewValue> NewValue for (V, Fingerprint) {
+    fn as_bytes(&self) -> &[u8] {
+        self.0.as_bytes()
+    }
+
+    fn into_large(self) -> Large {
+        Large { fingerprint: self.1.pack(), ..self.0.into_large() }
+    }
+}
 
 impl<'a> Value<'a> {
     pub fn bytes(self) -> &'a [u8] {
         match self {
             Value::Small(bytes) => bytes,
-            Value::Large(bytes) => bytes,
+            Value::Large(large) => &large.bytes,
         }
     }
 
@@ -59,7 +109,15 @@ impl<'a> Value<'a> {
     pub fn shared(self) -> Arc<[u8]> {
         match self {
             Value::Small(bytes) => bytes.into(),
-            Value::Large(bytes) => bytes.clone(),
+            Value::Large(large) => large.bytes.clone(),
+        }
+    }
+
+    /// The fingerprint of the pair, if it was stored with the value.
+    pub fn fingerprint(self) -> Option<Fingerprint> {
+        match self {
+            Value::Small(_) => None,
+            Value::Large(large) => large.fingerprint.map(Fingerprint::unpack),
         }
     }
 }
@@ -126,7 +184,7 @@ impl Leaf {
 
     /// Adds a pair. `at`: the rank of `key`, which must be absent. Panics if the leaf is full.
     pub fn insert(&mut self, at: usize, key: &[u8], value: impl NewValue) {
-        let (start, bytes) = (usize::from(self.starts[at]), value.as_ref());
+        let (start, bytes) = (usize::from(self.starts[at]), value.as_bytes());
         let mut size_bytes = 0;
         if key.len() + bytes.len() <= SMALL_BYTES_MAX {
             size_bytes = 4 + key.len() + 4 + bytes.len();
@@ -135,7 +193,7 @@ impl Leaf {
             put_bytes(&mut self.small, bytes);
             self.small[start..].rotate_right(size_bytes);
         } else {
-            self.large.insert(self.large_before(at), (key.into(), value.into()));
+            self.large.insert(self.large_before(at), (key.into(), value.into_large()));
         }
         self.hashes.copy_within(at..self.count, at + 1);
         self.hashes[at] = hash(key);
@@ -146,12 +204,12 @@ impl Leaf {
 
     /// Replaces the value of `key`, whose position is `at`.
     pub fn replace(&mut self, at: usize, key: &[u8], value: impl NewValue) {
-        let (range, bytes) = (self.range(at), value.as_ref());
+        let (range, bytes) = (self.range(at), value.as_bytes());
         if range.len() == 4 + key.len() + 4 + bytes.len() {
             self.small[range.end - bytes.len()..range.end].copy_from_slice(bytes);
         } else if range.is_empty() && key.len() + bytes.len() > SMALL_BYTES_MAX {
             let at = self.large_before(at);
-            self.large[at].1 = value.into();
+            self.large[at].1 = value.into_large();
         } else {
             self.remove(at);
             self.insert(at, key, value);
@@ -205,7 +263,7 @@ impl Leaf {
     pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         let (mut start, mut head) = (0, Vec::new());
         let places = (0..self.count).map(|at| self.range(at)).filter(Range::is_empty);
-        for ((key, value), place) in self.large.iter().zip(places) {
+        for ((key, Large { bytes: value, .. }), place) in self.large.iter().zip(places) {
             head.clear();
             head.extend_from_slice(&self.small[start..place.start]);
             put_bytes(&mut head, key);

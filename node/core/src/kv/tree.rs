@@ -67,7 +67,7 @@ impl Tree {
     }
 
     /// Sets the value of `key`. If it has one, passes that to `replaced` first.
-    pub fn set(&mut self, key: &[u8], value: impl NewValue, replaced: impl FnOnce(&[u8])) {
+    pub fn set(&mut self, key: &[u8], value: impl NewValue, replaced: impl FnOnce(Value<'_>)) {
         self.count += 1;
         let right = Arc::make_mut(&mut self.root).set(Probe::new(key), value, true, |old| {
             self.count -= 1;
@@ -80,11 +80,11 @@ impl Tree {
     }
 
     /// Removes `key`. If it has a value, passes that to `removed` first.
-    pub fn remove(&mut self, key: &[u8], removed: impl FnOnce(&[u8])) {
+    pub fn remove(&mut self, key: &[u8], removed: impl FnOnce(Value<'_>)) {
         let Some(value) = self.get(key) else {
             return;
         };
-        removed(value.bytes());
+        removed(value);
         self.count -= 1;
         Arc::make_mut(&mut self.root).remove(Probe::new(key));
         if let Node::Branch(children) = &*self.root
@@ -206,13 +206,13 @@ impl Node {
         probe: Probe<'_>,
         value: impl NewValue,
         is_last: bool,
-        replaced: impl FnOnce(&[u8]),
+        replaced: impl FnOnce(Value<'_>),
     ) -> Option<Child> {
         let key = probe.key;
         match self {
             Node::Leaf(leaf) => {
                 if let Some(at) = leaf.find(key) {
-                    replaced(leaf.pair(at).1.bytes());
+                    replaced(leaf.pair(at).1);
                     leaf.replace(at, key, value);
                     return None;
                 }
@@ -304,14 +304,14 @@ mod tests {
     impl Twins {
         fn set(&mut self, key: &[u8], value: &[u8]) {
             let mut old = None;
-            self.tree.set(key, value, |value| old = Some(value.to_vec()));
+            self.tree.set(key, value, |value| old = Some(value.bytes().to_vec()));
             assert_eq!(old, self.expected.insert(key.to_vec(), value.to_vec()));
             assert_eq!(self.tree.get(key).map(Value::shared).as_deref(), Some(value));
         }
 
         fn remove(&mut self, key: &[u8]) {
             let mut old = None;
-            self.tree.remove(key, |value| old = Some(value.to_vec()));
+            self.tree.remove(key, |value| old = Some(value.bytes().to_vec()));
             assert_eq!(old, self.expected.remove(key));
             assert!(self.tree.get(key).is_none());
         }

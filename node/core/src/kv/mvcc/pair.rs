@@ -7,7 +7,7 @@ use super::super::key::Key;
 use super::super::leaf::{SMALL_BYTES_MAX, Value};
 use super::super::tree::Tree;
 use super::{LeaseId, Revision};
-use crate::bytes::Text;
+use crate::bytes::{Text, shared};
 
 /// What the map knows about a key besides its value. At level 2, it stores each value after its stamp.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -73,7 +73,11 @@ impl Stamp {
 
 impl Pair {
     pub fn new(key: &[u8], stamp: Stamp, value: &[u8]) -> Pair {
-        Pair { key: key.into(), stored: [&stamp.encode()[..], value].concat().into() }
+        let stored = shared(Stamp::BYTES + value.len(), |stored| {
+            stored[..Stamp::BYTES].copy_from_slice(&stamp.encode());
+            stored[Stamp::BYTES..].copy_from_slice(value);
+        });
+        Pair { key: key.into(), stored }
     }
 
     pub(super) fn of((key, stored): (&[u8], Value<'_>)) -> Pair {
@@ -92,10 +96,14 @@ impl Pair {
         Stamp::split(&self.stored).0
     }
 
-    /// The memory that this pair has of its own. A larger value is shared with the map.
+    /// Whether the value is a copy. A larger one is shared with the map.
+    pub fn is_small(&self) -> bool {
+        self.size_bytes() <= SMALL_BYTES_MAX
+    }
+
+    /// The memory that this pair has of its own.
     pub fn own_bytes(&self) -> usize {
-        let is_copy = self.size_bytes() <= SMALL_BYTES_MAX;
-        self.key.len() + if is_copy { self.stored.len() } else { 0 }
+        self.key.len() + if self.is_small() { self.stored.len() } else { 0 }
     }
 
     /// The size of key, stamp and value.
