@@ -1,0 +1,78 @@
+"""Calls of etcd's API as JSON. Large replies are counted, and not decoded."""
+
+import base64
+import contextlib
+import http.client
+import json
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from limited import TIMEOUT_S, BrokenError
+
+Json = dict[str, Any]
+
+NO_SPACE = "database space exceeded"
+COMPACTED = "required revision has been compacted"
+# The errors after which a client repeats its call.
+PASSING = ("too many requests", "no leader", "request timed out", "no connection")
+PAIR_MARK = b'"create_revision"'
+
+
+class RefusedError(BrokenError):
+    """A call has failed with this message."""
+
+    def has(self, *messages: str) -> bool:
+        return any(message in str(self) for message in messages)
+
+
+def encoded(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def span(start: bytes, end: bytes) -> Json:
+    return {"key": encoded(start), "range_end": encoded(end)}
+
+
+@contextlib.contextmanager
+def post(port: int, path: str, request: Json) -> Iterator[http.client.HTTPResponse]:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_S)) as connection:
+        try:
+            connection.request("POST", f"/v3/{path}", json.dumps(request))
+            response = connection.getresponse()
+            if response.status != http.HTTPStatus.OK:
+                raise RefusedError(f"{path}: {response.read().decode()[:300]}")
+            yield response
+        except (ConnectionError, http.client.HTTPException) as error:
+            raise RefusedError(f"{path}: no connection: {error!r}") from error
+
+
+def call_once(port: int, path: str, request: Json) -> Json:
+    with post(port, path, request) as response:
+        reply: Json = json.load(response)
+        return reply
+
+
+def call(port: int, path: str, request: Json) -> Json:
+    """Repeats a call while the cluster is busy or has no leader."""
+    deadline = time.monotonic() + TIMEOUT_S / 2
+    while True:
+        try:
+            return call_once(port, path, request)
+        except RefusedError as error:
+            if not error.has(*PASSING) or time.monotonic() > deadline:
+                raise
+        time.sleep(0.05)
+
+
+def count_pairs(port: int, path: str, request: Json) -> int:
+    with post(port, path, request) as response:
+        return sum(piece.count(PAIR_MARK) for piece in pieces(response))
+
+
+def pieces(response: http.client.HTTPResponse) -> Iterator[bytes]:
+    """Returns the text of a response. Each piece starts with the end of the last, so that no mark is split."""
+    overlap = b""
+    while piece := response.read1(1 << 20):
+        yield overlap + piece
+        overlap = (overlap + piece)[1 - len(PAIR_MARK):]
