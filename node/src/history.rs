@@ -25,33 +25,41 @@ const HEADER: &[u8] = b"QUOHIST\n\x01\x00";
 /// The time for which a file stays. Every five minutes, Kubernetes compacts what is five minutes old.
 const KEPT: Duration = Duration::from_secs(600);
 
+/// A file of this size is read, however small the history is.
+const FILE_BYTES_MIN: u64 = 4 << 20;
+
 /// The files of one data directory.
 pub struct Files {
     dir: PathBuf,
     /// The first and the last revision of each, and when it was written or found; oldest first.
     spans: VecDeque<(Revision, Revision, Instant)>,
+    oldest: Revision,
 }
 
 impl Files {
     pub fn open(dir: &Path) -> io::Result<Files> {
-        let span = |name: String| {
-            let (first, last) =
-                name.strip_prefix("history-")?.strip_suffix(".bin")?.split_once('-')?;
-            Some((first.parse().ok()?, last.parse().ok()?, Instant::now()))
-        };
+        let span = |name: String| parse(&name).map(|(first, last)| (first, last, Instant::now()));
         let mut spans = Vec::from_iter(Disk.list(dir)?.into_iter().filter_map(span));
         spans.sort();
-        Ok(Files { dir: dir.to_owned(), spans: spans.into() })
+        Ok(Files { dir: dir.to_owned(), spans: spans.into(), oldest: 0 })
     }
 
     /// Extends the history of `store` by the revisions in the files, while it has room.
     pub fn load(&self, store: &mut Store) {
+        let limit_bytes = store.view().map_or(0, |view| view.history_bytes().1);
         let Some(mut earlier) = Earlier::of(store) else { return };
         for &(first, last, _) in self.spans.iter().rev() {
             if !earlier.next().is_some_and(|next| (first..=last).contains(&next)) {
                 continue;
             }
             let path = self.path(first, last);
+            // Earlier releases have also written revisions that no history can hold.
+            if Disk
+                .size_bytes(&path)
+                .is_ok_and(|size_bytes| size_bytes / 2 > limit_bytes.max(FILE_BYTES_MIN))
+            {
+                return;
+            }
             let bytes = storage::read(&Disk, &path).unwrap_or_default();
             let revisions = bytes
                 .split_last_chunk()
@@ -69,22 +77,24 @@ impl Files {
         }
     }
 
-    /// Writes the revisions of `view` that no file has, except for the newest, which an image has.
+    /// Writes the revisions that a restart needs beside an image of `view`, and that no file has.
     /// `is_urgent`: whether to write without pauses for the log.
     pub fn save(&mut self, view: View<'_>, is_urgent: &AtomicBool) {
         let saved = self.spans.back().map_or(0, |(_, last, _)| *last);
-        let (first, last) = (view.oldest().max(saved + 1), view.revision() - 1);
+        let (first, last) = view.earlier_revisions().into_inner();
+        let first = first.max(saved + 1).max(self.oldest);
         if first <= last {
             match self.write(view, first, last, is_urgent) {
                 Ok(()) => self.spans.push_back((first, last, Instant::now())),
                 Err(error) => warn!("after a restart, the history may start later: {error}"),
             }
         }
-        self.retire(view.oldest(), Instant::now());
+        self.retire(view.oldest().max(self.oldest), Instant::now());
     }
 
-    /// Removes the files that are old, or end before the revision `oldest`.
+    /// Removes the files that are old, or end before the revision `oldest`. No earlier revision is saved from now on.
     pub fn retire(&mut self, oldest: Revision, now: Instant) {
+        self.oldest = oldest;
         let is_over =
             |(_, last, since): &mut (_, Revision, Instant)| *last < oldest || now > *since + KEPT;
         while let Some((first, last, _)) = self.spans.pop_front_if(is_over) {
@@ -101,16 +111,25 @@ impl Files {
         is_urgent: &AtomicBool,
     ) -> io::Result<()> {
         let mut file = NewFile::create(&Disk, &self.dir, &name(first, last))?;
-        let (mut bytes, mut checksum) = (HEADER.to_vec(), 0);
-        let written = (first..=last).rev().try_for_each(|revision| {
-            Earlier::encode(view.changes(revision).expect("it is in the history"), &mut bytes);
-            if bytes.len() >= BLOCK_BYTES || revision == first {
-                checksum = crc32c::crc32c_append(checksum, &bytes);
-                file.write_beside_log(&bytes, is_urgent)?;
-                bytes.clear();
+        let mut bytes = HEADER.to_vec();
+        let mut checksum = 0;
+        let mut written = Ok(());
+        let mut flush = |bytes: &mut Vec<u8>| {
+            checksum = crc32c::crc32c_append(checksum, bytes);
+            if written.is_ok() {
+                written = file.write_beside_log(bytes, is_urgent);
             }
-            Ok(())
-        });
+            bytes.clear();
+        };
+        for revision in (first..=last).rev() {
+            Earlier::encode(view.changes(revision).expect("it is in the history"), &mut |piece| {
+                bytes.extend_from_slice(piece);
+                if bytes.len() >= BLOCK_BYTES {
+                    flush(&mut bytes);
+                }
+            });
+        }
+        flush(&mut bytes);
         let written = written.and_then(|()| file.write(&checksum.to_le_bytes()));
         written.and_then(|_| file.finish()).inspect_err(|_| file.discard())
     }
@@ -122,4 +141,10 @@ impl Files {
 
 fn name(first: Revision, last: Revision) -> String {
     format!("history-{first:016}-{last:016}.bin")
+}
+
+/// Returns the first and the last revision of the file with this name; none for any other file.
+pub fn parse(name: &str) -> Option<(Revision, Revision)> {
+    let (first, last) = name.strip_prefix("history-")?.strip_suffix(".bin")?.split_once('-')?;
+    Some((first.parse().ok()?, last.parse().ok()?))
 }

@@ -27,6 +27,9 @@ pub const VERSION: u16 = 2;
 
 const MAGIC: [u8; 8] = *b"QUORIMG\n";
 const HEADER_BYTES: usize = 22;
+const CHECKSUM_BYTES: u64 = 4;
+/// The size of the parts in which a file is verified.
+const READ_BYTES: u64 = 256 << 10;
 
 /// Saves and loads the images in a data directory. Another thread may save images with a clone.
 #[derive(Clone)]
@@ -127,16 +130,23 @@ impl<S: Storage> Images<S> {
     /// Reads and verifies the image of `group` that covers `index` log entries.
     pub fn load(&self, group: GroupId, index: Index) -> Result<Image, Unusable> {
         let path = self.dir.join(name(group, index));
-        let bytes = storage::read(&self.storage, &path).map_err(Unusable::Machine)?;
-        let content = bytes.strip_prefix(&header(group, index));
-        if let Some((image, checksum)) = content.and_then(|content| content.split_last_chunk()) {
+        let size_bytes = storage::sync_and_drop_cache(&self.storage, &path)
+            .and_then(|()| self.storage.size_bytes(&path))
+            .map_err(Unusable::Machine)?;
+        let read = |part| self.storage.read_part(&path, part).map_err(Unusable::Machine);
+        let start = size_bytes.min(HEADER_BYTES as u64);
+        let found = read(0..start)?;
+        if found == header(group, index) && size_bytes >= start + CHECKSUM_BYTES {
+            let end = size_bytes - CHECKSUM_BYTES;
             let mut checksums = Checksums::default();
-            checksums.add(image);
-            if checksums.whole.to_le_bytes() == *checksum {
+            for offset in (start..end).step_by(READ_BYTES as usize) {
+                checksums.add(&read(offset..end.min(offset + READ_BYTES))?);
+            }
+            if read(end..size_bytes)? == checksums.whole.to_le_bytes() {
                 return self.image(&path, &checksums).map_err(Unusable::Machine);
             }
         }
-        let mut fields = Reader(&bytes);
+        let mut fields = Reader(&found);
         let magic = fields.u64().map(u64::to_le_bytes);
         match (magic, fields.u16()) {
             (Ok(MAGIC), Ok(version)) if version != VERSION => Err(Unusable::Version(path, version)),

@@ -28,6 +28,7 @@ mod tree;
 
 use alloc::vec::Vec;
 
+use alloc::borrow::ToOwned;
 use alloc::boxed::Box;
 use core::hash::{Hash, Hasher};
 
@@ -39,7 +40,7 @@ use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
 pub use crate::command::{Command, Operation, Reply};
 use crate::digest::{Digest, Fingerprint, Kind};
-use crate::protocol::{Body, Index, Malformed, StateMachine};
+use crate::protocol::{Body, ImageReader, Index, Malformed, StateMachine};
 use crate::session::{Limits, SessionId, Sessions};
 
 const IMAGE_VERSION: u8 = 2;
@@ -280,13 +281,17 @@ impl StateMachine for Store {
     }
 
     fn decode(image: &[u8], index: Index) -> Result<Store, Malformed> {
-        let mut from = Reader(image);
-        let version = from.u8()?;
+        Store::read(ImageReader::of_bytes(image), index)
+    }
+
+    fn read(mut image: ImageReader<'_>, index: Index) -> Result<Store, Malformed> {
+        let version = image.read(|from| from.u8())?;
         let has_values = version == IMAGE_WITH_VALUES;
         if !(IMAGE_WITH_VALUES..=IMAGES_OF_LEVEL_3[1]).contains(&version) {
             return Err(Malformed);
         }
-        let map = Map::decode(&mut from)?;
+        let map = Map::read(&mut image)?;
+        let mut from = Reader(image.rest()?);
         let sessions = Sessions::decode(&mut from, index, has_values)?;
         let lacks_newest = [IMAGE_WITHOUT_HISTORY, IMAGES_OF_LEVEL_3[1]].contains(&version);
         let has_registry = IMAGES_OF_LEVEL_3.contains(&version);
@@ -327,14 +332,20 @@ impl Map {
 
     /// Decodes a map. Allocates memory only for data that it has read, never for a count in the
     /// data.
-    fn decode(from: &mut Reader<'_>) -> Result<Map, Malformed> {
-        let (mut map, mut last) = (Map::default(), None);
-        for _ in 0..from.u64()? {
-            let (key, value) = (from.bytes()?, from.bytes()?);
-            if last.replace(key) >= Some(key) {
+    fn read(image: &mut ImageReader<'_>) -> Result<Map, Malformed> {
+        let mut map = Map::default();
+        let mut last = Vec::new();
+        for at in 0..image.read(|from| from.u64())? {
+            let ascends = image.read(|from| {
+                let (key, value) = (from.bytes()?, from.bytes()?);
+                let ascends = at == 0 || *last < *key;
+                key.clone_into(&mut last);
+                map.set(key, value);
+                Ok(ascends)
+            })?;
+            if !ascends {
                 return Err(Malformed);
             }
-            map.set(key, value);
         }
         Ok(map)
     }

@@ -19,7 +19,10 @@ pub enum Error {
     LargeRequest,
     /// A message of more than the limit of the transport.
     LargeMessage(usize),
-    LargeReply,
+    /// A reply of more than this many bytes.
+    LargeReply(usize),
+    /// A request of more than this many bytes, which is all that the node has for it.
+    NeverFits(u64),
     /// The request did not run, because the node is at one of its limits.
     Busy,
     /// The write did not run, because the store has reached its quota.
@@ -93,7 +96,8 @@ impl Error {
             | Error::LargeRequest
             | Error::Malformed(_) => Code::InvalidArgument,
             Error::LargeMessage(_)
-            | Error::LargeReply
+            | Error::LargeReply(_)
+            | Error::NeverFits(_)
             | Error::Busy
             | Error::NoSpace
             | Error::Refused(Refusal::PartsGone | Refusal::Outdated) => Code::ResourceExhausted,
@@ -141,9 +145,11 @@ impl Error {
             Error::Removed => {
                 return "this node is not a member of the cluster; use another one, and see: kv member list".into();
             }
-            Error::LargeReply => {
-                return "the reply has more than 2 GiB, or takes more memory than all keys; read the keys in pages, with a limit"
-                    .into();
+            Error::LargeReply(bytes) => {
+                return format!("the reply takes too much memory: the limit is {bytes} bytes; read the keys in pages, with a limit");
+            }
+            Error::NeverFits(bytes) => {
+                return format!("the request can never fit: the limit is {bytes} bytes; shorten it, or give the nodes more memory and a higher quota");
             }
             Error::Compressed => return "grpc: Decompressor is not installed; turn off the compression of the client".into(),
             Error::NotUpgraded => {

@@ -88,6 +88,8 @@ pub struct Front {
     pub readers: Arc<Semaphore>,
     /// The queue of the reads that wait for room in `replies`.
     turns: tokio::sync::Mutex<()>,
+    /// The queue of the streams whose watches lag.
+    pub lagging: tokio::sync::Mutex<()>,
     /// The queue of the edits of the registry.
     registering: tokio::sync::Mutex<()>,
     pub members: Members,
@@ -153,6 +155,7 @@ impl Front {
             streams: Semaphore::new(limits.streams).into(),
             readers: Semaphore::new(limits.readers).into(),
             turns: Default::default(),
+            lagging: Default::default(),
             registering: Default::default(),
             members,
             tokens,
@@ -300,6 +303,11 @@ impl Front {
             return Err(Error::NoSpace);
         }
         let size_bytes = encoded.len();
+        if operation.needs_space()
+            && size_bytes as u64 > self.quota_bytes().max(Share::SMALL_BYTES_MAX as u64)
+        {
+            return Err(Error::NeverFits(self.quota_bytes()));
+        }
         let (request, share) = match operation {
             Operation::Renew(_) => (Request::Renewal(encoded), Share::Renewal),
             Operation::Grant { .. } => (Request::Prompt(encoded, sender), Share::Small),

@@ -425,7 +425,7 @@ impl Groups {
     /// Takes the next steps that free the space of old values: see [`Space`].
     fn free_space(&mut self, host: &mut dyn Host) {
         self.extend_logs();
-        let will_shrink = self.free_history(host);
+        self.free_history(host);
         let usage = |Group { replica, cost, .. }: &Group| Usage {
             stored: replica.footprint(),
             live_bytes: replica.machine().image_bytes(),
@@ -440,8 +440,7 @@ impl Groups {
             has_acted |= replica.trim_covered(output);
             self.touch(at);
         }
-        // No second snapshot of the same entries could follow.
-        for at in self.space.to_snapshot(&usages).into_iter().filter(|_| !will_shrink) {
+        for at in self.space.to_snapshot(&usages) {
             let Group { replica, output, .. } = &mut self.groups[at];
             has_acted |= replica.take_snapshot(output);
             self.touch(at);
@@ -452,9 +451,9 @@ impl Groups {
         }
     }
 
-    /// Frees the revisions that have not been needed for some seconds. Returns whether an image will soon be
-    /// much smaller. Only a cluster with one group has a history.
-    fn free_history(&mut self, host: &mut dyn Host) -> bool {
+    /// Frees the revisions that have not been needed for some seconds. Only a cluster with one group has a
+    /// history.
+    fn free_history(&mut self, host: &mut dyn Host) {
         let replica = &mut self.groups[0].replica;
         // A snapshot of a peer has the size of the cluster.
         if let Some(store) =
@@ -469,7 +468,6 @@ impl Groups {
         if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
             host.start(Job::Snapshots(Order::Drop(replica.replace_machine(store))));
         }
-        replica.machine().view().is_some_and(|view| view.image_will_shrink())
     }
 
     /// Whether the average group has filled half of the room that its log had when a snapshot became due. A full

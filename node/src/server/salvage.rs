@@ -96,7 +96,7 @@ impl Copy<'_> {
         let (index, mut store) = (durable.snapshot(), Store::default());
         if index > Index::ZERO {
             let image = migration::read_snapshot(&ReadOnly, self.path, group, index)?.into_image();
-            let state = image.bytes().and_then(|bytes| State::decode(&bytes, index).ok());
+            let state = State::of_image(&image, index).ok();
             let malformed = Failure::Replica(group, Contradiction::SnapshotMalformed(index));
             store = state.ok_or(malformed)?.machine;
         }

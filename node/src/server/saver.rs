@@ -75,10 +75,7 @@ fn save_to<S: Storage>(
         Content::Image(pieces) => {
             // Each piece is freed once it is written, so the image is never in memory twice.
             let encode = |put: &mut dyn FnMut(&[u8])| pieces.into_iter().for_each(|p| put(&p));
-            let read = |image: &Image| {
-                let bytes = image.bytes().ok_or(Malformed)?;
-                State::decode(&bytes, index)
-            };
+            let read = |image: &Image| State::of_image(image, index);
             match images.save_if_read(group, index, encode, read)? {
                 Ok((image, state)) => (image, Some(state)),
                 // The replica notices that this is not the requested image, and pulls it again.

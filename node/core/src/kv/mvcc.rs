@@ -10,6 +10,8 @@
 
 #![allow(missing_docs, reason = "only our own crates use it; plain names need no text")]
 
+mod block;
+mod changes;
 mod command;
 mod deletions;
 mod earlier;
@@ -17,6 +19,7 @@ mod history;
 mod leases;
 mod pair;
 mod parts;
+mod past;
 mod range;
 mod receipt;
 mod registry;
@@ -29,9 +32,10 @@ mod view;
 mod watch;
 
 pub use super::entry::Entry;
+pub use changes::{Change, Changes};
 pub use command::{BARRIER, Command, Operation, TimerQuery, Upgrade};
 pub use earlier::Earlier;
-pub use history::{Change, Horizon};
+pub use history::Horizon;
 pub use leases::{Lease, LeaseId};
 pub use pair::{Pair, Span, Stamp};
 pub use parts::{JOINED_BYTES_MAX, PART_BYTES_MAX};

@@ -4,6 +4,8 @@
 //! A general map such as `imbl::OrdMap` needs an allocation for each value. With a million keys,
 //! nearly each comparison, and each pair of a node that is copied or encoded, then misses the cache.
 
+mod extract;
+
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hint::black_box;
@@ -11,6 +13,7 @@ use core::{fmt, iter, mem};
 
 use super::key::{Key, Probe};
 use super::leaf::{self, Leaf, NewValue, Value};
+pub(super) use extract::Extract;
 
 /// The most pairs of a leaf, and children of a branch.
 const COUNT_MAX: usize = 32;
@@ -155,17 +158,19 @@ impl Tree {
 
     /// Returns the leaf to which `key` belongs, and the lower bound of the next leaf.
     fn leaf(&self, key: &[u8]) -> (&Leaf, Option<&Key>) {
-        let (mut node, mut next, key) = (&*self.root, None, Probe::new(key));
-        loop {
-            match node {
-                Node::Leaf(leaf) => return (leaf, next),
-                Node::Branch(children) => {
-                    let at = position(children, key);
-                    next = children.get(at + 1).map(|child| &child.from).or(next);
-                    node = &children[at].node;
-                }
-            }
+        let (node, next) = self.leaf_node(key);
+        (extract::as_leaf(node), next)
+    }
+
+    /// As [`Tree::leaf`], with a node that can be shared.
+    fn leaf_node(&self, key: &[u8]) -> (&Arc<Node>, Option<&Key>) {
+        let (mut node, mut next, key) = (&self.root, None, Probe::new(key));
+        while let Node::Branch(children) = &**node {
+            let at = position(children, key);
+            next = children.get(at + 1).map(|child| &child.from).or(next);
+            node = &children[at].node;
         }
+        (node, next)
     }
 }
 

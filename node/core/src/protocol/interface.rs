@@ -9,9 +9,9 @@ use alloc::vec::Vec;
 use super::ballot::{Ballot, DiskId, GroupId, Index, Members, NodeId};
 use super::durable::Record;
 use super::entries::Malformed;
+use super::image_reader::ImageReader;
 use super::message::{Envelope, Message};
 use super::roster::Roster;
-use crate::bytes::Reader;
 use alloc::sync::Arc;
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -46,6 +46,11 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     /// Decodes the state that `encode` wrote after `index` entries, to which the entry at `index`
     /// can be applied next. All other bytes are malformed.
     fn decode(image: &[u8], index: Index) -> Result<Self, Malformed>;
+    /// As [`StateMachine::decode`], for a state that is too large to have its image in memory, too.
+    #[doc(hidden)]
+    fn read(mut from: ImageReader<'_>, index: Index) -> Result<Self, Malformed> {
+        Self::decode(from.rest()?, index)
+    }
 }
 
 /// The most entries or queries of one [`StateMachine::prefetch`].
@@ -69,9 +74,18 @@ impl<M: StateMachine> State<M> {
 
     /// Decodes what `encode` wrote after `index` entries.
     pub fn decode(image: &[u8], index: Index) -> Result<State<M>, Malformed> {
-        let mut from = Reader(image);
-        let roster = Roster::decode(&mut from)?;
-        Ok(State { roster, machine: M::decode(from.rest(), index)? })
+        State::read(ImageReader::of_bytes(image), index)
+    }
+
+    /// As [`State::decode`]. An image that cannot be read counts as malformed.
+    #[doc(hidden)]
+    pub fn of_image(image: &Image, index: Index) -> Result<State<M>, Malformed> {
+        State::read(ImageReader::new(image), index)
+    }
+
+    fn read(mut from: ImageReader<'_>, index: Index) -> Result<State<M>, Malformed> {
+        let roster = from.read(Roster::decode)?;
+        Ok(State { roster, machine: M::read(from, index)? })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Converts between etcd's messages and the types of the store.
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use node::kv::mvcc::{
     Compare, Delete, Invalid, LeaseId, Pair, Put, Range, Refusal, Relation, Revision, SortOrder,
     SortTarget, Span, Step, StepReply, Target, Txn, TxnReply,
@@ -42,25 +42,58 @@ pub fn txn_response(TxnReply { succeeded, steps }: TxnReply) -> TxnResponse {
     TxnResponse { header, succeeded, responses: steps.into_iter().map(step_response).collect() }
 }
 
-pub fn key_value(pair: Pair) -> KeyValue {
-    /// Shares the value of a pair.
-    struct Value(Pair);
+/// Makes the pairs of a response. Their keys and small values share buffers, because an allocation for each would
+/// take more memory than the store has for the pair.
+#[derive(Default)]
+pub struct KeyValues {
+    buffer: BytesMut,
+    copied_bytes: usize,
+}
 
-    impl AsRef<[u8]> for Value {
-        fn as_ref(&self) -> &[u8] {
-            self.0.value()
+/// Shares the value of a pair.
+struct SharedValue(Pair);
+
+impl AsRef<[u8]> for SharedValue {
+    fn as_ref(&self) -> &[u8] {
+        self.0.value()
+    }
+}
+
+impl KeyValues {
+    const BUFFER_BYTES_MAX: usize = 64 << 10;
+
+    pub fn of(&mut self, pair: Pair) -> KeyValue {
+        let stamp = pair.stamp();
+        let key = self.copy(pair.key());
+        let value = if pair.is_small() {
+            self.copy(pair.value())
+        } else {
+            Bytes::from_owner(SharedValue(pair))
+        };
+        KeyValue {
+            key,
+            create_revision: stamp.created,
+            mod_revision: stamp.modified,
+            version: stamp.version,
+            lease: stamp.lease.0,
+            value,
         }
     }
 
-    let stamp = pair.stamp();
-    KeyValue {
-        key: Bytes::copy_from_slice(pair.key()),
-        create_revision: stamp.created,
-        mod_revision: stamp.modified,
-        version: stamp.version,
-        lease: stamp.lease.0,
-        value: Bytes::from_owner(Value(pair)),
+    pub fn copy(&mut self, bytes: &[u8]) -> Bytes {
+        if self.buffer.capacity() < bytes.len() {
+            // Buffers grow with the response, so that a small one stays small.
+            let size_bytes = self.copied_bytes.clamp(128, KeyValues::BUFFER_BYTES_MAX);
+            self.buffer = BytesMut::with_capacity(size_bytes.max(bytes.len()));
+        }
+        self.copied_bytes += bytes.len();
+        self.buffer.extend_from_slice(bytes);
+        self.buffer.split().freeze()
     }
+}
+
+pub fn key_value(pair: Pair) -> KeyValue {
+    KeyValues::default().of(pair)
 }
 
 fn compare(compare: &proto::Compare) -> Result<Compare<'_>> {
@@ -133,7 +166,8 @@ fn numbered<T, const COUNT: usize>(variants: [T; COUNT], number: i32) -> Option<
 
 fn step_response((revision, reply): (Revision, StepReply)) -> ResponseOp {
     let header = Some(ResponseHeader { revision, ..ResponseHeader::default() });
-    let all = |pairs: Vec<Pair>| pairs.into_iter().map(key_value).collect();
+    let mut key_values = KeyValues::default();
+    let mut all = |pairs: Vec<Pair>| pairs.into_iter().map(|pair| key_values.of(pair)).collect();
     let response = match reply {
         StepReply::Range(found) => Response::ResponseRange(proto::RangeResponse {
             header,

@@ -17,6 +17,9 @@ use crate::proto::{
 };
 use crate::users::{Right, Rights};
 
+/// A reply with this many of the largest pairs is within all limits.
+const FEW_KEYS_MAX: usize = 256;
+
 pub async fn range(client: Client, mut request: RangeRequest) -> Result<RangeResponse> {
     request.revision = request.revision.max(0);
     let mut whole = txn(client, of_step(Request::RequestRange(request))).await?;
@@ -69,8 +72,9 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
     if front.is_removed() && !txn.has_plain_writes() {
         return Err(Error::Removed);
     }
-    if txn.names_revision() {
-        Box::pin(check_history(client, Checked { request: &request, txn: &txn })).await?;
+    if txn.names_revision() || !txn.has_plain_writes() && may_have_large_reply(&txn, &front.state())
+    {
+        Box::pin(check_reply(client, Checked { request: &request, txn: &txn })).await?;
     }
     let operation = Operation::Txn(txn);
     let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
@@ -176,9 +180,17 @@ async fn read(client: &Client, txn: Checked<'_>) -> Result<TxnResponse> {
     on_view(front, txn, state, None, read).await?.0
 }
 
-/// Refuses a write that reads a revision beyond the history. It would run, and then have no reply.
-async fn check_history(client: &Client, txn: Checked<'_>) -> Result<()> {
-    let lacks = |state: &State, txn: &Txn<'_>, _: Room<'_>| state.view().lacks_revision_of(txn);
+fn may_have_large_reply(txn: &Txn<'_>, state: &State) -> bool {
+    state.store.view().is_none_or(|view| !view.is_quick(txn, view.revision(), FEW_KEYS_MAX))
+}
+
+/// Refuses a write that reads a revision beyond the history, or whose reply is too large. It would run, and then have
+/// no reply.
+async fn check_reply(client: &Client, txn: Checked<'_>) -> Result<()> {
+    let lacks = |state: &State, txn: &Txn<'_>, room: Room<'_>| {
+        state.view().rehearse(txn, room);
+        state.view().lacks_revision_of(txn)
+    };
     let state = client.confirmed(|rights| rights.txn(txn.txn)).await?;
     match on_view(&client.front, txn, state, None, lacks).await?.0 {
         true => Err(Refusal::Compacted.into()),

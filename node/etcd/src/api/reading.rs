@@ -42,7 +42,8 @@ struct Size<'a> {
 #[derive(Clone, Copy)]
 enum Obstacle {
     NoRoom,
-    TooLarge,
+    /// The reply exceeds this limit.
+    TooLarge(usize),
 }
 
 /// Signals to a thread that the call has ended.
@@ -73,7 +74,7 @@ pub async fn on_view<T: Send + 'static>(
         };
         match built {
             Ok(built) => return Ok(built),
-            Err(Obstacle::TooLarge) => return Err(Error::LargeReply),
+            Err(Obstacle::TooLarge(limit_bytes)) => return Err(Error::LargeReply(limit_bytes)),
             Err(Obstacle::NoRoom) => turn = Some(Box::pin(front.await_room()).await?),
         }
         state = front.state();
@@ -106,7 +107,9 @@ impl<'a> Size<'a> {
     ) -> Size<'a> {
         // One read of all keys is possible, but not a transaction that repeats it.
         let all_bytes = state.store.key_count() * ITEM_BYTES + state.store.pairs_bytes() as usize;
-        let own_bytes_max = all_bytes.max(front.replies.limit_bytes());
+        // The keys may have just been deleted. A change counts half of `ITEM_BYTES` in the history.
+        let deleted_bytes = 2 * state.view().history_bytes().0 as usize;
+        let own_bytes_max = (all_bytes + deleted_bytes).max(front.replies.limit_bytes());
         Size {
             front,
             total_bytes: 0,
@@ -132,8 +135,10 @@ impl<'a> Size<'a> {
             self.total_bytes += pair.size_bytes();
             self.own_bytes += ITEM_BYTES + pair.own_bytes();
         }
-        if self.total_bytes > REPLY_BYTES_MAX || self.own_bytes > self.own_bytes_max {
-            self.obstacle = Some(Obstacle::TooLarge);
+        if self.total_bytes > REPLY_BYTES_MAX {
+            self.obstacle = Some(Obstacle::TooLarge(REPLY_BYTES_MAX));
+        } else if self.own_bytes > self.own_bytes_max {
+            self.obstacle = Some(Obstacle::TooLarge(self.own_bytes_max));
         } else if self.total_bytes > Share::SMALL_BYTES_MAX
             && !self.has_turn
             && !self.front.replies.has_room()

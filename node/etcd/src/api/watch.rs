@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
-use node::kv::mvcc::{self, Change, Compacted, Pair, Revision, Span, Watch};
+use node::kv::mvcc::{self, Changes, Compacted, Pair, Revision, Span, Watch};
 use prost::Message;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Client, ITEM_BYTES, Messages, convert};
+use super::convert::KeyValues;
+use super::{Client, ITEM_BYTES, Messages};
 use crate::error::{Error, Result};
 use crate::front::{Reserved, State, Subscription};
 use crate::proto::event::EventType;
@@ -23,6 +23,8 @@ use crate::users::Right;
 const BATCH_BYTES: usize = 1 << 20;
 /// The time after which a stream lets other calls run.
 const BATCH_TIME: Duration = Duration::from_millis(5);
+/// More events than these are those of a large deletion.
+const MANY_EVENTS: usize = 8 << 10;
 /// The size of the fragments of a response, unless one event is larger. gRPC libraries accept 4 MiB by default.
 const FRAGMENT_BYTES: usize = 1536 << 10;
 /// The time between notifications of a quiet watch. With them, its client can resume within the history.
@@ -44,6 +46,8 @@ struct Stream {
     next_id: i64,
     /// The ids of the watches that may have events. Those of cancelled ones may be among them.
     behind: VecDeque<i64>,
+    /// Whether some of them are left after a batch. Such streams take turns.
+    lags: bool,
     outbox: VecDeque<WatchResponse>,
     /// The memory of the events in `outbox`.
     reserved: Option<Reserved>,
@@ -73,12 +77,13 @@ pub fn watch(client: Client, requests: Messages<WatchRequest>) -> Messages<Watch
         watches: BTreeMap::new(),
         next_id: 0,
         behind: VecDeque::new(),
+        lags: false,
         outbox: VecDeque::new(),
         reserved: None,
         progress_requests: 0,
         notify_at: None,
     };
-    let next = |mut stream: Box<Stream>| async { Ok(Some((stream.next().await?, stream))) };
+    let next = |stream: Box<Stream>| async { Ok(Some(stream.next().await?)) };
     stream::try_unfold(Box::new(stream), next).boxed()
 }
 
@@ -89,15 +94,12 @@ pub(super) fn single(client: Client, create: WatchCreateRequest) -> Messages<Wat
 }
 
 impl Stream {
-    async fn next(&mut self) -> Result<WatchResponse> {
+    async fn next(mut self: Box<Stream>) -> Result<(WatchResponse, Box<Stream>)> {
         loop {
             if let Some(response) = self.outbox.pop_front() {
                 // Its encoding is counted next.
                 self.reserved.take_if(|_| self.outbox.is_empty());
-                return Ok(response);
-            }
-            if !self.behind.is_empty() {
-                tokio::task::yield_now().await;
+                return Ok((response, self));
             }
             // One request for each batch, so that neither can hold up the other.
             if let Some(request) = next_request(&mut self.requests).now_or_never() {
@@ -107,11 +109,28 @@ impl Stream {
                 sleep(PAUSE).await;
                 continue;
             }
-            self.collect();
+            if self.lags {
+                // In a task, because a stream is not polled while its client reads nothing, and would keep the turn.
+                self = tokio::spawn(self.take_turn()).await.map_err(|_| Error::Stopped)?;
+            } else {
+                self.collect();
+            }
             if self.outbox.is_empty() && self.behind.is_empty() {
                 self.wait().await?;
             }
         }
+    }
+
+    /// Collects a batch after those of the other streams that lag. All other calls run between any two, so they
+    /// wait for one batch, however many streams lag.
+    async fn take_turn(mut self: Box<Stream>) -> Box<Stream> {
+        let front = self.client.front.clone();
+        let _turn = front.lagging.lock().await;
+        tokio::task::yield_now().await;
+        if front.events.has_room() {
+            self.collect();
+        }
+        self
     }
 
     async fn wait(&mut self) -> Result<()> {
@@ -243,6 +262,7 @@ impl Stream {
                 break;
             }
         }
+        self.lags = !self.behind.is_empty();
         self.reserved = (size_bytes > 0).then(|| self.client.front.events.count(size_bytes));
         if self.notify_at.is_some_and(|at| at <= Instant::now()) {
             self.notify_at = Some(Instant::now() + NOTIFY_INTERVAL);
@@ -279,8 +299,25 @@ impl Stream {
     /// Puts the next events of one watch into the outbox. Returns their size.
     fn collect_events(&mut self, id: i64, state: &State, bytes_max: usize) -> usize {
         let Some(entry) = self.watches.get_mut(&id) else { return 0 };
-        let events = match entry.watch.events(&state.view(), bytes_max) {
-            Ok(events) => events,
+        let view = state.view();
+        if !self.lags && entry.watch.lags(&view) {
+            self.behind.push_back(id);
+            return 0;
+        }
+        let has_old_from = if entry.watch.returns_old { entry.floor + 1 } else { Revision::MAX };
+        let mut key_values = KeyValues::default();
+        let mut events = Vec::new();
+        let visited = entry.watch.visit_events(&view, bytes_max, |found| {
+            let changes = || view.changes(found.revision);
+            let old = (found.revision >= has_old_from).then(|| old_pair(&found, changes)).flatten();
+            // A list that doubles would take up to three times the memory of a large deletion's events.
+            if events.len() == events.capacity() && events.len() >= MANY_EVENTS {
+                events.reserve_exact(changes().map_or(0, Changes::len).max(events.len() / 4));
+            }
+            events.push(event(found, old, &mut key_values));
+        });
+        let size_bytes = match visited {
+            Ok(size_bytes) => size_bytes + ITEM_BYTES * events.len(),
             Err(Compacted(compact_revision)) => {
                 self.remove(id);
                 // As in etcd, the header has no revision: a client must not resume from it.
@@ -301,15 +338,9 @@ impl Stream {
             return 0;
         }
         entry.is_quiet = false;
-        let size_bytes =
-            events.iter().map(|event| ITEM_BYTES + entry.watch.size_bytes(&event.change)).sum();
-        let with_old = |it: mvcc::Event| {
-            let has_old = entry.watch.returns_old && it.revision > entry.floor;
-            let old =
-                has_old.then(|| old_pair(&it, || state.view().changes(it.revision))).flatten();
-            event(it, old)
-        };
-        let events = events.into_iter().map(with_old).collect();
+        if events.len() > MANY_EVENTS {
+            events.shrink_to_fit();
+        }
         // Some clients resume after the revision in the header, so it must not overtake the events.
         let revision = entry.watch.next() - 1;
         let mut fragments =
@@ -395,32 +426,33 @@ fn fragments(events: Vec<Event>) -> Vec<Vec<Event>> {
     fragments
 }
 
-fn event(mvcc::Event { revision, change }: mvcc::Event, old: Option<Pair>) -> Event {
+fn event(found: mvcc::Event, old: Option<Pair>, key_values: &mut KeyValues) -> Event {
+    let mvcc::Event { revision, change } = found;
     let (kind, kv) = match change.new {
-        Some(new) => (EventType::Put, convert::key_value(new)),
+        Some(new) => (EventType::Put, key_values.of(new)),
         None => {
-            let key = Bytes::copy_from_slice(change.key());
+            let key = key_values.copy(change.key());
             (EventType::Delete, KeyValue { key, mod_revision: revision, ..KeyValue::default() })
         }
     };
-    Event { r#type: kind.into(), kv: Some(kv), prev_kv: old.map(convert::key_value) }
+    Event { r#type: kind.into(), kv: Some(kv), prev_kv: old.map(|old| key_values.of(old)) }
 }
 
 /// Returns the pair that a change has replaced, as it was before its revision: a transaction can put a key
 /// and then delete it. `changes`: returns all changes of that revision.
 fn old_pair<'a>(
     mvcc::Event { revision, change }: &mvcc::Event,
-    changes: impl FnOnce() -> Option<&'a [Change]>,
+    changes: impl FnOnce() -> Option<&'a Changes>,
 ) -> Option<Pair> {
     match change.old.as_ref()? {
         old if old.stamp().modified < *revision => Some(old.clone()),
-        old => changes()?.iter().find(|first| first.key() == old.key())?.old.clone(),
+        old => changes()?.first_of(old.key())?.old,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use node::kv::mvcc::Stamp;
+    use node::kv::mvcc::{Change, Stamp};
 
     use super::*;
 
@@ -435,7 +467,8 @@ mod tests {
             Change { old: pair(b"a", 5), new: None },
             Change { old: pair(b"b", 5), new: None },
         ];
-        let old = |change| old_pair(&mvcc::Event { revision: 5, change }, || Some(&changes));
-        assert_eq!(changes.clone().map(old), [pair(b"a", 2), None, pair(b"a", 2), None]);
+        let all = Changes::from_iter(changes.clone());
+        let old = |change| old_pair(&mvcc::Event { revision: 5, change }, || Some(&all));
+        assert_eq!(changes.map(old), [pair(b"a", 2), None, pair(b"a", 2), None]);
     }
 }

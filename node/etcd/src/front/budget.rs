@@ -97,8 +97,12 @@ impl Budget {
             Share::Small => 4,
             Share::Renewal => 5,
         };
-        if self.used_bytes() + size_bytes <= self.limit_bytes() / 4 * quarters {
+        let limit_bytes = self.limit_bytes() / 4 * quarters;
+        if self.used_bytes() + size_bytes <= limit_bytes {
             return Ok(self.count(size_bytes));
+        }
+        if size_bytes > limit_bytes {
+            return Err(Error::NeverFits(limit_bytes as u64));
         }
         self.evict();
         Err(Error::Busy)

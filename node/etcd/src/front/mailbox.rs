@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use node::internal::ClusterId;
 use node::internal::Observed;
+use node::kv::mvcc::Revision;
 use node::protocol::{Health, Index, NodeId};
 use tokio::sync::Notify;
 
@@ -54,6 +55,8 @@ struct Slot {
 struct Mark {
     time: Instant,
     applied: Index,
+    /// The start of the history. The front must drop its last state before the memory of earlier revisions is free.
+    oldest: Revision,
     /// What changes without an entry: the leader, the health, the round, the id of the cluster, whether the node is a member,
     /// and the limit of the history.
     standing: (Option<NodeId>, Health, u64, u64, bool, u64),
@@ -77,7 +80,10 @@ impl Mailbox {
             observed.is_member(),
             history_bytes_max,
         );
-        self.record(Mark { time: Instant::now(), applied, standing }, || State::of(observed));
+        let oldest = observed.store().view().map_or(0, |view| view.oldest());
+        self.record(Mark { time: Instant::now(), applied, oldest, standing }, || {
+            State::of(observed)
+        });
         let round_trips = &mut locked(&self.0.slot).round_trips;
         round_trips.clear();
         round_trips.extend(observed.round_trips());
@@ -88,7 +94,8 @@ impl Mailbox {
         let has_applied = slot.turned.replace(now).is_none_or(|last| last.applied != now.applied);
         let is_due = slot.posted.is_none_or(|last| {
             let is_wanted = slot.need == Need::State || now.time >= last.time + PERIOD;
-            last.standing != now.standing || last.applied != now.applied && is_wanted
+            let has_changed = last.applied != now.applied || last.oldest != now.oldest;
+            last.standing != now.standing || has_changed && is_wanted
         });
         let is_news = is_due || has_applied && slot.need != Need::Nothing;
         let mut missed = None;
@@ -179,7 +186,12 @@ mod tests {
         // Returns whether the front was woken, and the state that it takes with its next need.
         let turn = |(time_ms, applied, round), need| {
             let (time, applied) = (start + Duration::from_millis(time_ms), Index(applied));
-            let mark = Mark { time, applied, standing: (None, Health::Serving, round, 0, true, 0) };
+            let mark = Mark {
+                time,
+                applied,
+                oldest: 1,
+                standing: (None, Health::Serving, round, 0, true, 0),
+            };
             mailbox.record(mark, || State { applied, ..State::default() });
             let is_woken = mailbox.news().now_or_never().is_some();
             let (state, latest) = mailbox.take(need);

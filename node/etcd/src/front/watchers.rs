@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
 
-use node::kv::mvcc::{Change, Revision, Span};
+use node::kv::mvcc::{Change, Changes, Revision, Span};
 use tokio::sync::Notify;
 
 use super::{Mailbox, State, locked};
@@ -94,13 +94,20 @@ impl Watchers {
             streams.values().for_each(|inbox| inbox.wake.notify_one());
         }
         let first = before.revision() + 1;
-        let revisions: Option<Vec<&[Change]>> =
+        let revisions: Option<Vec<&Changes>> =
             (first..=view.revision()).map(|it| view.changes(it)).collect();
-        let mut keys: Vec<&[u8]> =
-            revisions.iter().flatten().copied().flatten().map(Change::key).collect();
+        let mut keys: Vec<&[u8]> = revisions
+            .iter()
+            .flatten()
+            .flat_map(|changes| changes.listed())
+            .map(Change::key)
+            .collect();
+        let large: Vec<&&Changes> =
+            revisions.iter().flatten().filter(|changes| changes.has_large_deletion()).collect();
         keys.sort_unstable();
         keys.dedup();
         let buckets: Vec<&Bucket> = match revisions.is_some()
+            && large.is_empty()
             && keys.len() * lengths.len() <= *watch_count
         {
             true => {
@@ -117,8 +124,12 @@ impl Watchers {
         };
         for ((stream, id), [key, end]) in buckets.into_iter().flatten() {
             let next = keys.get(keys.partition_point(|changed| **changed < **key));
+            let span = Span { key, end };
             // After a gap, each watch may have missed an event, and will notice that itself.
-            if revisions.is_none() || next.is_some_and(|next| Span { key, end }.contains(next)) {
+            if revisions.is_none()
+                || next.is_some_and(|next| span.contains(next))
+                || large.iter().any(|changes| changes.touches(span))
+            {
                 let inbox = streams.get_mut(stream).expect("a stream outlives its watches");
                 if inbox.concerned.is_empty() {
                     inbox.wake.notify_one();

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use bytes::Bytes;
 use node::internal::mark;
-use node::kv::mvcc::{Pair, Revision, Span, Stamp, View};
+use node::kv::mvcc::{Changes, Pair, Revision, Span, Stamp, View};
 use node::protocol::Index;
 use prost::Message;
 use ring::digest::{Context, SHA256};
@@ -82,11 +82,11 @@ fn put_buckets(view: View<'_>, out: impl Write, meta: Meta) -> io::Result<Meta> 
 /// The last put of each key before the newest revision, and then all changes of that revision in their order,
 /// because a watch may still start there. A revision may delete a key and put it again.
 fn changes(view: View<'_>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-    let newest = newest_changes(view);
-    let end = if newest.is_empty() { Revision::MAX } else { view.revision() };
+    let mut newest = newest_changes(view).peekable();
+    let end = if newest.peek().is_none() { Revision::MAX } else { view.revision() };
     let earlier = by_revision(view, BATCH_MAX).take_while(move |pair| pair.stamp().modified < end);
     let earlier = earlier.map(|pair| (pair.stamp().modified, put(&pair)));
-    let newest = newest.into_iter().map(move |stored| (view.revision(), stored));
+    let newest = newest.map(move |stored| (view.revision(), stored));
 
     let mut previous = None;
     earlier.chain(newest).map(move |(revision, stored)| {
@@ -102,20 +102,18 @@ fn changes(view: View<'_>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
 }
 
 /// Empty only if pairs have the newest revision, but its changes are not known; or in a new store.
-fn newest_changes(view: View<'_>) -> Vec<KeyValue> {
+fn newest_changes(view: View<'_>) -> impl Iterator<Item = KeyValue> {
     let revision = view.revision();
-    let mut changes = Vec::new();
-    for change in view.changes(revision).unwrap_or_default() {
-        if !change.key().is_empty() {
-            changes.push(change.new.as_ref().map_or_else(|| deletion(change.key()), put));
-        }
-    }
+    let all = view.changes(revision).into_iter().flat_map(Changes::iter);
+    let mut changes = all
+        .filter(|change| !change.key().is_empty())
+        .map(|change| change.new.as_ref().map_or_else(|| deletion(change.key()), put))
+        .peekable();
     // `etcdutl snapshot restore --bump-revision` counts from the last change. A restore ends with this one.
     let is_newest = |pair: Pair| pair.stamp().modified == revision;
-    if changes.is_empty() && revision > 1 && !view.pairs(ALL_KEYS).any(is_newest) {
-        changes.push(deletion(mark::KEY));
-    }
-    changes
+    let lacks_change =
+        changes.peek().is_none() && revision > 1 && !view.pairs(ALL_KEYS).any(is_newest);
+    changes.chain(lacks_change.then(|| deletion(mark::KEY)))
 }
 
 fn put(pair: &Pair) -> KeyValue {

@@ -27,6 +27,14 @@ impl Storage for ReadOnly {
         Disk.read_cached(path)
     }
 
+    fn size_bytes(&self, path: &Path) -> io::Result<u64> {
+        Disk.size_bytes(path)
+    }
+
+    fn read_part(&self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>> {
+        Disk.read_part(path, part)
+    }
+
     fn drop_cache(&self, (): &mut ()) -> io::Result<()> {
         Ok(())
     }

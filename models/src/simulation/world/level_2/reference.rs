@@ -160,7 +160,10 @@ impl Reference {
                 {
                     break;
                 }
-                changes => same("changes", changes, Some(self.changes(at)))?,
+                changes => {
+                    let changes = changes.map(|changes| Vec::from_iter(changes.iter()));
+                    same("changes", changes.as_deref(), Some(self.changes(at)))?;
+                }
             }
             self.cases.count(Case::Revision);
         }

@@ -5,32 +5,23 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt;
+use core::{fmt, iter};
 
 use imbl::Vector;
 
-use super::{Pair, Revision, Span, Stamp};
+use super::block::{Block, CHANGES_PER_BLOCK};
+use super::changes::ChangeRef;
+use super::{Change, Changes, Pair, Revision, Span, Stamp};
 use crate::bytes::{Reader, put_bytes, put_count};
 use crate::digest::Fingerprint;
 use crate::protocol::Malformed;
 
-/// What a change counts towards the size of the history, besides its key and the larger of its values. The
-/// map or a later change holds the new value anyway, but a deleted one is held only here.
-const CHANGE_BYTES: u64 = 128;
-/// A revision of more than this size, and of more than half the history, displaces others only with that
-/// much. Otherwise a large deletion would end every watch that is one revision behind.
+/// A revision of more than this size is no part of an image, which must shrink when keys are deleted. If it also has
+/// more than half the history, it displaces others only with that much. Otherwise a large deletion would end every
+/// watch that is one revision behind.
 const LARGE_BYTES: u64 = 4 << 20;
 /// Freeing a revision with more changes takes long: see [`History::cost`].
 const FEW_CHANGES_MAX: usize = 1_000;
-
-/// A put or the deletion of one key. Invariant: it has at least one pair, and both have the same key.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Change {
-    /// None for a deletion.
-    pub new: Option<Pair>,
-    /// None for a creation.
-    pub old: Option<Pair>,
-}
 
 /// The revision and the floor that a store had some seconds ago.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,89 +31,80 @@ pub struct Horizon {
 }
 
 /// Invariant: `revisions` has the changes of the consecutive revisions up to `newest`; `size_bytes` is their
-/// size, `charged_bytes` the sum of their charges, and `image_bytes` what `encode` passes on.
+/// size, and `charged_bytes` the sum of their charges; `blocks` ascend, and do not overlap.
 #[derive(Clone)]
 pub(super) struct History {
-    /// With each, whether its keys ascend.
-    revisions: Vector<(Arc<[Change]>, bool)>,
+    revisions: Vector<Changes>,
+    blocks: Vector<Arc<Block>>,
+    /// The changes since the last block.
+    unindexed: usize,
     newest: Revision,
     size_bytes: u64,
     charged_bytes: u64,
-    pub image_bytes: u64,
     /// The limit of this replica, and that of the cluster for replicas without their own.
     pub size_bytes_max: u64,
     pub default_bytes: u64,
 }
 
-impl Change {
-    pub fn key(&self) -> &[u8] {
-        self.new.as_ref().or(self.old.as_ref()).expect("a change has a pair").key()
-    }
-
-    fn size_bytes(&self) -> u64 {
-        let [new, old] =
-            [&self.new, &self.old].map(|pair| pair.as_ref().map_or(0, |it| it.value().len()));
-        CHANGE_BYTES + (self.key().len() + new.max(old)) as u64
-    }
-
-    fn read(from: &mut Reader<'_>) -> Result<Change, Malformed> {
-        let key = from.bytes()?;
-        let mut pair = || match from.bytes()? {
-            [] => Ok(None),
-            stored if stored.len() < Stamp::BYTES => Err(Malformed),
-            stored => Ok(Some(Pair { key: key.into(), stored: stored.into() })),
-        };
-        let (new, old) = (pair()?, pair()?);
-        if new.is_some() || old.is_some() { Ok(Change { new, old }) } else { Err(Malformed) }
-    }
-
-    /// The key, and the new and the old stamp with their values; empty if there is none.
-    fn fields(&self) -> [&[u8]; 3] {
-        let [new, old] =
-            [&self.new, &self.old].map(|pair| pair.as_ref().map_or(&[][..], |it| &it.stored));
-        [self.key(), new, old]
-    }
-}
-
 impl History {
     /// Starts with the changes of one revision; none if they are unknown.
-    pub fn new(newest: Revision, changes: Option<Vec<Change>>, size_bytes_max: u64) -> History {
+    pub fn new(newest: Revision, changes: Option<Changes>, size_bytes_max: u64) -> History {
         let mut history = History {
             revisions: Vector::new(),
+            blocks: Vector::new(),
+            unindexed: 0,
             newest: newest - Revision::from(changes.is_some()),
             size_bytes: 0,
             charged_bytes: 0,
-            image_bytes: image_bytes(&[]),
             size_bytes_max,
             default_bytes: size_bytes_max,
         };
-        changes.into_iter().for_each(|changes| history.push(changes.into()));
+        if let Some(changes) = changes {
+            history.push(changes);
+        }
         history
     }
 
     /// Returns a history with the same limits that starts with a revision without changes.
     pub fn emptied(&self, newest: Revision) -> History {
-        let history = History::new(newest, Some(Vec::new()), self.size_bytes_max);
+        let history = History::new(newest, Some(Changes::default()), self.size_bytes_max);
         History { default_bytes: self.default_bytes, ..history }
     }
 
     /// Sets the limit of this replica. What exceeds it becomes [surplus](History::surplus).
     pub fn limit(&mut self, size_bytes_max: u64) {
         self.size_bytes_max = size_bytes_max;
-        let charges = self.revisions.iter().map(|(changes, _)| self.charge(size_of_all(changes)));
+        let charges = self.revisions.iter().map(|changes| self.charge(changes.size_bytes()));
         self.charged_bytes = charges.sum();
     }
 
     /// Adds the revision before the first, if there is room for it. Returns whether there was.
-    pub fn prepend(&mut self, changes: Arc<[Change]>) -> bool {
-        let size_bytes = size_of_all(&changes);
+    pub fn prepend(&mut self, changes: Changes) -> bool {
+        let size_bytes = changes.size_bytes();
         let has_room = self.size_bytes + size_bytes <= self.size_bytes_max;
         if has_room {
             self.size_bytes += size_bytes;
             self.charged_bytes += self.charge(size_bytes);
-            self.revisions.push_front(with_order(changes));
+            self.revisions.push_front(changes);
         }
         has_room
+    }
+
+    /// Makes blocks of the revisions that were prepended.
+    pub fn index_front(&mut self) {
+        let mut end = self.blocks.front().map_or(self.newest + 1, |block| block.first);
+        if self.blocks.is_empty() {
+            self.unindexed = 0;
+        }
+        let mut count = 0;
+        for start in (self.first()..end).rev() {
+            count += self.changes(start).map_or(0, Changes::len).max(1);
+            if count >= CHANGES_PER_BLOCK || start == self.first() {
+                self.blocks.push_front(self.block(start, end));
+                end = start;
+                count = 0;
+            }
+        }
     }
 
     pub fn newest(&self) -> Revision {
@@ -134,50 +116,70 @@ impl History {
         self.newest + 1 - self.revisions.len() as Revision
     }
 
+    /// The lowest revision from which the rest has no more than the size of the history.
+    pub fn first_fitting(&self) -> Revision {
+        let all = Horizon { revision: self.newest, floor: -1 };
+        self.first() + self.surplus(all) as Revision
+    }
+
     pub fn size_bytes(&self) -> u64 {
         self.size_bytes
     }
 
-    /// Returns the changes of a revision, in the order in which they were made.
-    pub fn changes(&self, revision: Revision) -> Option<&[Change]> {
-        self.get(revision).map(|(changes, _)| &changes[..])
+    pub fn changes(&self, revision: Revision) -> Option<&Changes> {
+        self.revisions.get(usize::try_from(revision.checked_sub(self.first())?).ok()?)
     }
 
-    /// Returns all changes after `revision`, the latest first; none if some are unknown.
-    pub fn back_to(&self, revision: Revision) -> Option<impl Iterator<Item = &Change>> {
-        let count = usize::try_from(self.newest.checked_sub(revision)?).ok()?;
-        let revisions = self.revisions.iter().rev().take(count);
-        (count <= self.revisions.len()).then(|| revisions.flat_map(|(all, _)| all.iter().rev()))
-    }
-
-    /// As [`History::changes`], but may leave out those outside of `span`. So each of many watches needs
-    /// little time for a large deletion.
-    pub fn changes_near(&self, revision: Revision, span: Span<'_>) -> Option<&[Change]> {
-        let (changes, is_sorted) = self.get(revision)?;
-        if !is_sorted {
-            return Some(changes);
-        }
-        let rest = &changes[changes.partition_point(|change| change.key() < span.key)..];
-        Some(&rest[..rest.partition_point(|change| span.contains(change.key()))])
+    /// Returns the known revisions from `from` on that change a key in `span`, in order.
+    pub fn touching<'a>(
+        &'a self,
+        span: Span<'a>,
+        from: Revision,
+    ) -> impl Iterator<Item = (Revision, &'a Changes)> {
+        let mut next = from.max(self.first());
+        let mut position = self.position_of_block(next);
+        let mut found = Vec::new();
+        let candidates = iter::from_fn(move || {
+            while found.is_empty() && next <= self.newest {
+                let Some(block) = self.blocks.get(position).filter(|block| block.first <= next)
+                else {
+                    next += 1;
+                    return Some(next - 1);
+                };
+                block.find(span, next, &mut found);
+                next = block.last + 1;
+                position += 1;
+            }
+            found.pop()
+        });
+        candidates
+            .map(|revision| (revision, self.changes(revision).expect("it is not before the first")))
+            .filter(move |(_, changes)| changes.touches(span))
     }
 
     /// Adds a revision, and drops the oldest ones if there is no room.
-    pub fn push(&mut self, changes: Arc<[Change]>) {
+    pub fn push(&mut self, changes: Changes) {
         while self.charged_bytes > self.size_bytes_max {
             self.pop();
         }
-        let size_bytes = size_of_all(&changes);
+        let size_bytes = changes.size_bytes();
         self.size_bytes += size_bytes;
         self.charged_bytes += self.charge(size_bytes);
-        self.image_bytes = image_bytes(&changes);
-        self.revisions.push_back(with_order(changes));
+        self.unindexed += changes.len().max(1);
+        self.revisions.push_back(changes);
         self.newest += 1;
         // A revision with many changes waits for the next call, whose cost then includes it.
         while self.charged_bytes > self.size_bytes_max
             && self.revisions.len() > 1
-            && self.revisions[0].0.len() <= FEW_CHANGES_MAX
+            && self.revisions[0].len() <= FEW_CHANGES_MAX
         {
             self.pop();
+        }
+
+        if self.unindexed >= CHANGES_PER_BLOCK {
+            let start = self.blocks.back().map_or(0, |block| block.last + 1).max(self.first());
+            self.blocks.push_back(self.block(start, self.newest + 1));
+            self.unindexed = 0;
         }
     }
 
@@ -189,11 +191,9 @@ impl History {
             if charged_bytes <= self.size_bytes_max || cost > limit {
                 break;
             }
-            let changes = &self.revisions[at].0;
+            let changes = &self.revisions[at];
             cost += changes.len() as u64;
-            if cost <= limit {
-                charged_bytes -= self.charge(size_of_all(changes));
-            }
+            charged_bytes -= self.charge(changes.size_bytes());
         }
         cost
     }
@@ -203,11 +203,10 @@ impl History {
     /// large.
     pub fn surplus(&self, Horizon { revision, floor }: Horizon) -> usize {
         let mut left_bytes = self.size_bytes;
-        let is_surplus = |(at, (changes, _)): &(Revision, &(Arc<[Change]>, bool))| {
+        let is_surplus = |(at, changes): &(Revision, &Changes)| {
             let is_over = left_bytes > self.size_bytes_max;
-            let size_bytes = if is_over || *at == floor { size_of_all(changes) } else { 0 };
-            left_bytes -= if is_over { size_bytes } else { 0 };
-            is_over || *at < floor || size_bytes > LARGE_BYTES
+            left_bytes -= if is_over { changes.size_bytes() } else { 0 };
+            is_over || *at < floor || *at == floor && changes.size_bytes() > LARGE_BYTES
         };
         (self.first()..=revision).zip(&self.revisions).take_while(is_surplus).count()
     }
@@ -215,49 +214,47 @@ impl History {
     /// Drops this number of the oldest revisions.
     pub fn forget(&mut self, count: usize) {
         let kept = self.revisions.split_off(count);
-        for (changes, _) in &core::mem::replace(&mut self.revisions, kept) {
+        for changes in &core::mem::replace(&mut self.revisions, kept) {
             self.subtract(changes);
         }
-        if self.revisions.is_empty() {
-            self.image_bytes = image_bytes(&[]);
-        }
     }
 
-    /// Passes the changes of the newest revision to `put`.
+    /// The changes that an image has: those of the newest revision, unless they are unknown or large.
+    pub fn imaged(&self) -> Option<&Changes> {
+        self.revisions.back().filter(|changes| changes.size_bytes() <= LARGE_BYTES)
+    }
+
+    /// The size of what `encode` passes on.
+    pub fn image_bytes(&self) -> u64 {
+        4 + fields(self.imaged()).map(|field| 4 + field.len() as u64).sum::<u64>()
+    }
+
+    /// Passes the [imaged](History::imaged) changes to `put`.
     pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         let mut bytes = Vec::new();
-        put_count(&mut bytes, self.latest().len());
+        put_count(&mut bytes, self.imaged().map_or(0, Changes::len));
+        fields(self.imaged()).for_each(|field| put_bytes(&mut bytes, field));
         put(&bytes);
-        for change in self.latest() {
-            bytes.clear();
-            change.fields().into_iter().for_each(|field| put_bytes(&mut bytes, field));
-            put(&bytes);
-        }
     }
 
-    /// Decodes what `encode` has passed on.
-    pub fn decode(from: &mut Reader<'_>) -> Result<Vec<Change>, Malformed> {
-        from.list(Change::read)
-    }
-
-    /// Adds the changes of the newest revision to a fingerprint. Takes time for each of their bytes.
-    pub fn fingerprint(&self, start: Fingerprint) -> Fingerprint {
-        self.latest().iter().flat_map(Change::fields).fold(start, Fingerprint::bytes)
-    }
-
-    fn latest(&self) -> &[Change] {
-        self.revisions.back().map_or(&[], |(changes, _)| changes)
+    /// Decodes what `encode` has passed on. Images of earlier releases have large revisions, too.
+    pub fn decode(from: &mut Reader<'_>) -> Result<Changes, Malformed> {
+        (0..from.u32()?).map(|_| read_change(from)).collect()
     }
 
     fn pop(&mut self) {
-        let (changes, _) = self.revisions.pop_front().expect("an empty history has no size");
+        let changes = self.revisions.pop_front().expect("an empty history has no size");
         self.subtract(&changes);
     }
 
-    fn subtract(&mut self, changes: &[Change]) {
-        let size_bytes = size_of_all(changes);
+    /// Accounts for a revision that has left.
+    fn subtract(&mut self, changes: &Changes) {
+        let size_bytes = changes.size_bytes();
         self.size_bytes -= size_bytes;
         self.charged_bytes -= self.charge(size_bytes);
+        while self.blocks.front().is_some_and(|block| block.last < self.first()) {
+            self.blocks.pop_front();
+        }
     }
 
     /// The size with which a revision displaces others: see [`LARGE_BYTES`].
@@ -265,17 +262,47 @@ impl History {
         size_bytes.min(LARGE_BYTES.max(self.size_bytes_max / 2))
     }
 
-    fn get(&self, revision: Revision) -> Option<&(Arc<[Change]>, bool)> {
-        self.revisions.get(usize::try_from(revision.checked_sub(self.first())?).ok()?)
+    fn block(&self, start: Revision, end: Revision) -> Arc<Block> {
+        Arc::new(Block::new(start, (start..end).map_while(|revision| self.changes(revision))))
     }
+
+    /// The position of the first block that does not end before `revision`.
+    fn position_of_block(&self, revision: Revision) -> usize {
+        // Most readers are up to date.
+        if self.blocks.back().is_none_or(|block| block.last < revision) {
+            return self.blocks.len();
+        }
+        let found = self.blocks.binary_search_by_key(&revision, |block| block.last);
+        found.unwrap_or_else(|position| position)
+    }
+}
+
+/// Adds changes to a fingerprint. Takes time for each of their bytes.
+pub(super) fn fingerprint(start: Fingerprint, changes: Option<&Changes>) -> Fingerprint {
+    fields(changes).fold(start, Fingerprint::bytes)
+}
+
+fn fields(changes: Option<&Changes>) -> impl Iterator<Item = &[u8]> {
+    changes.into_iter().flat_map(Changes::all).flat_map(ChangeRef::fields)
+}
+
+fn read_change(from: &mut Reader<'_>) -> Result<Change, Malformed> {
+    let key = from.bytes()?;
+    let mut pair = || match from.bytes()? {
+        [] => Ok(None),
+        stored if stored.len() < Stamp::BYTES => Err(Malformed),
+        stored => Ok(Some(Pair { key: key.into(), stored: stored.into() })),
+    };
+    let (new, old) = (pair()?, pair()?);
+    if new.is_some() || old.is_some() { Ok(Change { new, old }) } else { Err(Malformed) }
 }
 
 /// Compares only what both have, of the newest revision.
 impl PartialEq for History {
     fn eq(&self, other: &History) -> bool {
-        let is_unknown = self.revisions.is_empty() || other.revisions.is_empty();
+        let newest = self.revisions.back().zip(other.revisions.back());
         (self.newest, self.default_bytes) == (other.newest, other.default_bytes)
-            && (is_unknown || self.latest() == other.latest())
+            && newest.is_none_or(|(own, other)| own == other)
     }
 }
 
@@ -283,19 +310,7 @@ impl Eq for History {}
 
 impl fmt::Debug for History {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "revision {}: {:?}", self.newest, self.latest())
+        let changes = self.revisions.back().cloned().unwrap_or_default();
+        write!(f, "revision {}: {changes:?}", self.newest)
     }
-}
-
-fn with_order(changes: Arc<[Change]>) -> (Arc<[Change]>, bool) {
-    let is_sorted = changes.is_sorted_by(|a, b| a.key() <= b.key());
-    (changes, is_sorted)
-}
-
-fn image_bytes(changes: &[Change]) -> u64 {
-    4 + changes.iter().flat_map(Change::fields).map(|field| 4 + field.len() as u64).sum::<u64>()
-}
-
-fn size_of_all(changes: &[Change]) -> u64 {
-    changes.iter().map(Change::size_bytes).sum()
 }

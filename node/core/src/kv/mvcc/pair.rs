@@ -119,6 +119,9 @@ impl fmt::Debug for Pair {
 }
 
 impl<'a> Span<'a> {
+    /// The span of all keys, even of the empty one.
+    pub(super) const ALL: Span<'static> = Span { key: &[], end: &[0] };
+
     /// The span of one key.
     pub fn of(key: &'a [u8]) -> Span<'a> {
         Span { key, end: &[] }

@@ -2,21 +2,22 @@
 //!
 //! In an image it follows the sessions: revision, floor and size of the history, 8 bytes each; the leases;
 //! the parts; the deletions; the changes of the newest revision; and a hash of these changes, 8 bytes. An
-//! image of version 4 lists no changes, because the history had dropped them. Versions 5 and 6 are 3 and 4
+//! image of version 4 lists no changes, because the history had dropped them, or they are large. Versions 5 and 6 are 3 and 4
 //! with the registry at the end.
 
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::super::Map;
 use super::super::leaf::Value;
+use super::super::tree::Extract;
+use super::changes::{LISTED_MAX, Part};
 use super::deletions::Deletions;
-use super::history::{History, Horizon};
+use super::history::{self, History, Horizon};
 use super::leases::Leases;
 use super::parts::Parts;
 use super::{
-    Change, Check, LeaseId, Operation, Pair, Put, Receipt, Refusal, Registry, Revision, Span,
-    Stamp, Step, Txn, Upgrade,
+    Change, Changes, Check, LeaseId, Operation, Pair, Put, Receipt, Refusal, Registry, Revision,
+    Span, Stamp, Step, Txn, Upgrade,
 };
 use crate::bytes::Reader;
 use crate::digest::{Digest, Fingerprint, Kind};
@@ -50,7 +51,7 @@ impl State {
             map.set(key, &stored[..]);
         }
         // Old keys have no events, so a watch of them cannot start at this revision.
-        let history = History::new(1, (map.pairs.len() == 0).then(Vec::new), history_bytes);
+        let history = History::new(1, (map.pairs.len() == 0).then(Changes::default), history_bytes);
         let (leases, parts, deletions, registry) = Default::default();
         State { floor: -1, history, leases, parts, deletions, registry }
     }
@@ -62,7 +63,7 @@ impl State {
     /// Whether an image must state that the changes of the newest revision are unknown. At revision 1, the
     /// keys show that.
     pub fn lacks_newest(&self) -> bool {
-        self.revision() > 1 && self.history.changes(self.revision()).is_none()
+        self.revision() > 1 && self.history.imaged().is_none()
     }
 
     /// Drops the revisions that were not needed at `horizon`. Returns whether there were any.
@@ -93,13 +94,13 @@ impl State {
     /// Runs a put of level 1, which detaches the key from its lease.
     pub fn put(&mut self, map: &mut Map, key: &[u8], value: &[u8]) {
         let change = self.write(map, &Put { key, value, ..Put::default() });
-        self.history.push(Arc::new([change]));
+        self.history.push(Changes::of([Part::One(change)]));
     }
 
     /// Runs a delete of level 1.
     pub fn delete(&mut self, map: &mut Map, key: &[u8]) {
         let mut changes = Vec::new();
-        self.erase(map, Span::of(key), &mut changes);
+        self.erase_span(map, Span::of(key), &mut changes);
         self.commit(changes);
     }
 
@@ -161,7 +162,7 @@ impl State {
         self.deletions.encode(&mut bytes);
         put(&bytes);
         self.history.encode(put);
-        let mut bytes = self.hash_of_changes().to_le_bytes().to_vec();
+        let mut bytes = hash_of(self.history.imaged()).to_le_bytes().to_vec();
         self.registry.encode(&mut bytes);
         put(&bytes);
     }
@@ -169,7 +170,7 @@ impl State {
     pub fn image_bytes(&self) -> u64 {
         let lists =
             [self.leases.image_bytes(), self.parts.image_bytes(), self.deletions.image_bytes()];
-        4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes + self.registry.image_bytes()
+        4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes() + self.registry.image_bytes()
     }
 
     /// Decodes what `encode` wrote after `applied` entries, beside `map`. `lacks_newest`: as that method
@@ -187,15 +188,15 @@ impl State {
             (1..Revision::MAX / 4 * 3).contains(&revision) && (-1..=revision).contains(&floor);
         let changes = History::decode(from)?;
         let is_unknown = lacks_newest || revision == 1 && map.pairs.len() > 0;
-        if !is_ordered || is_unknown && !changes.is_empty() {
+        if !is_ordered
+            || is_unknown && !changes.is_empty()
+            || from.u64()? != hash_of(Some(&changes))
+        {
             return Err(Malformed);
         }
         let history = History::new(revision, (!is_unknown).then_some(changes), history_bytes);
         let mut state =
             State { floor, history, leases, parts, deletions, registry: Registry::default() };
-        if from.u64()? != state.hash_of_changes() {
-            return Err(Malformed);
-        }
         if has_registry {
             state.registry = Registry::decode(from)?;
         }
@@ -213,13 +214,6 @@ impl State {
 
     fn numbers(&self) -> [u64; 3] {
         [self.revision() as u64, self.floor as u64, self.history.default_bytes]
-    }
-
-    /// The digest leaves these changes out, because each write would have to hash its pairs twice.
-    fn hash_of_changes(&self) -> u64 {
-        let mut digest = Digest::default();
-        digest.add(self.history.fingerprint(Fingerprint::of(Kind::Pair)));
-        digest.value()
     }
 
     /// Returns the `result` and the `count` of the receipt.
@@ -332,8 +326,8 @@ impl State {
         let mut changes = Vec::new();
         for step in steps {
             match step {
-                Step::Put(put) => changes.push(self.write(map, put)),
-                Step::Delete(delete) => self.erase(map, delete.span, &mut changes),
+                Step::Put(put) => changes.push(Part::One(self.write(map, put))),
+                Step::Delete(delete) => self.erase_span(map, delete.span, &mut changes),
                 Step::Range(_) | Step::Txn(_) => {}
             }
         }
@@ -341,8 +335,9 @@ impl State {
     }
 
     fn revoke(&mut self, map: &mut Map, lease: LeaseId) -> Result<u64, Refusal> {
-        let (lease, mut changes) = (self.leases.remove(lease).ok_or(Refusal::NoLease)?, Vec::new());
-        lease.keys().for_each(|key| self.erase(map, Span::of(key), &mut changes));
+        let lease = self.leases.remove(lease).ok_or(Refusal::NoLease)?;
+        let mut changes = Vec::new();
+        self.erase(map, Extract::of(&map.pairs, lease.keys()), &mut changes);
         Ok(self.commit(changes))
     }
 
@@ -372,23 +367,45 @@ impl State {
         Change { new: Some(new), old }
     }
 
-    fn erase(&mut self, map: &mut Map, span: Span<'_>, changes: &mut Vec<Change>) {
-        for old in span.pairs(&map.pairs).map(Pair::of).collect::<Vec<Pair>>() {
-            self.leases.reattach(&old.key, old.stamp().lease, LeaseId::NONE);
-            map.remove(old.key());
-            self.deletions.add(old.key(), self.revision() + 1);
-            changes.push(Change { new: None, old: Some(old) });
+    fn erase_span(&mut self, map: &mut Map, span: Span<'_>, changes: &mut Vec<Part>) {
+        let deleted = Extract::of(&map.pairs, span.pairs(&map.pairs).map(|(key, _)| key));
+        self.erase(map, deleted, changes);
+    }
+
+    fn erase(&mut self, map: &mut Map, deleted: Extract, changes: &mut Vec<Part>) {
+        for (key, stored) in deleted.pairs() {
+            let lease = Stamp::split(stored.bytes()).0.lease;
+            if lease != LeaseId::NONE {
+                self.leases.reattach(&key.into(), lease, LeaseId::NONE);
+            }
+            map.remove(key);
+            self.deletions.add(key, self.revision() + 1);
         }
+
+        if deleted.len() > LISTED_MAX {
+            return changes.push(Part::Deleted(deleted));
+        }
+        let change = |old| Part::One(Change { new: None, old: Some(Pair::of(old)) });
+        changes.extend(deleted.pairs().map(change));
     }
 
     /// Takes a revision for `changes`, if there are any. Returns the number of deletions.
-    fn commit(&mut self, changes: Vec<Change>) -> u64 {
-        let deleted = changes.iter().filter(|change| change.new.is_none()).count();
+    fn commit(&mut self, changes: Vec<Part>) -> u64 {
+        let changes = Changes::of(changes);
+        let deleted =
+            changes.len() - changes.listed().filter(|change| change.new.is_some()).count();
         if !changes.is_empty() {
-            self.history.push(changes.into());
+            self.history.push(changes);
         }
         deleted as u64
     }
+}
+
+/// The digest leaves the changes in an image out, because each write would have to hash its pairs twice.
+fn hash_of(changes: Option<&Changes>) -> u64 {
+    let mut digest = Digest::default();
+    digest.add(history::fingerprint(Fingerprint::of(Kind::Pair), changes));
+    digest.value()
 }
 
 fn cost_of_pair((key, stored): (&[u8], Value<'_>)) -> u64 {

@@ -1,3 +1,4 @@
+mod large;
 mod level_3;
 mod model;
 mod random;
@@ -487,7 +488,7 @@ fn deleted_values_count_and_leave_the_history_without_a_further_write() {
     (0..20u8).for_each(|key| _ = client.put(&[b'k', key], &vec![0; 1 << 20], 0));
     let before = client.view().horizon();
     let deleted = client.run(delete_all()).after;
-    assert!(client.view().history_bytes().0 > 20 << 20 && client.view().image_will_shrink());
+    assert!(client.view().history_bytes().0 > 20 << 20 && client.image().len() < 10_000);
     assert!(client.view().oldest() < deleted, "a watch that is a little behind goes on");
     client.forget(before);
     assert_eq!(Watch::new(ALL, deleted).events(&client.view(), 1).map(|it| it.len()), Ok(20));
@@ -584,9 +585,10 @@ fn history_is_rebuilt_from_its_old_values_and_an_image() {
         let mut earlier = Earlier::of(&mut restarted.store).unwrap();
         for revision in (1..=view.revision()).rev() {
             let mut bytes = Vec::new();
-            Earlier::encode(view.changes(revision).unwrap(), &mut bytes);
+            Earlier::encode(view.changes(revision).unwrap(), &mut |piece| bytes.extend(piece));
             assert_eq!(earlier.add(revision, &mut crate::bytes::Reader(&bytes)), Ok(true));
         }
+        drop(earlier);
         assert_eq!(restarted.view().oldest(), view.oldest());
         for revision in view.oldest()..=view.revision() {
             assert_eq!(restarted.view().changes(revision), view.changes(revision));

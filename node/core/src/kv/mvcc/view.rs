@@ -1,10 +1,11 @@
 //! Reads of a store at level 2: of its keys, now and earlier, and the full replies to its receipts.
 
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 use super::super::tree::Tree;
 use super::{
-    Change, Delete, Found, Horizon, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Registry,
+    Changes, Delete, Found, Horizon, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Registry,
     Revision, Span, Stamp, State, Step, Txn,
 };
 use crate::protocol::Index;
@@ -74,15 +75,15 @@ impl<'a> View<'a> {
         Horizon { revision: self.revision(), floor: self.floor() }
     }
 
-    /// Whether the newest revision, which is part of an image, is large and will soon leave the history.
-    pub fn image_will_shrink(&self) -> bool {
+    /// The revisions that a restart needs beside an image: not those that the image has, or that it could not keep.
+    pub fn earlier_revisions(&self) -> RangeInclusive<Revision> {
         let history = &self.state.history;
-        history.image_bytes > 1 << 20
-            && history.surplus(self.horizon()) as Revision > self.revision() - history.first()
+        let last = self.revision() - Revision::from(history.imaged().is_some());
+        history.first_fitting().max(self.floor())..=last
     }
 
     /// Returns the changes of a revision, if the history has them, even below the floor.
-    pub fn changes(&self, revision: Revision) -> Option<&'a [Change]> {
+    pub fn changes(&self, revision: Revision) -> Option<&'a Changes> {
         self.state.history.changes(revision)
     }
 
@@ -109,7 +110,7 @@ impl<'a> View<'a> {
         self.state.check_revision(revision)?;
         let revision = if revision == 0 { self.revision() } else { revision };
         for (key, stored) in
-            self.undo(revision, |_| true).ok_or(Refusal::Compacted)?.pairs_from(&[])
+            self.at(revision, [Span::ALL]).ok_or(Refusal::Compacted)?.pairs_from(&[])
         {
             let (stamp, value) = Stamp::split(stored);
             take(key, stamp, value);
@@ -141,12 +142,11 @@ impl<'a> View<'a> {
     /// `before`: the revision on which the transaction runs.
     pub fn is_quick(&self, txn: &Txn<'_>, before: Revision, limit: usize) -> bool {
         let mut room = limit;
-        let revisions = lowest_revision(txn).min(before).saturating_add(1)..=self.revision();
-        for changes in revisions.rev().map_while(|revision| self.changes(revision)) {
-            room = room.saturating_sub(1 + changes.len());
-            if room == 0 {
-                return false;
-            }
+        let revision = lowest_revision(txn).min(before);
+        if revision < self.revision() {
+            txn.visit_spans(&mut |span| {
+                room = room.saturating_sub(self.undo_cost(revision, span, room))
+            });
         }
         self.spend_on_keys(txn, &mut room);
         room > 0
@@ -207,53 +207,19 @@ impl<'a> View<'a> {
     /// or if `room` has refused a step.
     pub fn reply(&self, txn: &Txn<'_>, receipt: &Receipt, room: Room<'_>) -> Option<TxnReply> {
         txn.plain_reply(receipt).or_else(|| {
-            let pairs = self.at(receipt.before, txn)?;
+            let mut spans = Vec::new();
+            txn.visit_spans(&mut |span| spans.push(span));
+            let pairs = self.at(receipt.before, spans)?;
             let start = (&pairs, receipt.before);
             Replay { view: *self, start, changed: None, room }.run(txn).ok()?
         })
     }
 
-    /// Returns a map that is as it was at `revision`, at least in the spans of `txn`.
-    fn at(&self, revision: Revision, txn: &Txn<'_>) -> Option<Tree> {
-        let mut spans = Vec::new();
-        txn.visit_spans(&mut |span| spans.push(span));
-        // Undoing a change takes about as long as comparing its key with this many spans.
-        self.undo(revision, |change| {
-            spans.len() > 64 || spans.iter().any(|span| span.contains(change.key()))
-        })
-    }
-
-    /// Runs a read of an earlier revision. Beyond its page, changes are only counted, and not undone.
-    fn read_earlier(&self, range: &Range<'_>) -> Option<Found> {
-        let (span, revision) = (range.span, range.revision);
-        // These keys existed then, so the page ends at the last of them, or earlier.
-        let mut lasting =
-            span.pairs(self.pairs).filter(|(_, it)| Stamp::split(it.bytes()).0.created <= revision);
-        let last = range.page().and_then(|taken| lasting.nth(taken - 1)).map(|(key, _)| key);
-        let (mut created, mut deleted) = (0, 0);
-        let pairs = self.undo(revision, |change| {
-            let key = change.key();
-            if !span.contains(key) || last.is_none_or(|last| key <= last) {
-                return span.contains(key);
-            }
-            created += usize::from(change.old.is_none());
-            deleted += usize::from(change.new.is_none());
-            false
-        })?;
-        let found = range.read(&pairs);
-        Some(Found { count: found.count + deleted - created, ..found })
-    }
-
-    /// Returns the map without those changes after `revision` that `is_needed` selects.
-    fn undo(&self, revision: Revision, mut is_needed: impl FnMut(&Change) -> bool) -> Option<Tree> {
-        let mut pairs = self.pairs.clone();
-        for change in self.state.history.back_to(revision)?.filter(|change| is_needed(change)) {
-            match &change.old {
-                Some(old) => pairs.set(old.key(), old.stored.clone(), |_| ()),
-                None => pairs.remove(change.key(), |_| ()),
-            }
-        }
-        Some(pairs)
+    /// Passes the pairs of the reply that a transaction would have now to `room`. Changes nothing.
+    pub fn rehearse(&self, txn: &Txn<'_>, room: Room<'_>) {
+        let start = (self.pairs, self.revision());
+        // The transaction itself reports a refusal.
+        let _ = Replay { view: *self, start, changed: None, room }.run(txn);
     }
 }
 
@@ -343,12 +309,17 @@ impl Replay<'_> {
     }
 
     fn delete(&mut self, delete: &Delete<'_>) -> StepReply {
-        let old: Vec<Pair> = delete.span.pairs(self.pairs()).map(Pair::of).collect();
-        old.iter().for_each(|pair| self.pairs_mut().remove(pair.key(), |_| ()));
-        StepReply::Delete {
-            count: old.len() as u64,
-            old: if delete.returns_old { old } else { Vec::new() },
+        let before = self.pairs().clone();
+        let mut count = 0;
+        let mut old = Vec::new();
+        for (key, stored) in delete.span.pairs(&before) {
+            self.pairs_mut().remove(key, |_| ());
+            count += 1;
+            if delete.returns_old {
+                old.push(Pair::of((key, stored)));
+            }
         }
+        StepReply::Delete { count, old }
     }
 
     fn pairs(&self) -> &Tree {

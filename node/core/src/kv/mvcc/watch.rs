@@ -3,11 +3,13 @@
 
 use alloc::vec::Vec;
 
-use super::{Change, Pair, Revision, Span, Stamp, State, View};
+use super::{Change, Changes, Pair, Revision, Span, Stamp, State, View};
 
 /// The most changes that one call of [`Watch::events`] looks at, besides the rest of a revision.
 const SCANNED_MAX: usize = 20_000;
-/// The most keys, revisions and changes that [`Watch::after_gap`] looks at. That takes milliseconds.
+/// A watch that lacks more revisions lags.
+const LAG_MAX: Revision = 1 << 10;
+/// The most keys and changes that [`Watch::after_gap`] looks at. That takes milliseconds.
 const PROOF_STEPS_MAX: usize = 200_000;
 
 /// The keys and kinds of changes that a client watches, and how far it has got.
@@ -64,36 +66,62 @@ impl Watch {
         self.next
     }
 
-    pub fn matches(&self, change: &Change) -> bool {
-        let is_omitted = if change.new.is_some() { self.omits_puts } else { self.omits_deletes };
-        !is_omitted && self.span().contains(change.key())
+    /// Whether the next events may take long to collect.
+    pub fn lags(&self, view: &View<'_>) -> bool {
+        let is_large = |revision| view.changes(revision).is_none_or(Changes::has_large_deletion);
+        view.revision() - self.next > LAG_MAX || (self.next..=view.revision()).any(is_large)
     }
 
     /// Returns the next events, of whole revisions, until they have `bytes_max`. They may be none although
     /// more follow: call it again while `next` is not above the revision of `view`.
     pub fn events(&mut self, view: &View<'_>, bytes_max: usize) -> Result<Vec<Event>, Compacted> {
+        let mut events = Vec::new();
+        self.visit_events(view, bytes_max, |event| events.push(event))?;
+        Ok(events)
+    }
+
+    /// As [`Watch::events`], without a list of them. Returns their size.
+    pub fn visit_events(
+        &mut self,
+        view: &View<'_>,
+        bytes_max: usize,
+        mut visit: impl FnMut(Event),
+    ) -> Result<usize, Compacted> {
         if !core::mem::replace(&mut self.has_started, true) && self.next < view.floor() {
             return Err(Compacted(view.oldest()));
         }
         if self.next < view.oldest() && self.next >= view.floor() {
             self.next = self.after_gap(view).unwrap_or(self.next);
         }
-        let (mut events, mut size_bytes, mut scanned) = (Vec::new(), 0, 0);
-        while self.next <= view.revision() && size_bytes < bytes_max && scanned < SCANNED_MAX {
-            let changes = view.state.history.changes_near(self.next, self.span());
-            let changes = changes.ok_or_else(|| Compacted(view.oldest()))?;
-            for change in changes.iter().filter(|change| self.matches(change)) {
-                size_bytes += self.size_bytes(change);
-                events.push(Event { revision: self.next, change: change.clone() });
-            }
-            scanned += 1 + changes.len();
-            self.next += 1;
+        if self.next < view.state.history.first() {
+            return Err(Compacted(view.oldest()));
         }
-        Ok(events)
+
+        let mut next = self.next.max(view.revision() + 1);
+        let mut size_bytes = 0;
+        let mut scanned = 0;
+        for (revision, changes) in view.touching(self.span(), self.next) {
+            if size_bytes >= bytes_max || scanned >= SCANNED_MAX {
+                next = revision;
+                break;
+            }
+            for change in changes.within(self.span()) {
+                let is_omitted =
+                    if change.new.is_some() { self.omits_puts } else { self.omits_deletes };
+                if !is_omitted {
+                    let change = change.to_change();
+                    size_bytes += self.size_bytes(&change);
+                    visit(Event { revision, change });
+                }
+                scanned += 1;
+            }
+        }
+        self.next = next;
+        Ok(size_bytes)
     }
 
     /// The size of the event for a change.
-    pub fn size_bytes(&self, change: &Change) -> usize {
+    fn size_bytes(&self, change: &Change) -> usize {
         let old = change.old.as_ref().filter(|_| self.returns_old).map_or(0, Pair::size_bytes);
         old + change.new.as_ref().map_or(change.key().len(), Pair::size_bytes)
     }
@@ -130,15 +158,13 @@ impl Watch {
         {
             return Some(end);
         }
-        for revision in (gap.end..end).rev() {
-            let changes = history.changes_near(revision, span)?;
-            room = room.checked_sub(1 + changes.len())?;
-            for old in changes
-                .iter()
-                .filter_map(|it| it.old.as_ref())
-                .filter(|old| span.contains(old.key()))
-            {
-                let modified = Some(old.stamp().modified).filter(|it| !gap.contains(it))?;
+        for (_, changes) in history.touching(span, gap.end) {
+            for change in changes.within(span) {
+                room = room.checked_sub(1)?;
+                let Some(Stamp { modified, .. }) = change.old_stamp() else { continue };
+                if gap.contains(&modified) {
+                    return None;
+                }
                 if is_single && modified < gap.start {
                     return Some(gap.end);
                 }

@@ -400,7 +400,7 @@ impl<M: StateMachine> Adoption<M> {
             return;
         }
         let is_whole = image.digest() == saving.digest;
-        let read = || State::decode(&image.bytes()?, index).ok();
+        let read = || State::of_image(image, index).ok();
         let state = saving.state.take().or_else(read).filter(|_| is_whole);
         self.bridge = match state {
             Some(state) => Bridge::Saved(Pulled { index, state, image: image.clone() }),
