@@ -55,7 +55,7 @@ def check(arguments: argparse.Namespace, work: Path, seed: int) -> bool:
                 failure = f"{step.__name__}: {cluster.ended() or error}"
                 break
             if arguments.verbose:
-                print(f"  {time.monotonic() - started:5.1f} s  {step.__name__}: {cluster.peak_mb()} MB", flush=True)
+                print(f"  {time.monotonic() - started:5.1f} s  {step.__name__}: {cluster.memory()}", flush=True)
         limiter = "cgroup" if cluster.has_cgroups else "ulimit"
         figures = f"{sizes}; {limiter}; peak {cluster.peak_mb()} MB; {time.monotonic() - started:.0f} s"
 

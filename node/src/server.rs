@@ -1,18 +1,20 @@
 //! The node process: feeds its driver with datagrams and the time, and carries out its jobs.
 //!
 //! One thread runs the driver and the socket. The threads `wal`, `snapshots`, `identity` and `log` write the disk and
-//! standard error, and the thread `apply` applies costly entries. They wake the loop when they have a result.
+//! standard error, `disk` measures the free space, and `apply` applies costly entries. They wake the loop when they have a result.
 //!
 //! Reading order: this file, `machine.rs`, `startup.rs`; then `driver.rs`, which makes all decisions.
 
 mod applier;
 mod failure;
 mod format;
+mod gauge;
 mod logging;
 mod machine;
 pub(crate) mod memory;
 pub(crate) mod probe;
 mod recorder;
+mod replay;
 mod salvage;
 pub(crate) mod saver;
 pub(crate) mod startup;
@@ -28,7 +30,7 @@ use crate::command_line::{Member, Run};
 use crate::config::Cluster;
 use crate::driver::departure::Departure;
 use crate::driver::observed::{self, Embedder};
-use crate::driver::{Driver, Settings, buffers, status};
+use crate::driver::{Driver, Settings, budget, buffers, status};
 use crate::identity::DiskId;
 use crate::socket::Socket;
 use machine::Machine;
@@ -96,17 +98,27 @@ impl Server {
         socket.reply_from_asked_addresses(buffers::CLIENTS_MAX);
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker) = (secret.as_ref(), Arc::new(waker));
-        let (files, recovered) =
-            startup::open(member, run, history, &cluster, secret, &mut socket)?;
+        let memory_bytes = memory::limit_bytes();
+        if memory_bytes < memory::SMALL_BYTES {
+            memory::share_heap();
+        }
+        let settings = Settings {
+            history_bytes: history.and_then(|history| history.size_bytes),
+            memory_bytes,
+            loaded_bytes: budget::loaded_bytes(memory_bytes),
+            ..Settings::default()
+        };
+        let (files, recovered) = startup::open(
+            member,
+            run,
+            (history.is_some(), &settings),
+            &cluster,
+            secret,
+            &mut socket,
+        )?;
         let refresher = Refresher::new(&cluster, address);
         let mut machine = Machine::new(files, run.sync, refresher, socket.kernel_drops(), &waker)
             .map_err(machine("cannot start a thread"))?;
-        let history_bytes = history.and_then(|history| history.size_bytes);
-        let settings = Settings {
-            history_bytes,
-            data_bytes_max: memory::data_bytes_max(memory::limit_bytes()),
-            ..Settings::default()
-        };
         let driver =
             Driver::new(&mut machine, &cluster, secret, recovered, settings, Instant::now());
         let boot = DiskId::starts(driver.process.boot);

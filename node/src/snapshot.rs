@@ -35,7 +35,7 @@ const READ_BYTES: u64 = 256 << 10;
 #[derive(Clone)]
 pub struct Images<S: Storage> {
     pub(crate) storage: S,
-    dir: PathBuf,
+    pub(crate) dir: PathBuf,
     /// Whether images must be saved without pauses, because the logs are filling up.
     pub is_urgent: Arc<AtomicBool>,
 }
@@ -101,8 +101,20 @@ impl<S: Storage> Images<S> {
         read: impl FnOnce(&Image) -> Result<T, Malformed>,
         rests: bool,
     ) -> io::Result<Result<(Image, T), Malformed>> {
-        let name = name(group, index);
-        let mut file = NewFile::create(&self.storage, &self.dir, &name)?;
+        let mut file = NewFile::create(&self.storage, &self.dir, &name(group, index))?;
+        // After a failure, the rest of the file would only fill the disk.
+        self.write_to(&mut file, (group, index), encode, read, rests)
+            .inspect_err(|_| file.discard())
+    }
+
+    fn write_to<T>(
+        &self,
+        file: &mut NewFile<S>,
+        (group, index): (GroupId, Index),
+        encode: impl FnOnce(&mut dyn FnMut(&[u8])),
+        read: impl FnOnce(&Image) -> Result<T, Malformed>,
+        rests: bool,
+    ) -> io::Result<Result<(Image, T), Malformed>> {
         let mut written = file.write(&header(group, index)).map(drop);
         let mut checksums = Checksums::default();
         encode(&mut |piece| {
@@ -124,7 +136,7 @@ impl<S: Storage> Images<S> {
         };
         file.finish()?;
         // Opened again, so that errors contain its name.
-        Ok(Ok((self.image(&self.dir.join(name), &checksums)?, state)))
+        Ok(Ok((self.image(&self.dir.join(name(group, index)), &checksums)?, state)))
     }
 
     /// Reads and verifies the image of `group` that covers `index` log entries.

@@ -28,11 +28,15 @@
 //! needed that contain entries still in its log: see `group.rs`. Segments without needed records
 //! are removed; `Segments::roll` explains when, and why a crash is harmless. `shrink.rs` removes
 //! them from a log that gets few writes.
+//!
+//! **Reading.** A running node reads entries that have left its memory for a peer that lags, and to copy them: see
+//! `batcher/reading.rs`.
 
 pub(crate) mod batcher;
 pub mod format;
 pub(crate) mod format_1;
 mod group;
+mod locations;
 mod options;
 mod refused;
 mod replay;
@@ -90,7 +94,7 @@ impl<S: Storage> Wal<S> {
     /// Opens the log in `dir`, or creates it if the node never had one. No other process may use
     /// `dir`.
     pub fn open(storage: S, dir: &Path, options: Options) -> Result<Opened<S>, Refused> {
-        let (segments, batcher, torn_bytes) = Batcher::open(storage, dir, options)?;
+        let (segments, batcher, torn_bytes) = Batcher::open(storage, dir, options, u64::MAX)?;
         let groups = batcher.states();
         Ok(Opened { wal: Wal { writer: Writer::here(segments), batcher }, groups, torn_bytes })
     }
@@ -120,6 +124,7 @@ impl<S: Storage> Wal<S> {
     /// Returns the number of the latest durable write. All earlier writes are durable, too.
     pub fn durable(&mut self) -> io::Result<WriteNumber> {
         self.batcher.set_progress(self.writer.progress()?);
+        self.batcher.locate(self.writer.take_commits());
         Ok(self.batcher.durable())
     }
 

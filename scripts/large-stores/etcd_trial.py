@@ -57,14 +57,17 @@ class EtcdTrial:
     def port(self) -> int:
         return self.random.choice([node.port for node in self.cluster.nodes if node.process])
 
+    def call(self, path: str, request: Json, port: int | None = None) -> Json:
+        return call(self.cluster, port or self.port(), path, request)
+
     def key(self, number: int) -> bytes:
         return (b"k%011d" % number).ljust(self.sizes.key_bytes, b"-")
 
     def count(self, port: int) -> int:
-        return int(call(port, "kv/range", {**ALL, "count_only": True}).get("count", 0))
+        return int(self.call("kv/range", {**ALL, "count_only": True}, port).get("count", 0))
 
     def revision(self) -> int:
-        return int(call(self.port(), "kv/range", {"key": "AA=="})["header"]["revision"])
+        return int(self.call("kv/range", {"key": "AA=="})["header"]["revision"])
 
     def puts(self, numbers: range) -> Json:
         value = encoded(self.value)
@@ -80,7 +83,7 @@ class EtcdTrial:
 
         def write_batch(start: int) -> bool:
             try:
-                call(port, "kv/txn", self.puts(numbers[start:start + self.batch]))
+                self.call("kv/txn", self.puts(numbers[start:start + self.batch]), port)
             except RefusedError as error:
                 if error.has(NO_SPACE):
                     return False
@@ -92,7 +95,7 @@ class EtcdTrial:
         return all(results)
 
     def delete(self, start: int, stop: int) -> None:
-        call(self.port(), "kv/deleterange", span(self.key(start), self.key(stop)))
+        self.call("kv/deleterange", span(self.key(start), self.key(stop)))
 
     def await_room(self) -> None:
         self.cluster.await_that("a put succeeds", lambda: self.write(self.present[:1] or range(1)), 60)
@@ -102,9 +105,9 @@ class EtcdTrial:
             found = self.count(node.port)
             require(found == len(self.present), f"n{node.number} has {found} of {len(self.present)} keys")
             for number in self.random.choices(self.present, k=3) if self.present else []:
-                pairs = call(node.port, "kv/range", {"key": encoded(self.key(number))}).get("kvs")
+                pairs = self.call("kv/range", {"key": encoded(self.key(number))}, node.port).get("kvs")
                 require(pairs and base64.b64decode(pairs[0].get("value", "")) == self.value, f"key {number} is wrong")
-        hashes = {call(node.port, "maintenance/hashkv", {}).get("hash") for node in self.cluster.nodes}
+        hashes = {self.call("maintenance/hashkv", {}, node.port).get("hash") for node in self.cluster.nodes}
         require(len(hashes) == 1, "the nodes have different keys")
 
     def grow(self) -> None:
@@ -119,7 +122,7 @@ class EtcdTrial:
         self.await_room()
 
     def grant(self, ttl_s: int) -> int:
-        return int(call(self.port(), "lease/grant", {"TTL": ttl_s})["ID"])
+        return int(self.call("lease/grant", {"TTL": ttl_s})["ID"])
 
     def fill(self) -> None:
         self.await_room()
@@ -150,7 +153,7 @@ class EtcdTrial:
         kept = [{"request_put": {"key": encoded(self.key(number)), "ignore_value": True, "ignore_lease": True}}
                 for number in self.present[:STEPS_MAX]]
         revision = self.revision()
-        call(self.port(), "kv/txn", {"success": kept})
+        self.call("kv/txn", {"success": kept})
         self.read_earlier(revision)
 
         # The reply may never fit. Then the put must not run.
@@ -251,7 +254,7 @@ class EtcdTrial:
         self.leases = [0]
 
     def delete_range(self) -> None:
-        self.delete_all(lambda: call(self.port(), "kv/deleterange", ALL))
+        self.delete_all(lambda: self.call("kv/deleterange", ALL))
 
     def delete_with_old_values(self) -> None:
         def deletion() -> None:
@@ -263,10 +266,10 @@ class EtcdTrial:
     def delete_in_transaction(self) -> None:
         bounds = [self.key(self.present.stop * part // 16) for part in range(16)] + [b"l"]
         steps = [{"request_delete_range": span(bounds[part], bounds[part + 1])} for part in reversed(range(16))]
-        self.delete_all(lambda: call(self.port(), "kv/txn", {"success": steps}))
+        self.delete_all(lambda: self.call("kv/txn", {"success": steps}))
 
     def revoke(self) -> None:
-        self.delete_all(lambda: [call(self.port(), "lease/revoke", {"ID": lease}) for lease in self.leases])
+        self.delete_all(lambda: [self.call("lease/revoke", {"ID": lease}) for lease in self.leases])
 
     def expire(self) -> None:
         """Moves the keys to leases that are renewed only until all have them."""
@@ -277,7 +280,7 @@ class EtcdTrial:
         def renew() -> None:
             while is_renewing:
                 for lease in self.leases:
-                    call(port, "lease/keepalive", {"ID": lease})
+                    self.call("lease/keepalive", {"ID": lease}, port)
                 time.sleep(0.3)
 
         with ThreadPoolExecutor(1) as pool:
@@ -295,7 +298,7 @@ class EtcdTrial:
                 is_renewing = False
 
     def idle(self) -> None:
-        call(self.port(), "kv/compaction", {"revision": self.revision()})
+        self.call("kv/compaction", {"revision": self.revision()})
         self.cluster.await_freed(BASE_MB)
 
     def restore(self) -> None:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from limited import TIMEOUT_S, BrokenError
+from limited import TIMEOUT_S, BrokenError, LimitedCluster
 
 Json = dict[str, Any]
 
@@ -53,7 +53,7 @@ def call_once(port: int, path: str, request: Json) -> Json:
         return reply
 
 
-def call(port: int, path: str, request: Json) -> Json:
+def call(cluster: LimitedCluster, port: int, path: str, request: Json) -> Json:
     """Repeats a call while the cluster is busy or has no leader."""
     deadline = time.monotonic() + TIMEOUT_S / 2
     while True:
@@ -62,6 +62,7 @@ def call(port: int, path: str, request: Json) -> Json:
         except RefusedError as error:
             if not error.has(*PASSING) or time.monotonic() > deadline:
                 raise
+        cluster.require_running()
         time.sleep(0.05)
 
 

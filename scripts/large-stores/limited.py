@@ -178,6 +178,10 @@ class LimitedCluster:
     def peak_mb(self) -> int:
         return max(node.peak_mb() for node in self.nodes)
 
+    def memory(self) -> str:
+        resident_mb, mapped_mb = (max(node.status_mb(field) for node in self.nodes) for field in ("RssAnon", "VmData"))
+        return f"resident {resident_mb} MB, mapped {mapped_mb} MB, peak {self.peak_mb()} MB"
+
     def restart(self) -> None:
         self.require_running()
         for node in self.nodes:

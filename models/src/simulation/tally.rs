@@ -90,6 +90,7 @@ pub enum Case {
     ExpiryOfFollower,
     Expiry,
     VoidExpiry,
+    EntriesLoaded,
     Offloaded,
     OffloadCrashed,
     OffloadElection,
@@ -109,7 +110,7 @@ impl Default for Cases {
 
 impl Case {
     /// All cases, each with its name in the printed table.
-    pub const ALL: [(Case, &str); 34] = [
+    pub const ALL: [(Case, &str); 35] = [
         (Case::Upgrade, "upgrades"),
         (Case::UpgradeWithKeys, "  of a store with keys"),
         (Case::Premature, "commands decided before them"),
@@ -139,6 +140,7 @@ impl Case {
         (Case::ExpiryOfFollower, "  by a follower"),
         (Case::Expiry, "leases expired"),
         (Case::VoidExpiry, "expiries void after a renewal"),
+        (Case::EntriesLoaded, "reads of entries that had left the memory"),
         (Case::Offloaded, "entries applied in a thread"),
         (Case::OffloadCrashed, "  across a crash"),
         (Case::OffloadElection, "  across an election"),

@@ -222,8 +222,9 @@ impl Front {
         self.is_at_quota(state) || !state.is_removed && state.alarms().next().is_some()
     }
 
+    /// Whether the store has reached the quota, or what the disks of the nodes can hold.
     pub fn is_at_quota(&self, state: &State) -> bool {
-        !state.is_removed && state.store.memory_bytes() >= self.quota_bytes()
+        !state.is_removed && (state.lacks_room || state.store.memory_bytes() >= self.quota_bytes())
     }
 
     /// Waits until a large reply may be built. The caller must hold no state meanwhile.

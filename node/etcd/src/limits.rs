@@ -10,11 +10,11 @@
 //! | watches | 1/16 | 256 MiB | "too many requests" |
 //! | streams and waiting calls | 1/16 | 120,000 | "too many requests" |
 //! | the history of a new cluster | 1/16 | 128 MiB | old revisions are dropped |
-//! | the log | 1/8 | 512 MiB | writes wait for a snapshot |
+//! | entries that are not applied | 1/8 | 512 MiB | writes wait |
 //! | keys and leases | a third of the rest | | "database space exceeded" |
 //!
-//! The rest counts the first six with half of their size, because they do not peak together. A node that copies
-//! a snapshot holds its old keys, the image and the new keys.
+//! The rest counts the first six with half of their size, because they do not peak together. Besides its keys, a
+//! node may hold their old values for a snapshot or after a deletion, and a reply with all of them.
 
 use node::internal::memory;
 use node::kv::mvcc::{HISTORY_BYTES, STEPS_MAX};

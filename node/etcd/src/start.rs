@@ -54,6 +54,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     // All that can be wrong on the command line comes before the first change of a file.
     let tls = Tls::load(&plan.tls).map_err(Failure::arguments)?.map(Arc::new);
     let limits = limits(plan)?;
+    crate::allocator::choose(limits.memory_bytes);
     let listeners = bind(plan, tls.as_ref())?;
     let Opened { member, names, port } = directory::open(plan)?;
     let secret = check_cluster(&member)?;

@@ -17,8 +17,8 @@
 //! | writes that are not decided | | `undecided_bytes_max` | *busy* |
 //! | reads that are not confirmed | | `undecided_bytes_max` | *busy* |
 //! | results in sessions | 8 KiB | 32 MiB | *overfull*, until the client acknowledges some |
-//! | entries of the log | | `log_bytes_max` | *busy*, until a snapshot covers some or another node leads |
-//! | the map | | the quota of `quorate-etcd`; else the memory | *too large*; else the node ends |
+//! | entries that are not applied | | `log_bytes_max` | *busy*, until they are applied or another node leads |
+//! | the map | | the quota of `quorate-etcd`, and the [budget](super::budget) | *too large* |
 //! | images being saved, sent or received | | the map and the sessions, each | they take turns |
 //!
 //! In addition to its groups, all clients together can fill at most 226 MiB of a node. For the

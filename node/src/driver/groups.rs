@@ -1,15 +1,20 @@
 //! The replicas of this node, their timers, and the disk they share.
 
-use super::Link;
+mod loading;
+mod upkeep;
+
 use super::host::{Applied, CostlyEntry, Host, Job};
 use super::lateness::Lateness;
 use super::leaders::Leaders;
 use super::recovery::{self, Handling};
 use super::room::Room;
-use super::saves::{Order, Saved, Saves};
-use super::space::{Space, Usage};
+use super::saves::{Order, Saved, Saves, Unsaved};
+use super::shortage::Shortages;
+use super::space::Space;
 use super::stall::Stall;
 use super::timers::Timers;
+use super::{Link, Settings, Started};
+use crate::config::Cluster;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
     Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Outcome,
@@ -17,10 +22,12 @@ use crate::protocol::{
 };
 use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
+use loading::Loading;
 use std::collections::VecDeque;
 use std::io;
 use std::time::{Duration, Instant};
 use tracing::{Level, debug, enabled, info, trace, warn};
+use upkeep::Upkeep;
 
 /// A write that is decided within this time causes no report of its delivery.
 const DELIVERY_INTERVAL: Duration = Duration::from_millis(20);
@@ -37,7 +44,8 @@ pub struct Groups {
     touched: Vec<usize>,
     timers: Timers,
     log: Batcher,
-    space: Space,
+    upkeep: Upkeep,
+    loading: Loading,
     /// Writes that were appended to the log but not handed to the disk, with the positions of their
     /// groups.
     appended: Vec<(usize, Unsynced)>,
@@ -48,10 +56,6 @@ pub struct Groups {
     delivered: Vec<u64>,
     /// Positions of the replicas in recovery: see [`Groups::take_part`].
     recovering: Vec<usize>,
-    /// The size of the history, unless it is that of the cluster.
-    pub history_bytes: Option<u64>,
-    /// The memory for the stores, and for the parts of their logs beyond the configured limits.
-    pub data_bytes_max: u64,
 }
 
 /// A replica and its output.
@@ -72,6 +76,12 @@ pub struct Group {
     offloaded: Option<Index>,
     /// The cost of the entries that were applied since the last snapshot.
     cost: u64,
+    /// The number of entries that were applied when entries were last unloaded.
+    aged: Index,
+    /// The pulled snapshot that could not be saved, until it is pulled again.
+    unsaved_pull: Option<Index>,
+    /// Whether the nodes of the group lack the room for more data.
+    refuses_puts: bool,
     /// The role that was last logged.
     logged: &'static str,
     /// The number of the roster that was last logged.
@@ -86,8 +96,8 @@ pub struct Group {
 }
 
 impl Group {
-    /// Creates a group. The replica's first write must be durable.
-    pub fn new(replica: Replica<Store>, output: Output<Store>, synced: Synced) -> Group {
+    pub fn new(Started { mut replica, output, synced, cost }: Started) -> Group {
+        replica.extend_log();
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
         let (roster, saves) = (replica.roster_number(), Saves::default());
@@ -102,7 +112,10 @@ impl Group {
             expects_more,
             decision,
             offloaded: None,
-            cost: 0,
+            cost,
+            aged: Index::ZERO,
+            unsaved_pull: None,
+            refuses_puts: false,
             logged,
             roster,
             room,
@@ -115,6 +128,11 @@ impl Group {
 
     pub fn replica(&self) -> &Replica<Store> {
         &self.replica
+    }
+
+    /// Whether the nodes of the group lack the room for more data.
+    pub fn refuses_puts(&self) -> bool {
+        self.refuses_puts
     }
 
     pub fn leaders(&self) -> Leaders {
@@ -138,16 +156,18 @@ impl Group {
 
 impl Groups {
     /// Creates the groups from replicas that were just started; they do nothing until
-    /// [`Groups::take_part`]. `group_count`: the number of groups in the cluster.
+    /// [`Groups::take_part`].
     pub fn new(
         groups: Vec<Group>,
-        group_count: u32,
+        cluster: &Cluster,
         timers: Timers,
         log: Batcher,
-        space: Space,
+        settings: Settings,
         now: Instant,
     ) -> Groups {
-        let mut positions = vec![None; group_count as usize];
+        let space = Space::new(settings.space_interval, now);
+        let shortages = Shortages::new(Duration::from_millis(cluster.timing.election_ms()));
+        let mut positions = vec![None; cluster.group_count as usize];
         for (at, group) in groups.iter().enumerate() {
             positions[group.id.0 as usize] = Some(at);
         }
@@ -159,13 +179,12 @@ impl Groups {
             positions,
             timers,
             log,
-            space,
+            upkeep: Upkeep::new(space, shortages, settings.memory_bytes, settings.history_bytes),
+            loading: Loading::new(settings.loaded_bytes),
             appended: Vec::new(),
             unsynced: VecDeque::new(),
             delivered: Vec::new(),
             now,
-            history_bytes: None,
-            data_bytes_max: 0,
         }
     }
 
@@ -261,29 +280,31 @@ impl Groups {
 
     /// Handles a message of a peer. Drops it if this node has no replica of the group. `pull_bytes`: the size
     /// of the reply, if the message is a pull.
-    pub fn message(&mut self, host: &mut dyn Host, mut envelope: Envelope, pull_bytes: usize) {
-        if let Some(at) = self.position(envelope.group) {
-            let Envelope { group, from, message: what, .. } = &envelope;
-            trace!(group = group.0, from = from.0, %what, "received");
-            let Group { replica, output, synced, .. } = &mut self.groups[at];
-            replica.set_pull_bytes(pull_bytes);
-            let (synced, handling) = match self.recovering.contains(&at) {
-                true => (*synced, recovery::receive(replica, &envelope, output)),
-                false => (*synced, Handling::Step),
-            };
-            match handling {
-                Handling::Done => return self.touch(at),
-                Handling::WakeAndStep => self.step(host, at, Input::Synced(synced)),
-                Handling::Step => {}
-            }
-            // A replica with a full log learns from the accept whether the leader waits for it.
-            if !self.groups[at].replica.is_full()
-                && let Some(decision) = postpone_decision(&mut envelope)
-            {
-                self.groups[at].decision = Some(decision);
-            }
-            self.step(host, at, Input::Message(envelope));
+    pub fn message(&mut self, host: &mut dyn Host, envelope: Envelope, pull_bytes: usize) {
+        let Some(envelope) = self.unless_of_room(envelope) else { return };
+        let Some(at) = self.position(envelope.group) else { return };
+        let Some(mut envelope) = self.unless_unloaded(at, envelope, pull_bytes) else { return };
+
+        let Envelope { group, from, message: what, .. } = &envelope;
+        trace!(group = group.0, from = from.0, %what, "received");
+        let Group { replica, output, synced, .. } = &mut self.groups[at];
+        replica.set_pull_bytes(pull_bytes);
+        let (synced, handling) = match self.recovering.contains(&at) {
+            true => (*synced, recovery::receive(replica, &envelope, output)),
+            false => (*synced, Handling::Step),
+        };
+        match handling {
+            Handling::Done => return self.touch(at),
+            Handling::WakeAndStep => self.step(host, at, Input::Synced(synced)),
+            Handling::Step => {}
         }
+        // A replica with a full log learns from the accept whether the leader waits for it.
+        if !self.groups[at].replica.is_full()
+            && let Some(decision) = postpone_decision(&mut envelope)
+        {
+            self.groups[at].decision = Some(decision);
+        }
+        self.step(host, at, Input::Message(envelope));
     }
 
     /// Whether no replica is in recovery.
@@ -382,6 +403,19 @@ impl Groups {
             self.groups[at].replica.restored(index, state);
         }
         self.step(host, at, Input::SnapshotSaved { index, image });
+        self.groups[at].replica.extend_log();
+    }
+
+    /// Records that a snapshot could not be saved. It is repeated after a pause.
+    pub fn unsaved(&mut self, Unsaved { group, index, is_pulled }: Unsaved) {
+        let at = self.position(group).expect("only replicas of this node save snapshots");
+        let Group { replica, saves, unsaved_pull, .. } = &mut self.groups[at];
+        saves.finished();
+        if is_pulled {
+            *unsaved_pull = Some(index);
+        } else {
+            replica.save_failed(index);
+        }
     }
 
     /// Reports the result of a costly entry to its replica.
@@ -395,15 +429,15 @@ impl Groups {
     /// Writes records, and reports durable writes to the replicas. After an error the node must stop.
     pub fn persist(&mut self, host: &mut dyn Host) -> io::Result<()> {
         self.settle(host);
-        if self.space.is_due(self.now, self.log.size().size_bytes) {
-            self.free_space(host);
-        }
+        self.keep_up(host);
+        self.unload_if_due(host);
         self.log.set_progress(host.log_progress()?);
         self.log.continue_shrinking();
+        self.load_for_copies(host)?;
         // Without a background thread, a write is durable when it returns, and the messages that
         // depend on it are sent in this turn. The loop ends because a replica does not write
         // forever in response to its own writes.
-        while self.write(host)? | self.decide(host) {}
+        while self.write(host)? | self.decide(host) | self.load_for_peers(host)? {}
         while let Some((group, needed)) = self.log.snapshot_named() {
             host.start(Job::Snapshots(Order::Retire(group, needed)));
         }
@@ -411,71 +445,6 @@ impl Groups {
             host.start(Job::Snapshots(Order::Remove(file)));
         }
         Ok(())
-    }
-
-    /// Gives each log its share of the spare memory.
-    pub fn extend_logs(&mut self) {
-        let stores_bytes =
-            self.groups.iter().map(|group| group.replica.machine().memory_bytes()).sum();
-        let spare_bytes =
-            self.data_bytes_max.saturating_sub(stores_bytes) / self.groups.len() as u64;
-        self.groups.iter_mut().for_each(|group| group.replica.extend_log(spare_bytes));
-    }
-
-    /// Takes the next steps that free the space of old values: see [`Space`].
-    fn free_space(&mut self, host: &mut dyn Host) {
-        self.extend_logs();
-        self.free_history(host);
-        let usage = |Group { replica, cost, .. }: &Group| Usage {
-            stored: replica.footprint(),
-            live_bytes: replica.machine().image_bytes(),
-            cost: *cost,
-        };
-        let usages: Vec<Usage> = self.groups.iter().map(usage).collect();
-        let misses_member = |group: &Group| !group.replica.status().suspects.is_empty();
-        self.space.await_member(self.is_at_level_2() && self.groups.iter().any(misses_member));
-        let mut has_acted = false;
-        for at in self.space.to_trim(&usages) {
-            let Group { replica, output, .. } = &mut self.groups[at];
-            has_acted |= replica.trim_covered(output);
-            self.touch(at);
-        }
-        for at in self.space.to_snapshot(&usages) {
-            let Group { replica, output, .. } = &mut self.groups[at];
-            has_acted |= replica.take_snapshot(output);
-            self.touch(at);
-        }
-        // Last, so that it does not copy entries that are about to be trimmed.
-        if !has_acted && self.space.should_shrink(self.log.live_bytes()) {
-            self.log.shrink();
-        }
-    }
-
-    /// Frees the revisions that have not been needed for some seconds. Only a cluster with one group has a
-    /// history.
-    fn free_history(&mut self, host: &mut dyn Host) {
-        let replica = &mut self.groups[0].replica;
-        // A snapshot of a peer has the size of the cluster.
-        if let Some(store) =
-            self.history_bytes.and_then(|it| replica.machine().with_history_bytes(it))
-        {
-            replica.replace_machine(store);
-        }
-        if let Some(view) = replica.machine().view() {
-            host.start(Job::Snapshots(Order::RetireHistory(view.oldest())));
-        }
-        let horizon = replica.machine().view().and_then(|view| self.space.age(view.horizon()));
-        if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
-            host.start(Job::Snapshots(Order::Drop(replica.replace_machine(store))));
-        }
-    }
-
-    /// Whether the average group has filled half of the room that its log had when a snapshot became due. A full
-    /// log would reject writes until that is saved.
-    pub fn is_crowded(&self) -> bool {
-        let config = self.groups[0].replica.config();
-        self.log.size().size_bytes / self.groups.len() as u64
-            > config.snapshot_bytes.midpoint(config.log_bytes_max)
     }
 
     /// Passes the messages and replies of this turn to `send` and `reply`, and carries out the
@@ -486,6 +455,7 @@ impl Groups {
         mut send: impl FnMut(&Envelope),
         mut reply: impl FnMut(&Replica<Store>, Answer<Reply>),
     ) {
+        self.announce_shortage(&mut send);
         for at in self.touched.drain(..) {
             let is_recovering = self.recovering.contains(&at);
             if enabled!(Level::DEBUG) {

@@ -1,17 +1,20 @@
 //! What a driver needs of the machine on which it runs. The server has threads and files for that, and the
 //! simulator has events in virtual time.
 
-use super::saves::{Order, Saved};
+use super::budget::Volume;
+use super::saves::{Order, Saved, Unsaved};
 use crate::identity::Stored;
 use crate::kv::{Reply, Store};
 use crate::metrics::Histogram;
 use crate::protocol::{GroupId, Index, Input, NodeId, Output, Replica, Write};
 use crate::socket::Traffic;
 use crate::wal::batcher::Batch;
-use crate::wal::segments::Progress;
+use crate::wal::segments::{Commit, Progress};
 use crate::wal::{Position, SyncTimes};
 use std::io;
 use std::net::SocketAddr;
+use std::ops::Range;
+use std::path::Path;
 
 /// The machine of a node. After any error, the node must stop.
 pub trait Host {
@@ -26,6 +29,12 @@ pub trait Host {
 
     /// Returns how far the log is written.
     fn log_progress(&mut self) -> io::Result<Progress>;
+
+    /// Returns where the batches end that were written since the last call.
+    fn take_commits(&mut self) -> Vec<Commit>;
+
+    /// Reads a part of a file of the log.
+    fn read_part(&mut self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>>;
 
     /// Returns a random number that a clone of the machine would not get.
     fn random(&mut self) -> u32;
@@ -72,12 +81,32 @@ pub enum Job {
     Record(Stored, Position),
     /// Read the cluster file again, and resolve its names, unless that was just done.
     Resolve,
+    /// Find out what the node may use of its disk. A host without limits need not reply.
+    Measure(Measurement),
+}
+
+/// What to do besides measuring the disk.
+#[derive(Clone, Copy, Default)]
+pub struct Measurement {
+    /// Measure the memory of the process, too.
+    pub of_memory: bool,
+    /// Return free memory to the system.
+    pub returns_memory: bool,
+}
+
+/// See [`Budget`](super::budget::Budget).
+#[derive(Clone, Copy)]
+pub struct Measured {
+    pub volume: Option<Volume>,
+    pub resident_bytes: u64,
 }
 
 /// The result of a [`Job`].
 #[derive(Clone)]
 pub enum JobResult {
     Saved(Saved),
+    Unsaved(Unsaved),
+    Measured(Measured),
     Applied(Applied),
     Recorded(Stored),
     Resolved(NodeId, Vec<SocketAddr>),

@@ -1,5 +1,6 @@
 //! The border between a node and a program that embeds it.
 
+use super::groups::Group;
 use crate::kv::Store;
 use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Health, Index, NodeId, Replica, Roster};
@@ -57,15 +58,18 @@ pub struct Observed<'a> {
     pub cluster_id: Option<ClusterId>,
     /// Whether clients can trust the store.
     pub health: Health,
+    /// Whether the nodes lack the room for more data.
+    pub lacks_room: bool,
     heartbeat: Duration,
 }
 
 impl<'a> Observed<'a> {
     pub(super) fn of(
-        replica: &'a Replica<Store>,
+        group: &'a Group,
         cluster_id: Option<ClusterId>,
         heartbeat: Duration,
     ) -> Observed<'a> {
+        let replica = group.replica();
         let extra_ticks = CUT_OFF_EXTRA.div_duration_f32(heartbeat) as u32;
         let status = replica.status();
         let leader = replica.heard_leader().map(|ballot| ballot.node);
@@ -76,6 +80,7 @@ impl<'a> Observed<'a> {
             round: status.promised.round,
             cluster_id,
             health: replica.health(extra_ticks),
+            lacks_room: group.refuses_puts(),
             heartbeat,
         }
     }

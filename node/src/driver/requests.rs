@@ -221,14 +221,17 @@ impl Driver {
             _ => return Some((group, ResponseBody::Reply(Reply::Malformed))),
         };
         caller.kind = Call::of_write(&entry);
-        if source.is_full && entry.needs_space() && caller.kind == Call::Ordinary {
-            return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
-        }
         let at = match self.find_replica(source, caller, group, Subject::Write(&entry, bytes.len()))
         {
             Ok(at) => at,
             Err(response) => return Some(response),
         };
+
+        let lacks_room = self.groups.at(at).refuses_puts()
+            && self.groups.at(at).replica().status().leads.is_some();
+        if (source.is_full || lacks_room) && entry.needs_space() && caller.kind == Call::Ordinary {
+            return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
+        }
 
         let renumbered = if source.is_renumbered { renumbered(bytes, client) } else { None };
         let bytes = renumbered.as_deref().unwrap_or(bytes);

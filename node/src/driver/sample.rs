@@ -17,6 +17,7 @@ pub struct Sample {
     /// Whether any group suspects a peer.
     suspected: BTreeMap<NodeId, bool>,
     log: crate::wal::Size,
+    lacks_room: bool,
     syncs: Histogram,
     traffic: Traffic,
     dropped_log_lines: usize,
@@ -34,6 +35,7 @@ struct OfGroup {
     leads: bool,
     votes: bool,
     is_full: bool,
+    refuses_puts: bool,
     is_stalled: bool,
     pressure: Pressure,
     snapshot_bytes: u64,
@@ -48,7 +50,7 @@ struct OfGroup {
 type Column = (&'static str, &'static str, fn(&OfGroup) -> u64);
 
 #[rustfmt::skip]
-const COLUMNS: [Column; 21] = [
+const COLUMNS: [Column; 22] = [
     ("quorate_has_leader", "1 if the node reaches a quorum, and leads or follows a leader.", |it| it.leader.is_some().into()),
     ("quorate_is_leader", "1 if the node leads, and reaches a quorum.", |it| it.leads.into()),
     ("quorate_leader_id", "The id of the leader; 0 without one.", |it| it.leader.map_or(0, |node| node.0.into())),
@@ -61,6 +63,7 @@ const COLUMNS: [Column; 21] = [
     ("quorate_snapshot_entries", "Entries that the newest durable snapshot covers.", |it| it.status.snapshot.0),
     ("quorate_snapshot_bytes", "Size of the newest snapshot.", |it| it.snapshot_bytes),
     ("quorate_log_is_full", "1 if the log takes no entries until a snapshot is saved.", |it| it.is_full.into()),
+    ("quorate_refuses_puts", "1 if the nodes lack the disk or the memory for more data.", |it| it.refuses_puts.into()),
     ("quorate_is_stalled", "1 if the node leads, but has decided no waiting entry for 3 s.", |it| it.is_stalled.into()),
     ("quorate_is_overloaded", "1 if writes have queued for 2 s, or one was refused within 2 s.", |it| it.pressure.is_overloaded.into()),
     ("quorate_queued_writes", "Writes that wait at the node until the log has room.", |it| it.pressure.queued),
@@ -98,6 +101,7 @@ impl Sample {
             groups: of_groups,
             suspected,
             log: groups.log().size(),
+            lacks_room: groups.lacks_room(),
             syncs: statistics.sync_histogram,
             traffic: statistics.traffic,
             dropped_log_lines: statistics.dropped_log_lines,
@@ -120,6 +124,8 @@ impl Sample {
             family.add(&[("peer", &peer.0)], u8::from(*is_suspected));
         }
         page.gauge("quorate_log_bytes", "Size of the log of all groups.", self.log.size_bytes);
+        let help = "1 if this node lacks the disk or the memory for more data.";
+        page.gauge("quorate_lacks_room", help, u8::from(self.lacks_room));
         page.gauge("quorate_log_segments", "Files of the log.", self.log.segments);
         page.family(Kind::Histogram, "quorate_sync_duration_seconds", "Syncs of the log.")
             .add_histogram(&[], &self.syncs);
@@ -199,6 +205,7 @@ impl OfGroup {
             leads: leaders.current == Some(replica.config().node),
             votes: replica.votes(),
             is_full: replica.is_full(),
+            refuses_puts: group.refuses_puts(),
             is_stalled: group.stall().is_stalled(),
             pressure,
             snapshot_bytes: replica.footprint().image_bytes,

@@ -16,6 +16,15 @@ pub struct Saved {
     pub restored: Option<State<Store>>,
 }
 
+/// A snapshot that could not be saved.
+#[derive(Clone, Copy)]
+pub struct Unsaved {
+    pub group: GroupId,
+    pub index: Index,
+    /// Whether it came from a peer.
+    pub is_pulled: bool,
+}
+
 /// An order for the thread that saves snapshots. It carries them out one after the other.
 #[derive(Clone)]
 pub enum Order {

@@ -10,7 +10,8 @@
 //! its state, and leaves the log to the followers that may need it. A quiet node takes each step that is
 //! worth its cost. After a step nothing is left to gain from it, so an idle node stops writing.
 //!
-//! A snapshot is also due after entries that took long to apply, because a restart would apply them again.
+//! A snapshot is also due after entries that took long to apply, because a restart would apply them again. If the
+//! log exceeds the [budget](super::budget), the node takes the steps at once, whether or not it is quiet.
 //!
 //! At level 2, a member that copies a snapshot loses its history, which can end watches there. So a quiet
 //! node keeps its entries for some minutes while a member is absent.
@@ -33,10 +34,14 @@ const RETURN_CHECKS: u32 = 10;
 const QUIET_BYTES_MAX: u64 = 64 << 10;
 /// The least gain of a step, for all groups together.
 const GAIN_BYTES_MIN: u64 = 2 << 20;
-/// The cost of the entries after which a snapshot is due: about five seconds. A large state waits until they
-/// took ten times as long as a snapshot at 200 MB/s.
-const COST_MAX: u64 = 5_000_000;
-const BYTES_PER_COST: u64 = 20;
+/// The syncs of a snapshot take as long as writing this many bytes.
+const SAVE_BYTES: u64 = 256 << 10;
+/// The cost of the entries after which a snapshot is due, however small the state is.
+const COST_MIN: u64 = 500_000;
+/// A larger state waits until its entries cost about twice as much as reading its image: this much for each key, and
+/// one for each such number of bytes.
+const COST_PER_KEY: u64 = 1;
+const BYTES_PER_COST: u64 = 500;
 /// The number of checks for which the history keeps what is compacted or exceeds its size.
 const SURPLUS_CHECKS: usize = 3;
 
@@ -61,6 +66,7 @@ pub struct Usage {
     pub stored: Footprint,
     /// The size of an image of the present state.
     pub live_bytes: u64,
+    pub key_count: u64,
     /// The cost of the entries that were applied since the last snapshot.
     pub cost: u64,
 }
@@ -112,7 +118,10 @@ impl Space {
             let entries_bytes = if counts_entries { stored.uncovered_bytes } else { 0 };
             (stored.image_bytes + entries_bytes).saturating_sub(*live_bytes)
         });
-        let is_costly = |it: &Usage| it.cost > COST_MAX.max(it.live_bytes / BYTES_PER_COST);
+        let is_costly = |usage: &Usage| {
+            usage.cost
+                > COST_MIN.max(COST_PER_KEY * usage.key_count + usage.live_bytes / BYTES_PER_COST)
+        };
         (0..groups.len()).filter(|at| gaining.contains(at) || is_costly(&groups[*at])).collect()
     }
 
@@ -124,13 +133,62 @@ impl Space {
 
     /// Whether the shared log should shrink. `live_bytes`: the size of its needed entries.
     pub fn should_shrink(&self, live_bytes: u64) -> bool {
-        let gain_bytes = self.log_bytes.saturating_sub(live_bytes);
-        self.is_quiet() && pays(gain_bytes, live_bytes) && gain_bytes >= GAIN_BYTES_MIN
+        self.is_quiet() && shrinking_pays(self.log_bytes, live_bytes)
+    }
+
+    /// Whether the node has been quiet for long enough to have freed more memory, since it last answered with true.
+    pub fn has_just_settled(&self) -> bool {
+        self.is_quiet() && self.quiet_checks.is_power_of_two()
     }
 
     fn is_quiet(&self) -> bool {
         self.quiet_checks >= QUIET_CHECKS
     }
+}
+
+/// Whether some step would make the log shorter by enough. `live_bytes`: the size of its needed entries.
+pub fn can_free(groups: &[Usage], log_bytes: u64, live_bytes: u64, can_save: bool) -> bool {
+    !to_trim_at_once(groups).is_empty()
+        || shrinking_pays(log_bytes, live_bytes)
+        || can_save && !longest_logs(groups).is_empty()
+}
+
+/// As [`Space::to_trim`], for a log that exceeds the budget.
+pub fn to_trim_at_once(groups: &[Usage]) -> Vec<usize> {
+    let covered_bytes = |at: &usize| groups[*at].stored.covered_bytes;
+    let positions: Vec<usize> = (0..groups.len()).filter(|at| covered_bytes(at) > 0).collect();
+    if positions.iter().map(covered_bytes).sum::<u64>() >= GAIN_BYTES_MIN {
+        positions
+    } else {
+        Vec::new()
+    }
+}
+
+/// Returns the positions of the groups whose snapshots cover half of the uncovered entries at the least cost.
+pub fn longest_logs(groups: &[Usage]) -> Vec<usize> {
+    let uncovered_bytes = |at: usize| groups[at].stored.uncovered_bytes;
+    let total_bytes: u64 = (0..groups.len()).map(uncovered_bytes).sum();
+    if total_bytes < GAIN_BYTES_MIN {
+        return Vec::new();
+    }
+    let gain_per_byte =
+        |at: &usize| uncovered_bytes(*at) as f64 / (groups[*at].live_bytes + SAVE_BYTES) as f64;
+    let mut positions: Vec<usize> = (0..groups.len()).collect();
+    positions.sort_by(|one, other| gain_per_byte(other).total_cmp(&gain_per_byte(one)));
+
+    let mut gain_bytes = 0;
+    positions.retain(|at| {
+        let is_needed = gain_bytes <= total_bytes / 2;
+        gain_bytes += uncovered_bytes(*at);
+        is_needed
+    });
+    positions
+}
+
+/// Whether a log of this size should copy its needed entries, of `live_bytes`, to free the rest.
+pub fn shrinking_pays(log_bytes: u64, live_bytes: u64) -> bool {
+    let gain_bytes = log_bytes.saturating_sub(live_bytes);
+    pays(gain_bytes, live_bytes) && gain_bytes >= GAIN_BYTES_MIN
 }
 
 /// Whether a gain justifies writing `live_bytes` again. So at most two bytes are written for each byte
@@ -171,6 +229,7 @@ mod tests {
         Usage {
             stored: Footprint { image_bytes, covered_bytes, uncovered_bytes },
             live_bytes,
+            key_count: 0,
             cost: 0,
         }
     }
@@ -215,9 +274,17 @@ mod tests {
 
     #[test]
     fn busy_node_takes_a_snapshot_after_costly_entries() {
-        let groups = [(MIB, COST_MAX / 2), (MIB, 2 * COST_MAX), (900 * MIB, 2 * COST_MAX)];
+        let groups = [(MIB, COST_MIN / 2), (MIB, 2 * COST_MIN), (900 * MIB, 2 * COST_MIN)];
         let groups = groups.map(|(bytes, cost)| Usage { cost, ..usage([bytes, 0, 100, bytes]) });
         assert_eq!(after(&[MIB, 2 * MIB]).to_snapshot(&groups), [1]);
+    }
+
+    #[test]
+    fn longest_logs_beside_their_states_take_the_next_snapshots() {
+        let groups = [(4, 1), (30, 900), (20, 1), (10, 1), (0, 0)];
+        let groups = groups.map(|(log_mib, live_mib)| usage([0, 0, log_mib * MIB, live_mib * MIB]));
+        assert_eq!(longest_logs(&groups), [2, 3, 0]);
+        assert_eq!(longest_logs(&[usage([0, 0, MIB, 100])]), []);
     }
 
     #[test]

@@ -1,21 +1,23 @@
 //! The real [`Host`] of a driver: a thread for each kind of job, and the files of the data directory.
 
 use super::applier::{self, Applier};
+use super::gauge::{self, Gauge};
 use super::logging;
 use super::recorder::{self, Recorder};
 use super::saver::{self, Saver};
-use crate::driver::host::{Host, Job, JobResult, Statistics};
+use crate::driver::host::{Host, Job, JobResult, Measurement, Statistics};
 use crate::history;
 use crate::identity::DataDir;
 use crate::protocol::{GroupId, Index};
 use crate::snapshot::{self, Images};
 use crate::socket::{KernelDrops, Traffic};
-use crate::storage::Disk;
+use crate::storage::{Disk, Storage};
 use crate::wal::batcher::Batch;
-use crate::wal::segments::{Progress, Segments};
+use crate::wal::segments::{Commit, Progress, Segments};
 use crate::wal::{SyncMode, Waker, Writer};
 use quorate_client::internal::Refresher;
-use std::path::PathBuf;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -38,6 +40,7 @@ pub struct Machine {
     saver: Saver,
     applier: Applier,
     recorder: Recorder,
+    gauge: Gauge,
     refresher: Refresher,
     is_urgent: Arc<AtomicBool>,
     /// The data directory.
@@ -62,7 +65,10 @@ impl Machine {
             Box::new(move || drop(waker.wake()))
         };
         let mut log = Writer::here(files.segments);
+        let gauge = gauge::start(files.path.clone(), wake())?;
         if sync == SyncMode::Always {
+            let measure = gauge.giver();
+            log.await_room(Box::new(move || measure(Measurement::default())));
             log = log.into_background(wake())?;
         }
         let images = Images::new(Disk, &files.path);
@@ -72,6 +78,7 @@ impl Machine {
             saver: saver::start(images, files.history, wake())?,
             applier: applier::start(wake())?,
             recorder: recorder::start(files.dir, wake())?,
+            gauge,
             refresher,
             data: files.path,
             kernel_drops,
@@ -97,6 +104,7 @@ impl Host for Machine {
             Job::Snapshots(order) => self.saver.give(order),
             Job::Apply(entry) => self.applier.give(entry),
             Job::Record(stored, log) => self.recorder.give((Some(stored), log)),
+            Job::Measure(measurement) => self.gauge.give(measurement),
             Job::Resolve => self.refresher.start(Instant::now()),
         }
     }
@@ -109,7 +117,10 @@ impl Host for Machine {
             return Ok(Some(JobResult::Resolved(node, addresses)));
         }
         if let Some(saved) = self.saver.result()? {
-            return Ok(Some(JobResult::Saved(saved)));
+            return Ok(Some(saved.map_or_else(JobResult::Unsaved, JobResult::Saved)));
+        }
+        if let Some(measured) = self.gauge.result()? {
+            return Ok(Some(JobResult::Measured(measured)));
         }
         Ok(self.applier.result()?.map(JobResult::Applied))
     }
@@ -120,6 +131,14 @@ impl Host for Machine {
 
     fn log_progress(&mut self) -> io::Result<Progress> {
         self.log.progress()
+    }
+
+    fn take_commits(&mut self) -> Vec<Commit> {
+        self.log.take_commits()
+    }
+
+    fn read_part(&mut self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>> {
+        Disk.read_part(path, part)
     }
 
     fn random(&mut self) -> u32 {

@@ -1,14 +1,11 @@
-//! The memory that this process may use, and the share of the log in it.
+//! The memory that this process may use, and that it uses.
 
-use crate::protocol::Config;
 use rustix::process::{Resource, getrlimit};
 use std::fs;
 use std::path::Path;
 
-/// The entries of a log take at most this fraction of the memory.
-const LOG_FRACTION: u64 = 8;
-/// The log has room for the largest writes, however small the memory is.
-const LOG_BYTES_MIN: u64 = 16 << 20;
+/// A process with less memory trades speed for it.
+pub const SMALL_BYTES: u64 = 768 << 20;
 
 /// Returns the least of the memory of the machine, of the control groups of this process, and of its limits.
 pub fn limit_bytes() -> u64 {
@@ -36,25 +33,47 @@ fn machine_bytes() -> u64 {
     u64::MAX
 }
 
-/// Returns the limit for the entries of a log, in a process with this memory.
-pub fn log_bytes_max(memory_bytes: u64) -> u64 {
-    (memory_bytes / LOG_FRACTION).clamp(LOG_BYTES_MIN, 512 << 20)
+/// Returns the resident memory of this process, without mapped files; zero if the system does not report it.
+pub(super) fn resident_bytes() -> u64 {
+    let text = fs::read_to_string("/proc/self/statm").unwrap_or_default();
+    let pages: Vec<u64> = text.split(' ').map_while(|field| field.parse().ok()).collect();
+    let [_, resident, mapped, ..] = pages[..] else { return 0 };
+    resident.saturating_sub(mapped) * rustix::param::page_size() as u64
 }
 
-/// Returns the memory for the stores. What they leave of it may hold longer logs. A node that catches up holds the
-/// stores three times, and likewise the entries after their snapshots.
-pub(super) fn data_bytes_max(memory_bytes: u64) -> u64 {
-    // The logs within their limits, and the buffers for clients.
-    let reserved_bytes = 4 * log_bytes_max(memory_bytes);
-    memory_bytes.saturating_sub(reserved_bytes) / 3
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod glibc {
+    use std::ffi::c_int;
+
+    const M_ARENA_MAX: c_int = -8;
+
+    // SAFETY: These are the declarations in glibc's `malloc.h`. Any thread may call them at any time, and neither
+    // changes a block that is in use.
+    #[allow(unsafe_code)]
+    unsafe extern "C" {
+        safe fn malloc_trim(kept_bytes: usize) -> c_int;
+        safe fn mallopt(option: c_int, value: c_int) -> c_int;
+    }
+
+    /// Returns free memory to the system. By itself, the allocator shrinks only the end of its heap.
+    pub fn release_free() {
+        malloc_trim(0);
+    }
+
+    /// Lets threads that have not allocated yet use the memory that other threads have freed.
+    pub fn share_heap() {
+        mallopt(M_ARENA_MAX, 1);
+    }
 }
 
-/// Lowers the limits of a log to its share of the memory. Replicas need not agree on them.
-pub(super) fn fit_log(config: &mut Config, memory_bytes: u64) {
-    config.log_bytes_max = config.log_bytes_max.min(log_bytes_max(memory_bytes));
-    config.undecided_bytes_max = config.undecided_bytes_max.min(config.log_bytes_max / 2);
-    config.snapshot_bytes = config.snapshot_bytes.min(config.log_bytes_max / 8);
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+mod glibc {
+    pub fn release_free() {}
+
+    pub fn share_heap() {}
 }
+
+pub(super) use glibc::{release_free, share_heap};
 
 /// Returns the lowest limit of the groups in `own`, which has the lines of `/proc/self/cgroup`, and of their
 /// parents. A container may see its own group as `root`, whatever the path says.

@@ -2,12 +2,9 @@
 
 use super::worker::Worker;
 use crate::identity::{DataDir, Stored};
-use crate::storage::Disk;
+use crate::storage::{Disk, is_lack_of_room};
 use crate::wal::{Position, Waker};
-use std::io::{
-    self,
-    ErrorKind::{QuotaExceeded, StorageFull},
-};
+use std::io;
 use std::thread;
 use std::time::Duration;
 use tracing::warn;
@@ -29,15 +26,14 @@ pub fn start(mut dir: DataDir<Disk>, wake: Waker) -> io::Result<Recorder> {
     })
 }
 
-/// Replaces the identity file. While the disk is full, it keeps its content, and the node goes on: it would
-/// stop if the log had no room, but without client writes the log needs none.
+/// Replaces the identity file. While the disk is full, it keeps its content, and the node goes on.
 fn write(dir: &mut DataDir<Disk>, stored: &Stored) -> io::Result<()> {
     let mut is_reported = false;
     loop {
         match dir.store(stored.clone()) {
-            Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => {
+            Err(error) if is_lack_of_room(&error) => {
                 if !std::mem::replace(&mut is_reported, true) {
-                    warn!(%error, "the disk is full: this node stops at the next write");
+                    warn!(%error, "the disk is full, so the identity file is written later");
                 }
                 thread::sleep(FULL);
             }

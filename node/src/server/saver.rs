@@ -1,7 +1,9 @@
 //! Encodes and saves snapshots in a thread, so that requests do not wait for it.
 
+use super::gauge;
 use super::worker::Worker;
-use crate::driver::saves::{Order, Saved};
+use crate::driver::budget::MARGIN_BYTES;
+use crate::driver::saves::{Order, Saved, Unsaved};
 use crate::history;
 use crate::kv::Store;
 use crate::protocol::{Content, GroupId, Image, Index, Malformed, Save, State};
@@ -10,37 +12,69 @@ use crate::storage::{Disk, Storage};
 use crate::wal::Waker;
 use std::io;
 use std::time::Instant;
-use tracing::warn;
+use tracing::{info, warn};
 
 /// The niceness of the thread, 10 of 19 steps: about a tenth of the share of the main thread, if
 /// processors are scarce.
 const NICENESS: i32 = 10;
 
 /// A thread that saves snapshots, removes files, and frees states.
-pub type Saver = Worker<Order, Saved>;
+pub type Saver = Worker<Order, Result<Saved, Unsaved>>;
 
-/// Starts the thread, which calls `wake` after each saved snapshot.
+/// Starts the thread, which calls `wake` after each snapshot. It goes on if one cannot be saved.
 pub fn start(
     images: Images<Disk>,
     mut history: Option<history::Files>,
     wake: Waker,
 ) -> io::Result<Saver> {
     let mut damaged = None;
+    let mut is_failing = false;
     Worker::start("snapshots", wake, move |order| {
         // On Linux this affects only the calling thread. If it fails, snapshots slow down requests,
         // but nothing else changes.
         let _ = rustix::process::setpriority_process(None, NICENESS);
-        match (&mut history, &order) {
-            (Some(files), Order::Save(_, Save { content: Content::State(state), .. })) => {
-                if let Some(view) = state.machine.view() {
-                    files.save(view, &images.is_urgent);
-                }
+        let Order::Save(group, save) = order else {
+            if let (Some(files), Order::RetireHistory(oldest)) = (&mut history, &order) {
+                files.retire(*oldest, Instant::now());
             }
-            (Some(files), Order::RetireHistory(oldest)) => files.retire(*oldest, Instant::now()),
+            return carry_out(&images, order, &mut damaged).map(|_| None);
+        };
+
+        let is_pulled = matches!(save.content, Content::Image(_));
+        let unsaved = Unsaved { group, index: save.index, is_pulled };
+        let saved = require_room(&images, &save.content).and_then(|()| {
+            if let (Some(files), Content::State(state)) = (&mut history, &save.content)
+                && let Some(view) = state.machine.view()
+            {
+                files.save(view, &images.is_urgent);
+            }
+            save_to(&images, group, save, &mut damaged)
+        });
+        match (std::mem::replace(&mut is_failing, saved.is_err()), &saved) {
+            (false, Err(error)) => {
+                warn!(group = group.0, "cannot save a snapshot, and keeps trying: {error}")
+            }
+            (true, Ok(_)) => info!(group = group.0, "saves snapshots again"),
             _ => {}
         }
-        carry_out(&images, order, &mut damaged)
+        Ok(Some(saved.map_err(|_| unsaved)))
     })
+}
+
+/// Fails if an image would fill the disk. The attempt alone would hold up the log.
+fn require_room(images: &Images<Disk>, content: &Content<Store>) -> io::Result<()> {
+    let size_bytes = match content {
+        Content::State(state) => state.machine.image_bytes(),
+        Content::Image(pieces) => pieces.iter().map(|piece| piece.len() as u64).sum(),
+    };
+    match gauge::free_bytes(&images.dir) {
+        Some(free_bytes) if free_bytes < size_bytes + MARGIN_BYTES / 2 => {
+            Err(io::Error::other(format!(
+                "it has {size_bytes} bytes, but only {free_bytes} are free; make room, or delete keys"
+            )))
+        }
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// Carries out an order, except for the files of the history. `damaged`: the damaged snapshot that was last logged.
@@ -128,7 +162,14 @@ mod tests {
         fn saved(&mut self) -> u64 {
             self.woken.recv_timeout(Duration::from_secs(60)).expect("a save ends");
             self.saves.finished();
-            self.saver.result().expect("a sound disk").expect("a result").index.0
+            self.saver
+                .result()
+                .expect("a sound disk")
+                .expect("a result")
+                .ok()
+                .expect("it is saved")
+                .index
+                .0
         }
 
         #[track_caller]

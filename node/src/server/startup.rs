@@ -3,15 +3,14 @@
 use super::failure::Failure;
 use super::format;
 use super::machine::Files;
-use super::memory;
+use super::replay::{MemoryGuard, Replay};
 use crate::command_line::{Member, Run};
 use crate::config::{Cluster, Secret};
-use crate::driver::Recovered;
-use crate::driver::observed::History;
+use crate::driver::{Recovered, Settings, Started, budget};
 use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;
 use crate::placement::Table;
-use crate::protocol::{Config, Durable, Index, Output, Replica, Unsynced};
+use crate::protocol::{Config, Durable, Output, Replica};
 use crate::snapshot::Images;
 use crate::socket::Socket;
 use crate::storage::{Disk, Storage};
@@ -59,11 +58,11 @@ pub fn load(
     Ok((cluster, secret, address))
 }
 
-/// Opens the data directory, and recovers or creates its content.
+/// Opens the data directory, and recovers or creates its content. `keeps_history`: whether the history has files.
 pub fn open(
     member: &Member,
     run: &Run,
-    history: Option<History>,
+    (keeps_history, settings): (bool, &Settings),
     cluster: &Cluster,
     secret: Option<&Secret>,
     socket: &mut Socket,
@@ -71,20 +70,26 @@ pub fn open(
     let mut dir = open_dir(member, cluster, secret, socket)?;
     let options = Options { sync: run.sync, ..Options::new(member.id, dir.record().log) };
     let mut configs: Vec<Config> = Table::new(cluster).replicas(member.id, cluster).collect();
-    let memory_bytes = memory::limit_bytes();
-    configs.iter_mut().for_each(|config| memory::fit_log(config, memory_bytes));
+    budget::fit_logs(&mut configs, settings.memory_bytes);
     let random = getrandom::u32().map_err(|error| {
         Failure::Machine("no random numbers", io::Error::other(error.to_string()))
     })?;
-    let (segments, mut recovered) =
-        recover(Disk, &member.data, &mut dir, options, configs, &Store::default(), random)?;
+    let (segments, mut recovered) = recover(
+        Disk,
+        &member.data,
+        &mut dir,
+        options,
+        configs,
+        (&Store::default(), settings),
+        random,
+    )?;
 
-    let files =
-        history.map(|_| history::Files::open(&member.data)).transpose().map_err(disk_failed)?;
-    if let (Some(files), [(replica, ..)]) = (&files, &mut recovered.replicas[..]) {
-        let sized =
-            history.and_then(|history| replica.machine().with_history_bytes(history.size_bytes?));
-        let mut store = sized.unwrap_or_else(|| replica.machine().clone());
+    let files = keeps_history
+        .then(|| history::Files::open(&member.data))
+        .transpose()
+        .map_err(disk_failed)?;
+    if let (Some(files), [Started { replica, .. }]) = (&files, &mut recovered.replicas[..]) {
+        let mut store = replica.machine().clone();
         files.load(&mut store);
         replica.replace_machine(store);
     }
@@ -99,24 +104,33 @@ pub fn recover<S: Storage>(
     dir: &mut DataDir<S>,
     options: Options,
     configs: Vec<Config>,
-    initial: &Store,
+    (initial, settings): (&Store, &Settings),
     random: u32,
 ) -> Result<(Segments<S>, Recovered), Failure> {
     let (mut segments, mut log, torn_bytes) =
-        Batcher::open(storage.clone(), path, options).map_err(Failure::Log)?;
+        Batcher::open(storage.clone(), path, options, settings.loaded_bytes)
+            .map_err(Failure::Log)?;
     if torn_bytes > 0 {
         warn!(bytes = torn_bytes, "cut off an unfinished write at the end of the log");
     }
 
     let images = Images::new(storage, path);
     let mut states = log.states();
+    let guard = MemoryGuard::new(settings.memory_bytes, &images, &states);
     let mut replicas = Vec::new();
     for config in configs {
         let durable = states.remove(&config.group);
-        replicas.push(start(config, initial.clone(), durable, dir, &images, &mut log)?);
+        let replay = Replay { images: &images, log: &log, settings, guard: &guard };
+        let mut output = Output::default();
+        let (replica, cost) = start(config, initial.clone(), durable, dir, &replay, &mut output)?;
+        let write = output.take_write().expect("a start writes a record");
+        log.append(replica.config().group, &write.records);
+        output.recycle(write.records);
+        // The write is durable before this function returns.
+        replicas.push(Started { replica, output, synced: write.unsynced.synced(), cost });
     }
     // Only now, because a log that was refused may have lost the record that names an image.
-    for (replica, ..) in &replicas {
+    for Started { replica, .. } in &replicas {
         let named = replica.status().snapshot;
         images.remove_if(replica.config().group, |index| index != named).map_err(disk_failed)?;
     }
@@ -125,12 +139,10 @@ pub fn recover<S: Storage>(
     segments.commit(log.seal().expect("a start writes a record")).map_err(disk_failed)?;
     log.set_progress(segments.progress());
     dir.record_start_with(log.synced(), random).map_err(disk_failed)?;
-    let replicas =
-        replicas.into_iter().map(|(replica, output, write)| (replica, output, write.synced()));
-    Ok((segments, Recovered { identity: dir.stored().clone(), log, replicas: replicas.collect() }))
+    Ok((segments, Recovered { identity: dir.stored().clone(), log, replicas }))
 }
 
-fn disk_failed(error: io::Error) -> Failure {
+pub(super) fn disk_failed(error: io::Error) -> Failure {
     Failure::Machine("cannot start, the disk failed", error)
 }
 
@@ -176,39 +188,26 @@ fn open_dir(
     })
 }
 
-/// A started replica, its output, and its first write.
-type Started = (Replica<Store>, Output<Store>, Unsynced);
-
-/// Starts one replica, and appends its first records to the log. `durable`: its state according to
-/// the log, if the log has records of the group.
+/// Starts one replica. `durable`: its state according to the log, if the log has records of the group. Also returns
+/// the cost of the entries that were applied.
 fn start<S: Storage>(
     mut config: Config,
     initial: Store,
     durable: Option<Durable>,
     dir: &DataDir<S>,
-    images: &Images<S>,
-    log: &mut Batcher,
-) -> Result<Started, Failure> {
+    replay: &Replay<'_, S>,
+    output: &mut Output<Store>,
+) -> Result<(Replica<Store>, u64), Failure> {
     dir.stored().configure(&mut config);
-    let (group, mut output) = (config.group, Output::default());
-    let replica = match durable {
+    let group = config.group;
+    let (replica, cost) = match durable {
         // A new node has sent nothing before its first write was durable.
-        None if dir.is_new() => Replica::create(config, initial, &mut output),
+        None if dir.is_new() => return Ok((Replica::create(config, initial, output), 0)),
         None => return Err(Failure::Unknown(group)),
-        Some(durable) => {
-            let index = durable.snapshot();
-            let image = (index > Index::ZERO).then(|| images.load(group, index)).transpose();
-            let image = image.map_err(Failure::Snapshot)?;
-            let replica = Replica::recover(config, initial, durable, image, &mut output)
-                .map_err(|contradiction| Failure::Replica(group, contradiction))?;
-            let status = replica.status();
-            let (accepted, decided) = (status.accepted.0, status.decided.0);
-            info!(group = group.0, accepted, decided, snapshot = index.0, "recovered");
-            replica
-        }
+        Some(durable) => replay.run(config, initial, durable, output)?,
     };
-    let write = output.take_write().expect("a start writes a record");
-    log.append(group, &write.records);
-    output.recycle(write.records);
-    Ok((replica, output, write.unsynced))
+    let status = replica.status();
+    let (accepted, decided) = (status.accepted.0, status.decided.0);
+    info!(group = group.0, accepted, decided, snapshot = status.snapshot.0, "recovered");
+    Ok((replica, cost))
 }

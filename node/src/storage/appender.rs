@@ -8,6 +8,7 @@
 //! The file gets the same content as with ordinary writes, and a crash can do the same to it: the
 //! cache also writes the last block again, with its earlier bytes unchanged.
 
+use super::is_lack_of_room;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -91,10 +92,6 @@ impl Appender {
 fn block_of(offset: u64) -> (u64, usize) {
     let within = offset % BLOCK_BYTES as u64;
     (offset - within, within as usize)
-}
-
-fn is_lack_of_room(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 fn aligned(memory: &mut [u8]) -> &mut [u8] {

@@ -1,15 +1,18 @@
 //! Decides what each write to the log contains, and which files can be removed. The caller writes the
 //! batches, and reports the progress.
 
+mod reading;
 mod shrink;
 
 use super::format::{self, MARK_BYTES};
 use super::group::Group;
+use super::locations::Written;
 use super::segments::{self, Progress, Segments};
 use super::{Options, Position, Refused, Size, WriteNumber, replay};
 use crate::protocol::{Durable, GroupId, Index, Record};
 use crate::storage::Storage;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// Records that are written together, with one sync.
@@ -19,6 +22,8 @@ pub struct Batch {
     pub(super) bytes: Vec<u8>,
     /// The number of the last write that it contains.
     pub(super) number: u64,
+    /// The size of all records that the node has written since its start, up to the end of this batch.
+    pub(super) total_bytes: u64,
     /// The oldest segment that is still needed once the batch is durable.
     pub(super) oldest: u64,
     /// Whether it starts a new segment, even if there is room for it.
@@ -36,9 +41,16 @@ impl Batch {
         self.bytes.is_empty()
     }
 
+    /// Converts a part of a batch that is not sealed to its place in [`Batch::total_bytes`].
+    fn place(&self, part: Range<usize>) -> Range<u64> {
+        let total = |offset: usize| self.total_bytes + (offset - MARK_BYTES) as u64;
+        total(part.start)..total(part.end)
+    }
+
     /// Moves the content of a later batch to the end of this one.
     pub fn append(&mut self, later: &mut Batch) {
         self.number = later.number;
+        self.total_bytes = later.total_bytes;
         self.oldest = later.oldest;
         self.rolls |= std::mem::take(&mut later.rolls);
         if self.is_empty() {
@@ -56,6 +68,8 @@ pub struct Batcher {
     groups: BTreeMap<GroupId, Group>,
     /// The next write, with the number of the last one.
     batch: Batch,
+    /// The records with entries whose position is not known yet, each with its place in [`Batch::total_bytes`].
+    unlocated: VecDeque<(GroupId, Written, Range<u64>)>,
     segment_bytes: u64,
     progress: Progress,
     /// The segment being written when `tidy` last checked the size of the log.
@@ -75,16 +89,19 @@ pub struct Batcher {
 
 impl Batcher {
     /// Opens or creates the log in `dir`. Also returns its files, and the size of a torn tail that was removed.
+    /// Unloads all entries whenever it has read `loaded_bytes_max` of them.
     pub fn open<S: Storage>(
         storage: S,
         dir: &Path,
         options: Options,
+        loaded_bytes_max: u64,
     ) -> Result<(Segments<S>, Batcher, u64), Refused> {
-        let (segments, found) = replay::open(storage, dir, options)?;
+        let (segments, found) = replay::open(storage, dir, options, loaded_bytes_max)?;
         let progress = segments.progress();
         let batcher = Batcher {
             groups: found.groups,
             batch: Batch::default(),
+            unlocated: VecDeque::new(),
             segment_bytes: options.segment_bytes,
             progress,
             tidied: progress.segment,
@@ -111,14 +128,21 @@ impl Batcher {
             if let Err(contradiction) = state.add(record, segment) {
                 panic!("group {}: {record}: {contradiction}", group.0);
             }
-            let batch = &mut self.batch.bytes;
-            if batch.is_empty() {
-                batch.resize(MARK_BYTES, 0);
+            if self.batch.is_empty() {
+                self.batch.bytes.resize(MARK_BYTES, 0);
             }
-            format::put(group, record, batch);
+            let start = self.batch.bytes.len();
+            format::put(group, record, &mut self.batch.bytes);
+            if let Some((written, _)) = Written::of(record) {
+                self.unlocated.push_back((
+                    group,
+                    written,
+                    self.batch.place(start..self.batch.bytes.len()),
+                ));
+            }
             if let Record::Trim { .. } | Record::Sync { snapshot: true, .. } = record {
                 self.snapshots.push_back((self.batch.number + 1, group, state.durable.snapshot()));
-                state.checkpoint(segment, batch);
+                state.checkpoint(segment, &mut self.batch.bytes);
             }
         }
     }
@@ -130,6 +154,7 @@ impl Batcher {
         }
         self.tidy();
         self.batch.number += 1;
+        self.batch.total_bytes += (self.batch.bytes.len() - MARK_BYTES) as u64;
         let needed = self.groups.values().map(|group| group.needed);
         self.batch.oldest = needed.min().unwrap_or(self.progress.segment);
         Some(&mut self.batch)
@@ -138,6 +163,11 @@ impl Batcher {
     /// Returns the number of the last sealed write.
     pub fn written(&self) -> WriteNumber {
         WriteNumber(self.batch.number)
+    }
+
+    /// Returns the size of all records in the sealed writes.
+    pub fn total_bytes(&self) -> u64 {
+        self.batch.total_bytes
     }
 
     /// Records how far the files are written.
@@ -191,9 +221,12 @@ impl Batcher {
             }
         }
         let end = self.batch.bytes.len() + self.batch.bytes.len().max(PIECE_BYTES);
-        for group in self.groups.values_mut().filter(|group| group.needed <= self.vacated) {
+        for (id, group) in self.groups.iter_mut().filter(|(_, group)| group.needed <= self.vacated)
+        {
             let Some(room) = end.checked_sub(self.batch.bytes.len()) else { return };
-            group.copy(segment, room, &mut self.batch.bytes);
+            if let Some((written, part)) = group.copy(segment, room, &mut self.batch.bytes) {
+                self.unlocated.push_back((*id, written, self.batch.place(part)));
+            }
         }
     }
 }

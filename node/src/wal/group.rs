@@ -6,8 +6,10 @@
 //! log, in pieces.
 
 use super::format;
+use super::locations::{Locations, Written};
 use crate::protocol::{Contradiction, Durable, Index, Record};
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// The state of a group according to its records, and the location of its entries.
 /// Invariant: `durable` is the state that results from the group's records in segment `needed` and
@@ -16,6 +18,7 @@ use std::collections::VecDeque;
 pub struct Group {
     pub durable: Durable,
     pub needed: u64,
+    pub locations: Locations,
     /// Pairs of an index and a segment: the entries from the index on are in this segment or later
     /// ones. Both numbers ascend.
     places: VecDeque<(Index, u64)>,
@@ -36,7 +39,7 @@ impl Group {
     /// Creates a group whose needed records are in `segment` and later ones.
     pub fn new(durable: Durable, segment: u64) -> Group {
         let places = VecDeque::from([(durable.log().first(), segment)]);
-        Group { durable, needed: segment, places, copying: None }
+        Group { durable, needed: segment, locations: Locations::default(), places, copying: None }
     }
 
     /// Applies a record that is in `segment` or a later one. Fails if the record contradicts
@@ -62,6 +65,8 @@ impl Group {
     /// replaces are not needed any more.
     pub fn checkpointed(&mut self, segment: u64) {
         let log = self.durable.log();
+        self.locations.trim(log.first());
+        self.copying.take_if(|copying| copying.end <= log.first());
         while self.places.get(1).is_some_and(|(index, _)| *index <= log.first()) {
             self.places.pop_front();
         }
@@ -76,18 +81,32 @@ impl Group {
         self.checkpointed(segment);
     }
 
-    /// Appends copies of entries, up to about `bytes_max`, to a batch that will be written to
+    /// The entry that [`Group::copy`] appends next.
+    pub fn next_copied(&self) -> Index {
+        let next = self.copying.as_ref().map_or(Index::ZERO, |copying| copying.next);
+        next.max(self.durable.log().first())
+    }
+
+    /// Appends copies of loaded entries, up to about `bytes_max`, to a batch that will be written to
     /// `segment` or a later one. After the last entry, the group needs no segment from before the
-    /// start of the copy.
-    pub fn copy(&mut self, segment: u64, bytes_max: usize, batch: &mut Vec<u8>) {
+    /// start of the copy. Returns the entries of the record, and its place in the batch.
+    pub fn copy(
+        &mut self,
+        segment: u64,
+        bytes_max: usize,
+        batch: &mut Vec<u8>,
+    ) -> Option<(Written, Range<usize>)> {
+        let next = self.next_copied();
         let log = self.durable.log();
         let fresh = || Copying { segment, next: log.first(), end: log.accepted() };
         let copying = self.copying.get_or_insert_with(fresh);
-        let next = copying.next.max(log.first());
-        if next < copying.end {
+        let mut copied = None;
+        if next < copying.end && log.is_loaded(next) {
             let entries = log.slice(next, copying.end, bytes_max);
             let summary = self.durable.summary().expect("a group in the log was created there");
+            let start = batch.len();
             format::put_copy(summary.group, next, &entries, batch);
+            copied = Some((Written::copy(next, &entries), start..batch.len()));
             copying.next = next.plus(entries.len());
         }
         if copying.next >= copying.end {
@@ -97,5 +116,6 @@ impl Group {
             self.places.push_front((log.first(), since));
             self.checkpoint(segment, batch);
         }
+        copied
     }
 }

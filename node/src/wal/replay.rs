@@ -5,6 +5,7 @@
 
 use super::format::{self, Bad, BadHeader, HEADER_BYTES, Header, Item, MARK_BYTES};
 use super::group::Group;
+use super::locations::{Locations, Written};
 use super::options::{Options, Position};
 use super::refused::{Damage, Refused};
 use super::segments::{self, End, Segments};
@@ -65,17 +66,19 @@ pub fn inspect<S: Storage>(
     if numbers.is_empty() {
         return Ok((BTreeMap::new(), None));
     }
-    let (_, End { header, offset, .. }, found) = read(storage, dir, options, &numbers, layout)?;
+    let (_, End { header, offset, .. }, found) =
+        read(storage, dir, options, &numbers, (layout, u64::MAX))?;
     let groups = found.groups.into_iter().map(|(id, group)| (id, group.durable));
     Ok((groups.collect(), Some(Position { segment: header.number, offset })))
 }
 
 /// Reads the log in a directory, removes a torn tail, and prepares the log for writing. If there is
-/// no log and never was one, creates it.
+/// no log and never was one, creates it. Unloads all entries whenever it has read `loaded_bytes_max`.
 pub fn open<S: Storage>(
     storage: S,
     dir: &Path,
     options: Options,
+    loaded_bytes_max: u64,
 ) -> Result<(Segments<S>, Found), Refused> {
     storage::remove_unfinished(&storage, dir).map_err(Refused::Machine)?;
     let numbers = numbers(&storage, dir, options)?;
@@ -83,7 +86,8 @@ pub fn open<S: Storage>(
         let created = Segments::create(storage, dir, options).map_err(Refused::Machine)?;
         return Ok((created, Found::default()));
     }
-    let (oldest, end, found) = read(&storage, dir, options, &numbers, Layout::CURRENT)?;
+    let (oldest, end, found) =
+        read(&storage, dir, options, &numbers, (Layout::CURRENT, loaded_bytes_max))?;
     // All records are valid. From here on, files are changed.
     let resume = || {
         // A crash prevented the removal of these superseded files.
@@ -117,13 +121,11 @@ fn read<S: Storage>(
     dir: &Path,
     options: Options,
     numbers: &[u64],
-    layout: Layout,
+    (layout, loaded_bytes_max): (Layout, u64),
 ) -> Result<(u64, End, Found), Refused> {
     let last = *numbers.last().expect("the log has a segment");
-    let contents = segment_contents(storage, dir, last)?;
-    let bytes = &contents.bytes;
     let file = dir.join(segments::name(last));
-    let newest = header(&file, bytes, layout)?;
+    let newest = header(&file, &first_bytes(storage, &file).map_err(Refused::Machine)?, layout)?;
     let oldest = newest.oldest.min(last);
     let mut reading = Reading {
         dir,
@@ -132,6 +134,9 @@ fn read<S: Storage>(
         oldest,
         groups: BTreeMap::new(),
         waiting: BTreeMap::new(),
+        locations: BTreeMap::new(),
+        loaded_bytes: 0,
+        loaded_bytes_max,
         sizes_bytes: VecDeque::new(),
     };
     for number in oldest..last {
@@ -140,6 +145,8 @@ fn read<S: Storage>(
         }
         reading.segment(number, &segment_contents(storage, dir, number)?, false)?;
     }
+    let contents = segment_contents(storage, dir, last)?;
+    let bytes = &contents.bytes;
     let (header, offset, torn_bytes) = reading.segment(last, &contents, true)?;
     let mut sizes_bytes = std::mem::take(&mut reading.sizes_bytes);
     sizes_bytes.pop_back();
@@ -156,6 +163,12 @@ fn read<S: Storage>(
     }
     let end = End { header, offset, torn_bytes, sizes_bytes };
     Ok((oldest, end, Found { groups: reading.finish()?, torn_bytes }))
+}
+
+/// Returns the header of a segment, as far as it exists.
+fn first_bytes<S: Storage>(storage: &S, file: &Path) -> std::io::Result<Vec<u8>> {
+    storage::sync_and_drop_cache(storage, file)?;
+    storage.read_part(file, 0..storage.size_bytes(file)?.min(HEADER_BYTES as u64))
 }
 
 fn segment_contents<S: Storage>(storage: &S, dir: &Path, number: u64) -> Result<Sparse, Refused> {
@@ -192,6 +205,10 @@ struct Reading<'a> {
     groups: BTreeMap<GroupId, Group>,
     /// Groups whose first records were superseded and are missing.
     waiting: BTreeMap<GroupId, Waiting>,
+    locations: BTreeMap<GroupId, Locations>,
+    /// The size of the records since entries were last unloaded, and its limit.
+    loaded_bytes: u64,
+    loaded_bytes_max: u64,
     /// The sizes of the segments read so far.
     sizes_bytes: VecDeque<u64>,
 }
@@ -229,10 +246,19 @@ impl Reading<'_> {
                 Ok((items, size_bytes)) => {
                     let place = (number, offset as u64);
                     for item in items.into_iter().flatten() {
+                        if let Some((group, written, _)) = Written::of_item(&item) {
+                            let start = Position { segment: number, offset: offset as u64 };
+                            self.locations.entry(group).or_default().add(
+                                written,
+                                start,
+                                size_bytes as u64,
+                            );
+                        }
                         self.item(item, place, &header)
                             .map_err(|damage| damaged(offset, damage))?;
                     }
                     offset += size_bytes;
+                    self.count_loaded(size_bytes as u64);
                 }
                 Err(Bad::Content) => return Err(damaged(offset, Damage::Unknown)),
                 Err(Bad::Checksum) if !last => return Err(damaged(offset, Damage::InFullSegment)),
@@ -245,6 +271,20 @@ impl Reading<'_> {
         }
         self.sizes_bytes.push_back(offset as u64);
         Ok((header, offset as u64, torn_bytes))
+    }
+
+    fn count_loaded(&mut self, size_bytes: u64) {
+        self.loaded_bytes += size_bytes;
+        if self.loaded_bytes < self.loaded_bytes_max {
+            return;
+        }
+        self.loaded_bytes = 0;
+        let all = Index(u64::MAX);
+        self.groups.values_mut().for_each(|group| group.durable.unload(all, &[]));
+        for Waiting { tail, copied, .. } in self.waiting.values_mut() {
+            tail.unload(all, &[]);
+            copied.unload(all, &[]);
+        }
     }
 
     fn item(&mut self, item: Item, place: (u64, u64), header: &Header) -> Result<(), Damage> {
@@ -325,7 +365,11 @@ impl Reading<'_> {
     }
 
     /// Returns the state of every group, or an error if one has no checkpoint.
-    fn finish(self) -> Result<BTreeMap<GroupId, Group>, Refused> {
+    fn finish(mut self) -> Result<BTreeMap<GroupId, Group>, Refused> {
+        for (id, group) in &mut self.groups {
+            group.locations = self.locations.remove(id).unwrap_or_default();
+            group.locations.trim(group.durable.log().first());
+        }
         let Some((group, Waiting { place, .. })) = self.waiting.into_iter().next() else {
             return Ok(self.groups);
         };

@@ -4,14 +4,14 @@
 
 use super::batcher::Batch;
 use super::options::Position;
-use super::segments::{Progress, Segments};
+use super::segments::{Commit, Progress, Segments};
 use super::syncs::{SyncTimes, Syncs};
 use crate::storage::Storage;
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
-use tracing::debug;
+use tracing::{debug, info, warn};
 
 /// A function that a background thread calls when it has made progress or failed, to wake the
 /// thread that waits for it.
@@ -19,6 +19,9 @@ pub type Waker = Box<dyn Fn() + Send>;
 
 /// Writes that take longer are logged as slow.
 const SLOW: Duration = Duration::from_millis(50);
+
+/// The pause before a write to a full disk is repeated.
+const FULL_PAUSE: Duration = Duration::from_millis(20);
 
 /// Passes batches to the log's files, in the caller's thread or in a background thread.
 pub struct Writer<S: Storage> {
@@ -33,6 +36,8 @@ struct Committer<S: Storage> {
     segments: Segments<S>,
     /// The batch being written. Its buffer is reused.
     batch: Batch,
+    /// See [`Writer::await_room`].
+    make_room: Option<Waker>,
 }
 
 struct Shared {
@@ -44,6 +49,7 @@ struct Shared {
 struct State {
     pending: Batch,
     progress: Progress,
+    commits: Vec<Commit>,
     syncs: Syncs,
     /// The error after which nothing more is written. After a failed write it is unknown what reached
     /// the disk, and after a failed sync the next one may succeed although data was lost.
@@ -57,12 +63,22 @@ impl<S: Storage> Writer<S> {
         let state = State {
             pending: Batch::default(),
             progress: segments.progress(),
+            commits: Vec::new(),
             syncs: Syncs::default(),
             failure: None,
             stop: false,
         };
         let shared = Arc::new(Shared { state: Mutex::new(state), wake: Condvar::new() });
-        Writer { shared, here: Some(Committer { segments, batch: Batch::default() }), thread: None }
+        let committer = Committer { segments, batch: Batch::default(), make_room: None };
+        Writer { shared, here: Some(committer), thread: None }
+    }
+
+    /// Lets the background thread, once it is started, repeat a write that finds the disk full. It calls `make_room`
+    /// before each attempt.
+    pub fn await_room(&mut self, make_room: Waker) {
+        if let Some(committer) = &mut self.here {
+            committer.make_room = Some(make_room);
+        }
     }
 
     /// Starts a thread that writes from now on.
@@ -96,6 +112,11 @@ impl<S: Storage> Writer<S> {
     /// Returns the progress of the log, or the first failure, which is permanent.
     pub fn progress(&self) -> io::Result<Progress> {
         Ok(self.shared.working()?.progress)
+    }
+
+    /// Returns the commits since the last call.
+    pub fn take_commits(&self) -> Vec<Commit> {
+        std::mem::take(&mut self.shared.lock().commits)
     }
 
     /// Returns the durations of the thread's syncs; none if there is no thread.
@@ -145,12 +166,11 @@ impl<S: Storage> Committer<S> {
 
     /// Waits for the next batch and writes it. Returns whether another one may follow.
     fn write_next(&mut self, shared: &Shared) -> bool {
-        let Committer { segments, batch } = self;
-        if !shared.next(batch) {
+        if !shared.next(&mut self.batch) {
             return false;
         }
-        let (started, bytes) = (Instant::now(), batch.size_bytes());
-        let committed = segments.commit(batch);
+        let (started, bytes) = (Instant::now(), self.batch.size_bytes());
+        let committed = self.commit(shared);
         if started.elapsed() > SLOW {
             debug!(bytes, took = ?started.elapsed(), "slow write to the log");
         }
@@ -158,12 +178,39 @@ impl<S: Storage> Committer<S> {
         let mut state = shared.lock();
         match committed {
             Ok(sync_time) => {
-                state.progress = segments.progress();
+                state.progress = self.segments.progress();
+                state.commits.extend(self.segments.take_commits());
                 sync_time.into_iter().for_each(|time| state.syncs.record(time));
             }
             Err(error) => state.failure = Some((error.kind(), error.to_string())),
         }
         state.failure.is_none()
+    }
+
+    fn commit(&mut self, shared: &Shared) -> io::Result<Option<Duration>> {
+        let mut has_waited = false;
+        loop {
+            let error = match self.segments.commit(&mut self.batch) {
+                Ok(sync_time) => {
+                    if has_waited {
+                        info!("the disk takes the writes of the log again");
+                    }
+                    return Ok(sync_time);
+                }
+                Err(error) => error,
+            };
+            let may_repeat = self.segments.may_repeat(&error) && !shared.lock().stop;
+            let Some(make_room) = self.make_room.as_ref().filter(|_| may_repeat) else {
+                return Err(error);
+            };
+            if !std::mem::replace(&mut has_waited, true) {
+                warn!(
+                    "the disk is full, so the log waits; make room, and this node goes on by itself"
+                );
+            }
+            make_room();
+            thread::sleep(FULL_PAUSE);
+        }
     }
 }
 

@@ -215,6 +215,7 @@ impl Plan {
             settings: Settings {
                 space_interval: Duration::from_millis(logarithmic(random, 20..1_000)),
                 uses_streams: random.u8(0..3) > 0,
+                loaded_bytes: logarithmic(&mut Rng::with_seed(random.get_seed()), 20..20_000),
                 ..Settings::default()
             },
             datagram_bytes: *choose(random, &[DATAGRAM_BYTES_MIN, DATAGRAM_BYTES]),
@@ -266,7 +267,7 @@ impl Plan {
             late_us: 0,
             level_2: None,
             only_fault: None,
-            settings: Settings::default(),
+            settings: Settings { loaded_bytes: self.settings.loaded_bytes, ..Settings::default() },
             datagram_bytes: DATAGRAM_BYTES,
             segment_bytes: 1 << 18,
             turn_us: 0,

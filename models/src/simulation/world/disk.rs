@@ -5,7 +5,9 @@ use fastrand::Rng;
 use node::identity::DataDir;
 use node::internal::Stored;
 use node::internal::disk::{Crash, TestDisk};
-use node::internal::driver::{Batch, Progress, Recovered, Segments, carry_out, recover};
+use node::internal::driver::{
+    Batch, Commit, Progress, Recovered, Segments, Settings, carry_out, recover,
+};
 use node::kv::Store;
 use node::protocol::{Config, Durable, GroupId, Index};
 use node::snapshot::Images;
@@ -81,7 +83,7 @@ impl Disk {
     pub fn open(
         &mut self,
         config: Config,
-        initial: &Store,
+        (initial, settings): (&Store, &Settings),
         random: u32,
     ) -> Result<Recovered, String> {
         let mut dir = self.load()?;
@@ -91,12 +93,13 @@ impl Disk {
             &mut dir,
             self.options(),
             vec![config],
-            initial,
+            (initial, settings),
             random,
         )
         .map_err(|failure| failure.to_string())?;
 
-        let found = recovered.log.states().remove(&GROUP).unwrap_or_default();
+        // The node has unloaded entries, which the oracle needs.
+        let found = self.read_log()?;
         let synced = std::mem::replace(&mut self.records.durable, found.clone());
         let votes = |state: &Durable| (state.promise(), state.accepted(), state.snapshot());
         if !self.damaged && (votes(&found), found.log()) != (votes(&synced), synced.log()) {
@@ -123,6 +126,10 @@ impl Disk {
         let size_bytes = batch.size_bytes();
         self.segments.as_mut().expect("the node runs").commit(batch).expect(NEVER_FAILS);
         self.last_batch = self.progress().synced.offset as usize - size_bytes;
+    }
+
+    pub fn take_commits(&mut self) -> Vec<Commit> {
+        self.segments.as_mut().expect("the node runs").take_commits()
     }
 
     pub fn progress(&self) -> Progress {
@@ -173,10 +180,14 @@ impl Disk {
             .map_err(|refused| refused.to_string())
     }
 
-    fn surviving_records(&self) -> Result<usize, String> {
+    fn read_log(&self) -> Result<Durable, String> {
         let mut groups = read_groups(&self.files, directory(), self.options())
             .map_err(|refused| refused.to_string())?;
-        let found = groups.remove(&GROUP).unwrap_or_default();
+        Ok(groups.remove(&GROUP).unwrap_or_default())
+    }
+
+    fn surviving_records(&self) -> Result<usize, String> {
+        let found = self.read_log()?;
         let mut state = self.records.durable.clone();
         let mut unsynced = self.records.unsynced.iter().flat_map(|write| &write.records);
         let mut kept = 0;

@@ -11,7 +11,8 @@ use crate::simulation::plan::Fault;
 use crate::simulation::tally::Case;
 use node::internal::Stored;
 use node::internal::driver::{
-    Applied, Batch, CostlyEntry, Host, Job, JobResult, Order, Progress, Statistics, carry_out,
+    Applied, Batch, Commit, CostlyEntry, Host, Job, JobResult, Order, Progress, Statistics,
+    carry_out,
 };
 use node::kv::Store;
 use node::protocol::invariants::Observed;
@@ -20,6 +21,8 @@ use node::snapshot::{self, Images};
 use node::storage::Storage;
 use std::collections::VecDeque;
 use std::io;
+use std::ops::Range;
+use std::path::Path;
 
 /// The host of the node at the position `at`, during its turn.
 pub struct Machine<'a> {
@@ -62,6 +65,15 @@ impl Host for Machine<'_> {
 
     fn log_progress(&mut self) -> io::Result<Progress> {
         Ok(self.world.nodes[self.at].disk.progress())
+    }
+
+    fn take_commits(&mut self) -> Vec<Commit> {
+        self.world.nodes[self.at].disk.take_commits()
+    }
+
+    fn read_part(&mut self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>> {
+        self.world.tally.cases.count(Case::EntriesLoaded);
+        self.world.nodes[self.at].disk.files.read_part(path, part)
     }
 
     fn random(&mut self) -> u32 {
@@ -124,7 +136,7 @@ impl World {
     fn start_job(&mut self, at: usize, job: Job) {
         let node = &mut self.nodes[at];
         match job {
-            Job::Snapshots(Order::Drop(_) | Order::RetireHistory(_)) => {}
+            Job::Snapshots(Order::Drop(_) | Order::RetireHistory(_)) | Job::Measure(_) => {}
             Job::Snapshots(order) => {
                 node.threads.orders.push_back(order);
                 if node.threads.orders.len() == 1 {

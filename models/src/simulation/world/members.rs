@@ -62,9 +62,9 @@ impl World {
     pub fn may_change(&self) -> bool {
         let number = self.roster().number;
         let ends_sealed = |log: &Log| {
-            log.first() < log.accepted()
-                && Roster::of_entry(log.get(Index(log.accepted().0 - 1)))
-                    .is_some_and(|next| next.number > number)
+            let last = Index(log.accepted().0.saturating_sub(1)).max(log.first());
+            let mut entries = log.loaded(last, log.accepted()).flatten();
+            entries.any(|entry| Roster::of_entry(entry).is_some_and(|next| next.number > number))
         };
         self.led != number
             || self.nodes.iter().any(|node| {

@@ -43,7 +43,11 @@ impl World {
             return Ok(());
         }
         let initial = Store::with_limits(self.plan.sessions);
-        match node.disk.open(self.plan.config(at), &initial, self.random.u32(..)) {
+        match node.disk.open(
+            self.plan.config(at),
+            (&initial, &self.plan.settings),
+            self.random.u32(..),
+        ) {
             Ok(_) if node.disk.damaged => Err(format!("n{} starts from a damaged disk", at + 1)),
             Ok(recovered) => self.start_driver(at, recovered),
             Err(refused) if node.disk.damaged => {
@@ -56,7 +60,7 @@ impl World {
     }
 
     fn start_driver(&mut self, at: usize, mut recovered: Recovered) -> Result<(), Violation> {
-        let (replica, ..) = &mut recovered.replicas[0];
+        let replica = &mut recovered.replicas[0].replica;
         if self.plan.only_fault.is_none() {
             replica.set_fail_back_ticks(FAIL_BACK_TICKS);
         }

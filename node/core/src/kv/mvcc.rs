@@ -39,13 +39,13 @@ pub use history::Horizon;
 pub use leases::{Lease, LeaseId};
 pub use pair::{Pair, Span, Stamp};
 pub use parts::{JOINED_BYTES_MAX, PART_BYTES_MAX};
-pub use range::{Found, Range, SortOrder, SortTarget};
+pub use range::{Found, Range, Room, SortOrder, SortTarget};
 pub use receipt::{Receipt, Refusal};
 pub use registry::{Check, Edit, GUARD, Registry, USERS};
 pub(super) use state::{BYTES_PER_COST, State};
 pub use timers::Timers;
 pub use txn::{Compare, Delete, Invalid, Put, Relation, STEPS_MAX, Step, Target, Txn};
-pub use view::{Room, StepReply, TxnReply, View};
+pub use view::{StepReply, TxnReply, View};
 pub use watch::{Compacted, Event, Watch};
 
 /// The number of entries that have changed a key, plus one. It is signed, as in etcd's requests.

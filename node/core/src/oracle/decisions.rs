@@ -80,7 +80,7 @@ impl<M: EntryText> Oracle<M> {
         hosts: &[Host<'_, M>],
     ) -> Result<(), Violation> {
         let &Decision { from, ballot, is_leader, .. } = decision;
-        self.check_decided_again(id, from, decision.entries.iter().map(|entry| &**entry))?;
+        self.check_decided_again(id, from, decision.entries.iter().map(|entry| Some(&**entry)))?;
 
         let mut has_news = false;
         for (entry, position) in decision.entries.iter().zip(from.0 as usize..) {
@@ -111,13 +111,13 @@ impl<M: EntryText> Oracle<M> {
         &self,
         id: NodeId,
         from: Index,
-        entries: impl Iterator<Item = &'a [u8]>,
+        entries: impl Iterator<Item = Option<&'a [u8]>>,
     ) -> Result<(), Violation> {
         let Some(earlier) = self.decided().get(from.0 as usize..) else {
             return Err(self.undecided(id, from));
         };
         for ((entry, earlier), index) in entries.zip(earlier).zip(from.0..) {
-            if *entry != *earlier.entry {
+            if let Some(entry) = entry.filter(|entry| **entry != *earlier.entry) {
                 let detail = format!(
                     "entry {index} was decided as {}, but {id} decides it as {}",
                     quoted_entry::<M>(&earlier.entry),

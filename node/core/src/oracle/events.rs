@@ -189,7 +189,11 @@ impl<M: StateMachine> Events<M> {
         if (before.accepted_ballot, before.accepted) != (after.accepted_ballot, after.accepted) {
             self.0.push(Event::Accepted(after.accepted_ballot, after.accepted));
         }
-        let from = before.decided.max(after.first);
+        let mut from = before.decided.max(after.first);
+        // After a start, some may be unloaded. They were checked before the crash.
+        while let Some(run) = replica.log().unloaded(from, u64::MAX) {
+            from = run.end;
+        }
         if from < after.decided {
             self.0.push(Event::Decided(Decision {
                 from,

@@ -218,9 +218,9 @@ impl<M: EntryText> Oracle<M> {
             .find(|index| self.entry(one, *index) != self.entry(other, *index))
     }
 
-    /// An entry of a log; none beyond its end. A snapshot stands for the decided entries.
+    /// An entry of a log; none beyond its end. A snapshot stands for the decided entries, and so do unloaded ones.
     fn entry<'a>(&'a self, of: &AcceptedLog<'a>, index: Index) -> Option<&'a [u8]> {
-        if index < of.log.first() {
+        if index < of.log.first() || !of.log.is_loaded(index) {
             return self.decided().get(index.0 as usize).map(|decided| &*decided.entry);
         }
         (index < of.log.accepted()).then(|| of.log.get(index))

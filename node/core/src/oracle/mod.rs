@@ -173,10 +173,9 @@ pub fn check_replica<M: EntryText>(replica: &Replica<M>, disk: &Disk) -> Result<
     let is_synced = disk.unsynced.is_empty();
     let disk = &disk.durable;
     let (ballot, accepted) = disk.accepted();
-    if is_synced
-        && (disk.promise(), ballot, disk.log())
-            != (status.promised, status.accepted_ballot, replica.log())
-    {
+    let has_same_ends = (disk.promise(), ballot, disk.log().first(), accepted)
+        == (status.promised, status.accepted_ballot, status.first, status.accepted);
+    if is_synced && !(has_same_ends && disk.log().agrees(replica.log(), status.first, accepted)) {
         let detail = format!(
             "{}; its disk has promised {}, log {}..{accepted} under {ballot}",
             replica_text(replica),
@@ -269,7 +268,7 @@ impl<M: EntryText> Oracle<M> {
         let mut replicas: Vec<&Replica<M>> = hosts.iter().filter_map(|host| host.replica).collect();
         for replica in &replicas {
             let Observed { first, decided, .. } = Observed::of(replica);
-            let entries = replica.log().iter(first, decided);
+            let entries = replica.log().loaded(first, decided);
             self.check_decided_again(replica.config().node, first, entries)?;
         }
 

@@ -4,6 +4,7 @@
 use super::ballot::{Ballot, Index};
 use super::durable::{Durable, Record};
 use super::entries::Entries;
+use super::footprint::Intake;
 use super::interface::{Config, Output, StateMachine, Synced};
 use super::log::Log;
 use super::message::Report;
@@ -21,6 +22,12 @@ pub(super) struct Acceptor {
     pub decided: Index,
     pub log: Log,
     pub durable: Marks,
+    /// Whether the driver has room for more entries.
+    pub intake: Intake,
+    /// Whether the entries that wait to be applied take all memory that a log has.
+    pub has_backlog: bool,
+    /// The size of the entries that a peer may have to stage, if it is limited: see `staging.rs`.
+    pub staged_bytes_max: Option<u64>,
     /// The state after each pending write, oldest first; the last is write number `writes`.
     unsynced: VecDeque<Marks>,
     writes: WriteNumber,
@@ -71,6 +78,9 @@ impl Acceptor {
             decided: durable.decided,
             log: durable.log,
             durable: marks,
+            intake: Intake::Open,
+            has_backlog: false,
+            staged_bytes_max: None,
             unsynced: VecDeque::new(),
             writes: WriteNumber(0),
             decided_recorded: durable.decided,
@@ -200,9 +210,12 @@ impl Acceptor {
         undecided.is_some_and(|last| Roster::is_stop_sign(self.log.get(last)))
     }
 
-    /// Whether the log takes no more entries until a snapshot covers some of them.
+    /// Whether the log takes no more entries until a snapshot covers some of them, or there is room for another
+    /// reason.
     pub fn is_full(&self, config: &Config) -> bool {
         self.log.size_bytes() >= config.log_bytes_max
+            || self.has_backlog
+            || self.intake != Intake::Open
     }
 
     /// Size in bytes of the chosen entries from `index` on. `u64::MAX` if a snapshot has replaced

@@ -20,6 +20,7 @@ use alloc::collections::BTreeMap;
 use core::hash::{Hash, Hasher};
 
 use super::ballot::{Index, NodeId};
+use super::compaction::PULL_BYTES_MAX;
 use super::interface::Config;
 use super::log::Log;
 
@@ -67,6 +68,10 @@ pub(super) struct Copies {
     /// The bytes of small writes, and of large ones, that the leader may still take in this tick;
     /// negative after a write that exceeded them.
     credit_bytes: [i64; 2],
+    /// The ticks since a peer started to wait for the next snapshot: see `staging.rs`.
+    pub deferred_ticks: Option<u64>,
+    /// The entry that defines the roster of the applied state is before this index.
+    pub roster_start: Index,
 }
 
 impl PartialEq for Copies {
@@ -175,6 +180,7 @@ impl Copies {
                 *ticks < RELAYED_TICKS
             });
         }
+        self.deferred_ticks = self.deferred_ticks.map(|ticks| ticks + 1);
         self.lag_ticks.values_mut().for_each(|ticks| *ticks += 1);
         self.is_log_long = !is_short(config, log);
         let all_bytes = u128::from(ceiling_bytes(config) - config.log_bytes_max / 2).max(1);
@@ -205,6 +211,17 @@ impl Copies {
         let offered = self.offered.values().map(|(from, _)| *from);
         let mut needed = self.counted_starts(self.is_log_long).chain(offered).peekable();
         needed.peek().is_some() && needed.all(|from| from != index)
+    }
+
+    /// Whether a peer may still wait for a snapshot of about this size. It gets the time that it has for its own.
+    pub fn may_defer(&mut self, image_bytes: u64) -> bool {
+        *self.deferred_ticks.get_or_insert(0)
+            <= PATIENCE_TICKS + image_bytes / PULL_BYTES_MAX as u64
+    }
+
+    /// The entry that each peer has last pulled.
+    pub fn pulled_entries(&self) -> impl Iterator<Item = Index> {
+        self.pulled.values().map(|copy| copy.reached.0)
     }
 
     /// Whether `peer` pulls from this replica.

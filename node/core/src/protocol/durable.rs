@@ -280,6 +280,24 @@ impl Durable {
     }
 }
 
+#[doc(hidden)]
+impl Durable {
+    /// The number of entries that are known to be chosen.
+    pub fn decided_index(&self) -> Index {
+        self.decided
+    }
+
+    /// See [`Log::load`].
+    pub fn load(&mut self, from: Index, entries: Entries) {
+        self.log.load(from, entries);
+    }
+
+    /// See [`Log::unload`].
+    pub fn unload(&mut self, end: Index, in_use: &[Index]) {
+        self.log.unload(end, in_use);
+    }
+}
+
 /// The highest index that a record may have. No log gets this long, so a higher index is damage,
 /// and would overflow counts.
 const INDEX_MAX: u64 = 1 << 63;

@@ -5,6 +5,7 @@
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
+use crate::bytes::shared;
 use alloc::sync::Arc;
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -101,20 +102,46 @@ impl Entries {
         batch.seal()
     }
 
-    /// Copies consecutive runs into one batch. Copies each byte only twice, because a log can have
-    /// hundreds of megabytes.
-    pub(super) fn join(runs: &[Entries]) -> Entries {
+    /// Copies consecutive runs into one batch.
+    #[doc(hidden)]
+    pub fn join(runs: &[Entries]) -> Entries {
+        match runs {
+            [one] => one.clone(),
+            _ => Entries::pack(runs, true),
+        }
+    }
+
+    /// As [`Entries::join`], but keeps only the size of each entry. Reading an entry of the result panics.
+    pub(super) fn outline(runs: &[Entries]) -> Entries {
+        Entries::pack(runs, false)
+    }
+
+    /// False for an [outline](Entries::outline).
+    pub(super) fn is_loaded(&self) -> bool {
+        self.parts().1.len() == self.start(self.count as usize)
+    }
+
+    fn pack(runs: &[Entries], has_bytes: bool) -> Entries {
         let size_bytes: usize = runs.iter().map(Entries::size_bytes).sum();
         assert!(size_bytes <= Batch::SIZE_BYTES_MAX, "a batch is too large for its offsets");
         let count: usize = runs.iter().map(Entries::len).sum();
-        let mut packed = Vec::with_capacity(size_of::<End>() * count + size_bytes);
-        let mut end = 0;
-        for entry in runs.iter().flat_map(Entries::iter) {
-            end += entry.len() as u32;
-            packed.extend_from_slice(&end.to_le_bytes());
-        }
-        runs.iter().flat_map(Entries::iter).for_each(|entry| packed.extend_from_slice(entry));
-        Entries { packed: Arc::from(packed), count: count as u32, from: 0, to: count as u32 }
+        let ends_bytes = size_of::<End>() * count;
+        let packed = shared(ends_bytes + if has_bytes { size_bytes } else { 0 }, |packed| {
+            let (ends, bytes) = packed.split_at_mut(ends_bytes);
+            let mut ends = ends.as_chunks_mut().0.iter_mut();
+            let mut start = 0;
+            for run in runs {
+                for (count, end) in (1..=run.len()).zip(&mut ends) {
+                    *end = ((start + run.prefix_bytes(count)) as u32).to_le_bytes();
+                }
+                if has_bytes {
+                    let own = &run.parts().1[run.start(run.from as usize)..][..run.size_bytes()];
+                    bytes[start..][..own.len()].copy_from_slice(own);
+                }
+                start += run.size_bytes();
+            }
+        });
+        Entries { packed, count: count as u32, from: 0, to: count as u32 }
     }
 
     /// Decodes the `count` entries that `encode` wrote to `packed`, and copies them. All other
@@ -245,6 +272,9 @@ impl Hash for Entries {
 
 impl fmt::Debug for Entries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.is_loaded() {
+            return write!(f, "{} entries in a file", self.len());
+        }
         f.debug_list().entries(self.iter().map(|entry| entry.escape_ascii().to_string())).finish()
     }
 }

@@ -89,7 +89,7 @@ impl<M: StateMachine> Replica<M> {
     /// leaders are a backlog. A successor whose log is full as well ignores it, so the successors take turns.
     pub(super) fn hand_over_if_blocked(&self, out: &mut Output<M>) {
         let is_inherited = matches!(&self.role, Role::Leader(it) if it.has_adopted(self.applied));
-        if (self.is_full() || self.has_backlog() && is_inherited)
+        if (self.is_full() || self.is_withdrawn() || self.has_backlog() && is_inherited)
             && let Some(turn) =
                 self.election.round().number.checked_rem(self.successors().count() as u64)
             && let Some((_, node)) = self.successors().nth(turn as usize)
@@ -140,8 +140,8 @@ impl<M: StateMachine> Replica<M> {
     }
 
     fn take_over(&mut self, lasting: bool, out: &mut Output<M>) {
-        if self.election.is_connected() && self.votes() && !self.is_blocked() && !self.has_backlog()
-        {
+        let is_unfit = self.is_blocked() || self.has_backlog() || self.is_withdrawn();
+        if self.election.is_connected() && self.votes() && !is_unfit {
             let ballot = self.election.appoint(&self.config, lasting);
             self.become_leader(ballot, out);
         }

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::ballot::{Ballot, DiskId, GroupId, Index, Members, NodeId};
 use super::durable::Record;
-use super::entries::Malformed;
+use super::entries::{Entries, Malformed};
 use super::image_reader::ImageReader;
 use super::message::{Envelope, Message};
 use super::roster::Roster;
@@ -56,6 +56,9 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
 /// The most entries or queries of one [`StateMachine::prefetch`].
 pub(super) const PREFETCH_MAX: usize = 64;
 
+/// The cost that counts of one replayed entry. Some report an unlimited one, only to be applied in another thread.
+const REPLAYED_COST_MAX: u64 = 5_000;
+
 /// The replicated state: the state machine, and the roster in force.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State<M> {
@@ -81,6 +84,25 @@ impl<M: StateMachine> State<M> {
     #[doc(hidden)]
     pub fn of_image(image: &Image, index: Index) -> Result<State<M>, Malformed> {
         State::read(ImageReader::new(image), index)
+    }
+
+    /// Applies decided entries from the one at `from` on, as a replica does. Returns their [cost](StateMachine::cost).
+    #[doc(hidden)]
+    pub fn replay(&mut self, from: Index, entries: &Entries) -> u64 {
+        let mut cost = 0;
+        for start in (0..entries.len()).step_by(PREFETCH_MAX) {
+            let end = entries.len().min(start + PREFETCH_MAX);
+            self.machine.prefetch(entries.between(start, end).map(Body::Write));
+            for (at, entry) in (start..).zip(entries.between(start, end)) {
+                if let Some(next) = Roster::of_next(&self.roster, entry) {
+                    self.roster = Some(next);
+                } else {
+                    cost += self.machine.cost(entry, REPLAYED_COST_MAX).min(REPLAYED_COST_MAX);
+                    self.machine.apply(from.plus(at), entry);
+                }
+            }
+        }
+        cost
     }
 
     fn read(mut from: ImageReader<'_>, index: Index) -> Result<State<M>, Malformed> {
@@ -343,7 +365,8 @@ impl Image {
     }
 
     /// Returns a part of the bytes, or none if it cannot be read.
-    pub(super) fn part(&self, part: Range<usize>) -> Option<Cow<'_, [u8]>> {
+    #[doc(hidden)]
+    pub fn part(&self, part: Range<usize>) -> Option<Cow<'_, [u8]>> {
         self.bytes.read(part)
     }
 

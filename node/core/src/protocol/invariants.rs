@@ -263,8 +263,7 @@ pub fn chosen_entries_last<M: StateMachine>(
         later.into_iter().all(|replica| {
             let log = &replica.acceptor.log;
             let start = log.first().max(holder.log().first());
-            end <= log.accepted()
-                && (start >= end || log.iter(start, end).eq(holder.log().iter(start, end)))
+            end <= log.accepted() && (start >= end || log.agrees(holder.log(), start, end))
         })
     })
 }
@@ -273,5 +272,5 @@ pub fn chosen_entries_last<M: StateMachine>(
 fn agree<M>(a: &Replica<M>, b: &Replica<M>, end: Index) -> bool {
     let (one, other) = (&a.acceptor.log, &b.acceptor.log);
     let start = one.first().max(other.first());
-    start >= end || one.iter(start, end).eq(other.iter(start, end))
+    start >= end || one.agrees(other, start, end)
 }

@@ -1,4 +1,9 @@
 //! The log of a replica: its accepted entries, in the batches in which they arrived.
+//!
+//! A driver may *unload* entries that its files have. The log then keeps only their sizes, until the driver loads them
+//! again for a peer.
+
+mod unloading;
 
 use super::ballot::Index;
 use super::entries::{Batch, Entries};
@@ -15,6 +20,8 @@ pub struct Log {
     /// The end of the log in bytes, counted from an arbitrary origin. Differences between such
     /// positions are sizes.
     end_bytes: u64,
+    /// All entries from this one on are loaded.
+    loaded_from: Index,
 }
 
 #[derive(Clone, Debug)]
@@ -27,7 +34,7 @@ struct Run {
 impl Log {
     /// An empty log whose next entry has index `first`.
     pub fn starting_at(first: Index) -> Log {
-        Log { first, accepted: first, runs: VecDeque::new(), end_bytes: 0 }
+        Log { first, accepted: first, runs: VecDeque::new(), end_bytes: 0, loaded_from: first }
     }
 
     /// The index of the first entry in the log.
@@ -48,6 +55,9 @@ impl Log {
         let run = Run { start: self.accepted, start_bytes: self.end_bytes, entries };
         self.accepted = self.accepted.plus(run.entries.len());
         self.end_bytes += run.entries.size_bytes() as u64;
+        if !run.entries.is_loaded() {
+            self.loaded_from = self.accepted;
+        }
         self.runs.push_back(run);
     }
 
@@ -73,6 +83,7 @@ impl Log {
             self.runs.pop_back();
         }
         self.accepted = end;
+        self.loaded_from = self.loaded_from.min(end);
     }
 
     /// Removes the entries before `first`, if there are any. Panics if `first` is beyond the end.
@@ -106,9 +117,10 @@ impl Log {
     }
 
     /// The first entries of `from..to` that fit `bytes_max`, but at least one if the range is not
-    /// empty. Shares the log's bytes if they lie in one batch, and copies them otherwise.
+    /// empty. Shares the log's bytes if they lie in one batch, and copies them otherwise. Ends before
+    /// an entry that a driver has unloaded.
     pub fn slice(&self, from: Index, to: Index, bytes_max: usize) -> Entries {
-        let mut runs = self.runs_of(from, to);
+        let mut runs = self.runs_of(from, to).take_while(|(run, ..)| run.is_loaded());
         let Some((run, start, end)) = runs.next() else { return Entries::none() };
         let stop = run.fitting(start, end, bytes_max).max(start + 1);
         let first = run.slice(start, stop);
@@ -200,7 +212,7 @@ impl Log {
 impl PartialEq for Log {
     fn eq(&self, other: &Log) -> bool {
         (self.first, self.accepted) == (other.first, other.accepted)
-            && self.iter(self.first, self.accepted).eq(other.iter(other.first, other.accepted))
+            && self.loaded(self.first, self.accepted).eq(other.loaded(other.first, other.accepted))
     }
 }
 
@@ -209,7 +221,7 @@ impl Eq for Log {}
 impl Hash for Log {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.first, self.accepted).hash(state);
-        self.iter(self.first, self.accepted).for_each(|entry| entry.hash(state));
+        self.loaded(self.first, self.accepted).flatten().for_each(|entry| entry.hash(state));
     }
 }
 

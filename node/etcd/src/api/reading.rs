@@ -59,18 +59,20 @@ pub async fn on_view<T: Send + 'static>(
     before: Option<Revision>,
     read: impl Fn(&State, &Txn<'_>, Room<'_>) -> T + Clone + Send + 'static,
 ) -> Result<(T, Reserved)> {
+    let is_of_past = before.is_some() || txn.names_revision();
     let mut turn = None;
     loop {
         let view = state.view();
         let built = if view.is_quick(txn, before.unwrap_or(view.revision()), QUICK_MAX) {
             let is_given_up = AtomicBool::new(false);
-            let built = Size::new(front, &state, turn.is_some(), &is_given_up)
+            let built = Size::new(front, (&state, is_of_past), turn.is_some(), &is_given_up)
                 .of(|it| read(&state, txn, it));
             drop(state);
             built
         } else {
             drop(state);
-            Box::pin(in_thread(front.clone(), request, turn.is_some(), read.clone())).await?
+            Box::pin(in_thread(front.clone(), (request, is_of_past), turn.is_some(), read.clone()))
+                .await?
         };
         match built {
             Ok(built) => return Ok(built),
@@ -83,7 +85,7 @@ pub async fn on_view<T: Send + 'static>(
 
 async fn in_thread<T: Send + 'static>(
     front: Arc<Front>,
-    request: &TxnRequest,
+    (request, is_of_past): (&TxnRequest, bool),
     has_turn: bool,
     read: impl Fn(&State, &Txn<'_>, Room<'_>) -> T + Send + 'static,
 ) -> Result<std::result::Result<(T, Reserved), Obstacle>> {
@@ -93,7 +95,8 @@ async fn in_thread<T: Send + 'static>(
     let is_given_up = interest.0.clone();
     let work = move || {
         let (_held, state, txn) = ((waiting, permit), front.state(), convert::txn(&request)?);
-        Ok(Size::new(&front, &state, has_turn, &is_given_up).of(|it| read(&state, &txn, it)))
+        Ok(Size::new(&front, (&state, is_of_past), has_turn, &is_given_up)
+            .of(|it| read(&state, &txn, it)))
     };
     tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Stopped))
 }
@@ -101,14 +104,15 @@ async fn in_thread<T: Send + 'static>(
 impl<'a> Size<'a> {
     fn new(
         front: &'a Front,
-        state: &State,
+        (state, is_of_past): (&State, bool),
         has_turn: bool,
         is_given_up: &'a AtomicBool,
     ) -> Size<'a> {
         // One read of all keys is possible, but not a transaction that repeats it.
         let all_bytes = state.store.key_count() * ITEM_BYTES + state.store.pairs_bytes() as usize;
-        // The keys may have just been deleted. A change counts half of `ITEM_BYTES` in the history.
-        let deleted_bytes = 2 * state.view().history_bytes().0 as usize;
+        // They may have been deleted since. A change counts half of `ITEM_BYTES` in the history.
+        let deleted_bytes =
+            if is_of_past { 2 * state.view().history_bytes().0 as usize } else { 0 };
         let own_bytes_max = (all_bytes + deleted_bytes).max(front.replies.limit_bytes());
         Size {
             front,

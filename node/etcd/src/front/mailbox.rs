@@ -58,8 +58,8 @@ struct Mark {
     /// The start of the history. The front must drop its last state before the memory of earlier revisions is free.
     oldest: Revision,
     /// What changes without an entry: the leader, the health, the round, the id of the cluster, whether the node is a member,
-    /// and the limit of the history.
-    standing: (Option<NodeId>, Health, u64, u64, bool, u64),
+    /// the limit of the history, and whether there is room.
+    standing: (Option<NodeId>, Health, u64, u64, bool, u64, bool),
 }
 
 impl Mailbox {
@@ -79,6 +79,7 @@ impl Mailbox {
             ClusterId::number(cluster_id),
             observed.is_member(),
             history_bytes_max,
+            observed.lacks_room,
         );
         let oldest = observed.store().view().map_or(0, |view| view.oldest());
         self.record(Mark { time: Instant::now(), applied, oldest, standing }, || {
@@ -190,7 +191,7 @@ mod tests {
                 time,
                 applied,
                 oldest: 1,
-                standing: (None, Health::Serving, round, 0, true, 0),
+                standing: (None, Health::Serving, round, 0, true, 0, false),
             };
             mailbox.record(mark, || State { applied, ..State::default() });
             let is_woken = mailbox.news().now_or_never().is_some();

@@ -30,6 +30,8 @@ pub struct State {
     pub is_removed: bool,
     /// Whether the store has only a part of a backup.
     pub is_restoring: bool,
+    /// See [`Observed::lacks_room`].
+    pub lacks_room: bool,
 }
 
 impl State {
@@ -44,6 +46,7 @@ impl State {
             cluster_id: observed.cluster_id,
             roster: Some(observed.roster()),
             is_removed,
+            lacks_room: observed.lacks_room,
             is_restoring: mark::owner(observed.store(), mark::KEY).is_some(),
         }
     }

@@ -3,7 +3,7 @@
 
 use super::super::tree::Tree;
 use super::changes::ChangeRef;
-use super::{Changes, Found, Range, Revision, Span, Stamp, View};
+use super::{Changes, Found, Range, Refusal, Revision, Room, Span, Stamp, View};
 
 /// Passing over this many revisions takes as long as reading one key.
 const SKIPPED_PER_KEY: usize = 1 << 10;
@@ -41,9 +41,17 @@ impl<'a> View<'a> {
         searching + self.to_undo(revision, span).take(limit.saturating_sub(searching)).count()
     }
 
-    /// Runs a read of an earlier revision. Beyond its page, changes are only counted, and not undone.
-    pub(super) fn read_earlier(self, range: &Range<'a>) -> Option<Found> {
-        let mut pairs = self.has_changes_after(range.revision).then(|| self.pairs.clone())?;
+    /// Runs a read of an earlier revision. Beyond its page, changes are only counted, and not undone. `Ok(None)`:
+    /// `room` has refused the result.
+    pub(super) fn read_earlier(
+        self,
+        range: &Range<'a>,
+        room: Room<'_>,
+    ) -> Result<Option<Found>, Refusal> {
+        if !self.has_changes_after(range.revision) {
+            return Err(Refusal::Compacted);
+        }
+        let mut pairs = self.pairs.clone();
         let last = range.page().and_then(|taken| self.end_of_page(range, taken));
         let mut created = 0;
         let mut deleted = 0;
@@ -55,8 +63,8 @@ impl<'a> View<'a> {
                 deleted += usize::from(change.new.is_none());
             }
         }
-        let found = range.read(&pairs);
-        Some(Found { count: found.count + deleted - created, ..found })
+        let found = range.read(&pairs, room);
+        Ok(found.map(|found| Found { count: found.count + deleted - created, ..found }))
     }
 
     /// Returns a key up to which the span of `range` had at least `taken` keys at its revision, if one is easy to find.

@@ -55,6 +55,28 @@ pub struct Found {
 
 type Candidate<'a> = (&'a [u8], Value<'a>);
 
+/// Gets the pairs of a reply while it is built, at least once for each step. Returns whether the reply may have them
+/// and go on.
+pub type Room<'a> = &'a mut dyn FnMut(&[Pair]) -> bool;
+
+/// The most pairs that a reply gets before its [`Room`] learns of them.
+const UNREPORTED_MAX: usize = 1 << 10;
+
+/// Returns the pairs of a step; none if `room` refuses some.
+pub(super) fn collect(mut pairs: impl Iterator<Item = Pair>, room: Room<'_>) -> Option<Vec<Pair>> {
+    let mut all = Vec::new();
+    loop {
+        let reported = all.len();
+        all.extend(pairs.by_ref().take(UNREPORTED_MAX));
+        if !room(&all[reported..]) {
+            return None;
+        }
+        if all.len() - reported < UNREPORTED_MAX {
+            return Some(all);
+        }
+    }
+}
+
 impl Range<'_> {
     /// Returns the number of keys at the start of the span that determine the pairs of the result; none if
     /// there is no such bound.
@@ -67,33 +89,49 @@ impl Range<'_> {
         limit?.checked_add(1)
     }
 
-    /// Reads from `pairs`, which must be those of the requested revision.
-    pub(super) fn read(&self, pairs: &Tree) -> Found {
+    /// Reads from `pairs`, which must be those of the requested revision. None if `room` refuses the result.
+    pub(super) fn read(&self, pairs: &Tree, room: Room<'_>) -> Option<Found> {
         if self.only_counts {
-            return Found { count: self.span.count(pairs), ..Found::default() };
+            return room(&[]).then(|| Found { count: self.span.count(pairs), ..Found::default() });
         }
         let limit =
             usize::try_from(self.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
         let has_filter = (self.modified, self.created) != ((0, 0), (0, 0));
-        let is_in_order = self.target == SortTarget::Key && self.order != SortOrder::Descending;
-        let stops_early = is_in_order || self.order == SortOrder::None && !has_filter;
-        let taken = if stops_early { limit.saturating_add(1) } else { usize::MAX };
         let admitted =
             self.span.pairs(pairs).filter(|(_, stored)| !has_filter || self.admits(*stored));
-        let mut found: Vec<Candidate<'_>> = admitted.take(taken).collect();
-        let is_whole = !has_filter && found.len() < taken;
-        let count = if is_whole { found.len() } else { self.span.count(pairs) };
-        match self.order {
-            _ if is_in_order => {}
-            SortOrder::Descending => found.sort_by(|a, b| self.compare(b, a)),
-            _ => found.sort_by(|a, b| self.compare(a, b)),
-        }
-        let has_more = found.len() > limit;
-        let pair = |(key, stored): Candidate<'_>| match self.only_keys {
-            true => Pair::new(key, Stamp::split(stored.bytes()).0, &[]),
-            false => Pair::of((key, stored)),
+        let (found, has_more) =
+            if self.target == SortTarget::Key && self.order != SortOrder::Descending {
+                self.page_of(admitted, limit, room)?
+            } else {
+                let stops_early = self.order == SortOrder::None && !has_filter;
+                let taken = if stops_early { limit.saturating_add(1) } else { usize::MAX };
+                let mut sorted: Vec<Candidate<'_>> = admitted.take(taken).collect();
+                match self.order {
+                    SortOrder::Descending => sorted.sort_by(|a, b| self.compare(b, a)),
+                    _ => sorted.sort_by(|a, b| self.compare(a, b)),
+                }
+                self.page_of(sorted.into_iter(), limit, room)?
+            };
+        let count = if has_filter || has_more { self.span.count(pairs) } else { found.len() };
+        Some(Found { pairs: found, has_more, count })
+    }
+
+    /// Returns the first `limit` candidates, and whether there are more.
+    fn page_of<'a>(
+        &self,
+        mut candidates: impl Iterator<Item = Candidate<'a>>,
+        limit: usize,
+        room: Room<'_>,
+    ) -> Option<(Vec<Pair>, bool)> {
+        let pair = |(key, stored): Candidate<'_>| {
+            if self.only_keys {
+                Pair::new(key, Stamp::split(stored.bytes()).0, &[])
+            } else {
+                Pair::of((key, stored))
+            }
         };
-        Found { pairs: found.into_iter().take(limit).map(pair).collect(), has_more, count }
+        let page = collect(candidates.by_ref().take(limit).map(pair), room)?;
+        Some((page, candidates.next().is_some()))
     }
 
     fn admits(&self, stored: Value<'_>) -> bool {

@@ -4,9 +4,10 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use super::super::tree::Tree;
+use super::range::collect;
 use super::{
     Changes, Delete, Found, Horizon, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Registry,
-    Revision, Span, Stamp, State, Step, Txn,
+    Revision, Room, Span, Stamp, State, Step, Txn,
 };
 use crate::protocol::Index;
 
@@ -41,9 +42,6 @@ pub enum StepReply {
     },
     Txn(TxnReply),
 }
-
-/// Gets the pairs of each step of a reply, and returns whether the reply may have them and go on.
-pub type Room<'a> = &'a mut dyn FnMut(&[Pair]) -> bool;
 
 /// A transaction that runs again, on a copy of the map.
 struct Replay<'a> {
@@ -260,17 +258,6 @@ impl Txn<'_> {
     }
 }
 
-impl StepReply {
-    /// The pairs of this step, without those of a nested transaction.
-    fn pairs(&self) -> &[Pair] {
-        match self {
-            StepReply::Range(Found { pairs, .. }) | StepReply::Delete { old: pairs, .. } => pairs,
-            StepReply::Put(old) => old.as_slice(),
-            StepReply::Txn(_) => &[],
-        }
-    }
-}
-
 impl Replay<'_> {
     /// `Ok(None)`: `room` has refused a step.
     fn run(&mut self, txn: &Txn<'_>) -> Result<Option<TxnReply>, Refusal> {
@@ -278,48 +265,42 @@ impl Replay<'_> {
         let mut steps = Vec::with_capacity(branch.len());
         for step in branch {
             let reply = match step {
-                Step::Range(range) => StepReply::Range(self.read(range)?),
+                Step::Range(range) => self.read(range)?.map(StepReply::Range),
                 Step::Put(put) => self.put(put),
                 Step::Delete(delete) => self.delete(delete),
-                Step::Txn(nested) => match self.run(nested)? {
-                    Some(reply) => StepReply::Txn(reply),
-                    None => return Ok(None),
-                },
+                Step::Txn(nested) => self.run(nested)?.map(StepReply::Txn),
             };
-            if !(self.room)(reply.pairs()) {
-                return Ok(None);
-            }
+            let Some(reply) = reply else { return Ok(None) };
             steps.push((self.start.1 + Revision::from(self.changed.is_some()), reply));
         }
         Ok(Some(TxnReply { succeeded, steps }))
     }
 
-    fn read(&self, range: &Range<'_>) -> Result<Found, Refusal> {
+    fn read(&mut self, range: &Range<'_>) -> Result<Option<Found>, Refusal> {
         match range.revision {
-            ..=0 => Ok(range.read(self.pairs())),
-            revision if revision == self.start.1 => Ok(range.read(self.start.0)),
-            _ => self.view.read_earlier(range).ok_or(Refusal::Compacted),
+            ..=0 => Ok(range.read(self.changed.as_ref().unwrap_or(self.start.0), self.room)),
+            revision if revision == self.start.1 => Ok(range.read(self.start.0, self.room)),
+            _ => self.view.read_earlier(range, self.room),
         }
     }
 
-    fn put(&mut self, put: &Put<'_>) -> StepReply {
+    fn put(&mut self, put: &Put<'_>) -> Option<StepReply> {
         let (new, old) = put.written(self.pairs(), self.start.1 + 1);
         self.pairs_mut().set(put.key, new.stored, |_| ());
-        StepReply::Put(old.filter(|_| put.returns_old))
+        let old = old.filter(|_| put.returns_old);
+        (self.room)(old.as_slice()).then_some(StepReply::Put(old))
     }
 
-    fn delete(&mut self, delete: &Delete<'_>) -> StepReply {
+    fn delete(&mut self, delete: &Delete<'_>) -> Option<StepReply> {
         let before = self.pairs().clone();
+        let returned = delete.span.pairs(&before).take_while(|_| delete.returns_old);
+        let old = collect(returned.map(Pair::of), self.room)?;
         let mut count = 0;
-        let mut old = Vec::new();
-        for (key, stored) in delete.span.pairs(&before) {
+        for (key, _) in delete.span.pairs(&before) {
             self.pairs_mut().remove(key, |_| ());
             count += 1;
-            if delete.returns_old {
-                old.push(Pair::of((key, stored)));
-            }
         }
-        StepReply::Delete { count, old }
+        Some(StepReply::Delete { count, old })
     }
 
     fn pairs(&self) -> &Tree {

@@ -5,6 +5,7 @@ use super::super::ballot::{Ballot, Index, NodeId};
 use super::super::entries::Batch;
 use super::super::interface::{Config, Origin, Output, StateMachine};
 use super::super::message::{Message, Report};
+use super::super::staging;
 use alloc::collections::VecDeque;
 
 /// The state of the accept phase: the entries that the leader has inherited and added.
@@ -53,6 +54,7 @@ impl Accept {
         count < config.undecided_max
             && undecided_bytes + batch_bytes < config.undecided_bytes_max
             && log.size_bytes() + batch_bytes < config.log_bytes_max
+            && !acceptor.is_full(config)
     }
 
     /// Offers the leader's log to a follower that has promised, from the index up to which both
@@ -65,7 +67,12 @@ impl Accept {
         report: Report,
         out: &mut Output<M>,
     ) {
-        let (first, end) = (acceptor.log.first(), acceptor.log.accepted());
+        let first = acceptor.log.first();
+        let end = staging::offered_end(
+            acceptor,
+            self.adopted.max(report.decided),
+            acceptor.log.accepted(),
+        );
         // Logs accepted under one ballot are prefixes of each other. Otherwise only chosen entries
         // agree.
         let from = match report.accepted_ballot {

@@ -499,10 +499,7 @@ impl<M: StateMachine> Adoption<M> {
             core::mem::replace(self, Adoption::none());
         let is_history = !ballot.is_raised();
         let ballot = if is_history { offered.1 } else { ballot };
-        let entries = match &staged[..] {
-            [one] => one.clone(),
-            _ => Entries::join(&staged),
-        };
+        let entries = Entries::join(&staged);
         let snapshot = match bridge {
             Bridge::Saved(image) => Some(image),
             _ => None,

@@ -333,13 +333,30 @@ impl<M: StateMachine> Leader<M> {
             let position = |index: Index| log.position_bytes(index.max(log.first()));
             let end_bytes = (position(progress.delivered()) + window)
                 .min(position(progress.acked) + UNSYNCED_WINDOWS * config.window_bytes);
-            while progress.next < log.accepted() && log.position_bytes(progress.next) < end_bytes {
+            while progress.next < log.accepted()
+                && log.position_bytes(progress.next) < end_bytes
+                && log.is_loaded(progress.next)
+            {
                 let index = progress.next;
                 let entries = log.slice(index, log.accepted(), config.message_bytes);
                 progress.sent(index.plus(entries.len()), decided);
                 let accept = Message::Accept { ballot: self.ballot, index, entries, decided };
                 out.send(config, node, accept);
             }
+        }
+    }
+
+    /// The next entry of each follower that gets the entries as they come.
+    pub fn next_entries(&self) -> impl Iterator<Item = Index> {
+        let accepting = self.peers.iter().filter(|progress| progress.stage == Stage::Accepting);
+        accepting.map(|progress| progress.next)
+    }
+
+    /// The number of entries of earlier leaderships; none until they are known.
+    pub fn adopted(&self) -> Option<Index> {
+        match &self.phase {
+            Phase::Accept(accept) => Some(accept.adopted),
+            Phase::Prepare(_) => None,
         }
     }
 
@@ -500,7 +517,7 @@ impl<M: StateMachine> Leader<M> {
 
     /// Whether the entry at `index` is from an earlier leadership.
     pub fn has_adopted(&self, index: Index) -> bool {
-        matches!(&self.phase, Phase::Accept(accept) if index < accept.adopted)
+        self.adopted().is_some_and(|adopted| index < adopted)
     }
 
     /// The request for the entry at `index`, which is being applied.

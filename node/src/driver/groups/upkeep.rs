@@ -1,0 +1,355 @@
+//! Keeps the groups within the [`Budget`] of their node, and frees the [`Space`] of old values.
+
+use super::super::budget::{self, Allowance, Budget, Load};
+use super::super::host::{Host, Job, Measured, Measurement};
+use super::super::saves::Order;
+use super::super::shortage::{self, Shortage, Shortages, Voter};
+use super::super::space::{self, Space, Usage};
+use super::{Group, Groups};
+use crate::kv::mvcc::Revision;
+use crate::protocol::{Envelope, Image, Input, Intake, Member, Message};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use tracing::{info, warn};
+
+/// The budget is checked at least this many times while the log fills its room, or the stores fill the memory.
+const STEPS: u64 = 32;
+const STEP_BYTES_MIN: u64 = 256 << 10;
+/// The time between two checks while the log is tight.
+const TIGHT_INTERVAL: Duration = Duration::from_millis(10);
+
+#[derive(Clone)]
+pub(super) struct Upkeep {
+    space: Space,
+    budget: Budget,
+    allowance: Allowance,
+    shortages: Shortages,
+    /// The size of the history, unless it is that of the cluster.
+    history_bytes: Option<u64>,
+    /// The next check is due at this [total](crate::wal::batcher::Batcher::total_bytes) of the log, or at this time.
+    due_bytes: u64,
+    due: Option<Instant>,
+    /// Whether the log must get shorter.
+    is_tight: bool,
+    is_measuring: bool,
+    /// Whether it was logged that the snapshot of a peer does not fit.
+    has_refused_image: bool,
+}
+
+impl Upkeep {
+    pub fn new(
+        space: Space,
+        shortages: Shortages,
+        memory_bytes: u64,
+        history_bytes: Option<u64>,
+    ) -> Upkeep {
+        let budget = Budget { memory_bytes, volume: None, resident_bytes: 0 };
+        Upkeep {
+            space,
+            budget,
+            allowance: budget.assess(&Load::default()),
+            shortages,
+            history_bytes,
+            due_bytes: 0,
+            due: None,
+            is_tight: false,
+            is_measuring: false,
+            has_refused_image: false,
+        }
+    }
+}
+
+impl Groups {
+    /// Takes what the host has measured.
+    pub fn measured(&mut self, Measured { volume, resident_bytes }: Measured) {
+        self.upkeep.budget.volume = volume;
+        self.upkeep.budget.resident_bytes = resident_bytes;
+        self.upkeep.is_measuring = false;
+        self.upkeep.due = Some(self.now);
+    }
+
+    /// Whether the log has filled half of the room that it had when a snapshot became due, in the average group or on
+    /// the disk. A full log would reject writes until that is saved.
+    pub fn is_crowded(&self) -> bool {
+        let config = self.groups[0].replica.config();
+        let average_bytes = self.log.size().size_bytes / self.groups.len() as u64;
+        self.upkeep.is_tight || average_bytes > config.snapshot_bytes.midpoint(config.log_bytes_max)
+    }
+
+    /// Whether this node has no room for more data.
+    pub fn lacks_room(&self) -> bool {
+        self.upkeep.allowance.shortage.is_some()
+    }
+
+    /// Runs the checks that are due.
+    pub(super) fn keep_up(&mut self, host: &mut dyn Host) {
+        let is_regular = self.upkeep.space.is_due(self.now, self.log.size().size_bytes);
+        let has_written = self.log.total_bytes() >= self.upkeep.due_bytes;
+        if is_regular {
+            self.log.locate(host.take_commits());
+            self.repeat_saves(host);
+            self.free_history(host);
+        } else if !has_written && self.upkeep.due.is_none_or(|due| self.now < due) {
+            return;
+        }
+
+        let usages: Vec<Usage> = self.groups.iter().map(Group::usage).collect();
+        let load = self.load_of(&usages);
+        if is_regular || has_written {
+            self.measure(host, &load, is_regular && self.upkeep.space.has_just_settled());
+        }
+        self.keep_budget(host, &usages, &load);
+        if is_regular && !self.upkeep.is_tight {
+            self.free_space(&usages);
+        }
+    }
+
+    /// Handles a message that concerns the room of a node. Returns any other.
+    pub(super) fn unless_of_room(&mut self, envelope: Envelope) -> Option<Envelope> {
+        let Upkeep { shortages, allowance, due, has_refused_image, .. } = &mut self.upkeep;
+        if envelope.group == shortage::GROUP {
+            if shortages.receive(envelope.from, &envelope.message, self.now) {
+                *due = Some(self.now);
+            }
+            return None;
+        }
+        if let Message::SnapshotPiece { size_bytes, offset: 0, .. } = envelope.message {
+            let is_too_large = size_bytes > allowance.image_bytes_max;
+            if is_too_large && !*has_refused_image {
+                warn!(
+                    needed_bytes = size_bytes,
+                    free_bytes = allowance.image_bytes_max,
+                    "cannot catch up: a snapshot does not fit the free disk or memory; make room, give this node \
+                     more memory, or delete keys"
+                );
+            }
+            *has_refused_image = is_too_large;
+            if is_too_large {
+                return None;
+            }
+        }
+        Some(envelope)
+    }
+
+    /// Passes the announcement of a shortage to `send`, for each peer, if one is due.
+    pub(super) fn announce_shortage(&mut self, send: &mut impl FnMut(&Envelope)) {
+        let Some(message) = self.upkeep.shortages.announcement(self.now) else { return };
+        let configs = self.groups.iter().map(|group| group.replica.config());
+        let peers: BTreeMap<_, _> =
+            configs.flat_map(|config| config.members.iter().map(move |to| (to, config))).collect();
+        for (to, config) in peers.into_iter().filter(|(to, config)| *to != config.node) {
+            send(&Envelope {
+                group: shortage::GROUP,
+                from: config.node,
+                disk: config.disk,
+                to,
+                message: message.clone(),
+            });
+        }
+    }
+
+    fn load_of(&self, usages: &[Usage]) -> Load {
+        let mut load = Load { log_bytes: self.log.size().size_bytes, ..Load::default() };
+        for (Group { replica, .. }, Usage { stored, live_bytes, .. }) in
+            self.groups.iter().zip(usages)
+        {
+            load.entries_bytes += stored.covered_bytes + stored.uncovered_bytes;
+            load.images_bytes += stored.image_bytes;
+            load.live_bytes += live_bytes;
+            load.stores_bytes += replica.machine().memory_bytes();
+            // A revision that exceeds the history is not written.
+            let (size_bytes, limit_bytes) =
+                replica.machine().view().map_or((0, 0), |view| view.history_bytes());
+            load.history_bytes += size_bytes.min(limit_bytes);
+        }
+        load
+    }
+
+    fn measure(&mut self, host: &mut dyn Host, load: &Load, returns_memory: bool) {
+        let Upkeep { budget, allowance, due_bytes, is_measuring, .. } = &mut self.upkeep;
+        let step_bytes = allowance.log_bytes_max.min(budget.memory_bytes / 2) / STEPS;
+        *due_bytes = self.log.total_bytes() + step_bytes.max(STEP_BYTES_MIN);
+        if !std::mem::replace(is_measuring, true) || returns_memory {
+            let of_memory = load.stores_bytes > budget.memory_bytes / 2;
+            host.start(Job::Measure(Measurement { of_memory, returns_memory }));
+        }
+    }
+
+    fn keep_budget(&mut self, host: &mut dyn Host, usages: &[Usage], load: &Load) {
+        let allowance = self.upkeep.budget.assess(load);
+        let before = std::mem::replace(&mut self.upkeep.allowance, allowance);
+        if allowance.shortage != before.shortage {
+            log_shortage(allowance.shortage, &self.upkeep.budget, load);
+        }
+        if before.keeps_history && !allowance.keeps_history {
+            host.start(Job::Snapshots(Order::RetireHistory(Revision::MAX)));
+        }
+        self.upkeep.shortages.own = allowance.shortage;
+
+        let lacks_disk = load.log_bytes > allowance.log_bytes_max / 2;
+        let can_free =
+            space::can_free(usages, load.log_bytes, self.log.live_bytes(), allowance.can_save);
+        self.upkeep.is_tight = can_free && (lacks_disk || self.upkeep.budget.has_long_logs(load));
+        self.upkeep.due = self.upkeep.is_tight.then(|| self.now + TIGHT_INTERVAL);
+        if self.upkeep.is_tight {
+            self.shorten_log(usages, lacks_disk);
+        }
+
+        // While no snapshot fits, a pause would not end, and would hold up the deletions.
+        let pauses = can_free && allowance.can_save && load.log_bytes > allowance.log_bytes_max;
+        for at in 0..self.groups.len() {
+            self.set_intake(at, pauses);
+        }
+        let step_bytes = (allowance.log_bytes_max / STEPS).max(STEP_BYTES_MIN);
+        self.upkeep.due_bytes = self.upkeep.due_bytes.min(self.log.total_bytes() + step_bytes);
+    }
+
+    /// Takes the cheapest step that makes the log shorter.
+    fn shorten_log(&mut self, usages: &[Usage], lacks_disk: bool) {
+        if self.trim(space::to_trim_at_once(usages)) || self.log.is_shrinking() {
+            return;
+        }
+        if lacks_disk && space::shrinking_pays(self.log.size().size_bytes, self.log.live_bytes()) {
+            return self.log.shrink();
+        }
+        if self.upkeep.allowance.can_save
+            && !self.groups.iter().any(|group| group.replica.is_saving())
+        {
+            self.take_snapshots(space::longest_logs(usages));
+        }
+    }
+
+    fn set_intake(&mut self, at: usize, pauses: bool) {
+        let shortages = &self.upkeep.shortages;
+        let Group { replica, output, refuses_puts, .. } = &mut self.groups[at];
+        replica.extend_log();
+
+        let (config, suspects) = (replica.config(), replica.status().suspects);
+        let voter = |Member { node, .. }: &Member| Voter {
+            shortage: if *node == config.node {
+                shortages.own
+            } else {
+                shortages.of_peer(*node, self.now)
+            },
+            is_suspected: suspects.contains(node),
+        };
+        let voters: Vec<Voter> =
+            config.members.list().iter().filter(|member| member.votes).map(voter).collect();
+        let response = shortage::response(shortages.own, &voters, config.members.quorum());
+        *refuses_puts = response.refuses_puts;
+
+        let intake = if response.withdraws {
+            Intake::Withdrawn
+        } else if pauses {
+            Intake::Paused
+        } else {
+            Intake::Open
+        };
+        if replica.set_intake(intake, output) {
+            self.touch(at);
+        }
+    }
+
+    /// Takes the next steps that free the space of old values: see [`Space`].
+    fn free_space(&mut self, usages: &[Usage]) {
+        let misses_member = |group: &Group| !group.replica.status().suspects.is_empty();
+        self.upkeep
+            .space
+            .await_member(self.is_at_level_2() && self.groups.iter().any(misses_member));
+        let mut has_acted = self.trim(self.upkeep.space.to_trim(usages));
+        has_acted |= self.take_snapshots(self.upkeep.space.to_snapshot(usages));
+        // Last, so that it does not copy entries that are about to be trimmed.
+        if !has_acted && self.upkeep.space.should_shrink(self.log.live_bytes()) {
+            self.log.shrink();
+        }
+    }
+
+    /// Returns whether any of the groups at these positions has removed entries.
+    fn trim(&mut self, positions: Vec<usize>) -> bool {
+        let mut has_trimmed = false;
+        for at in positions {
+            let Group { replica, output, .. } = &mut self.groups[at];
+            has_trimmed |= replica.trim_covered(output);
+            self.touch(at);
+        }
+        has_trimmed
+    }
+
+    /// Returns whether any of the groups at these positions has taken a snapshot.
+    fn take_snapshots(&mut self, positions: Vec<usize>) -> bool {
+        let mut has_taken = false;
+        for at in positions {
+            let Group { replica, output, .. } = &mut self.groups[at];
+            has_taken |= replica.take_snapshot(output);
+            self.touch(at);
+        }
+        has_taken
+    }
+
+    /// Lets the replicas repeat the snapshots that could not be saved since the last check.
+    fn repeat_saves(&mut self, host: &mut dyn Host) {
+        for at in 0..self.groups.len() {
+            let Group { replica, output, unsaved_pull, .. } = &mut self.groups[at];
+            if replica.repeat_save(output) | unsaved_pull.is_some() {
+                if let Some(index) = unsaved_pull.take() {
+                    self.step(host, at, Input::SnapshotSaved { index, image: Image::damaged() });
+                }
+                self.touch(at);
+            }
+        }
+    }
+
+    /// Frees the revisions that have not been needed for some seconds. Only a cluster with one group has a history.
+    fn free_history(&mut self, host: &mut dyn Host) {
+        let Upkeep { space, budget, allowance, history_bytes, .. } = &mut self.upkeep;
+        let replica = &mut self.groups[0].replica;
+        // A snapshot of a peer has the size of the cluster.
+        if let Some(store) =
+            budget::fit_history(replica.machine(), *history_bytes, budget.memory_bytes)
+        {
+            replica.replace_machine(store);
+        }
+        let Some(view) = replica.machine().view() else { return };
+        let oldest = if allowance.keeps_history { view.oldest() } else { Revision::MAX };
+        host.start(Job::Snapshots(Order::RetireHistory(oldest)));
+        let horizon = space.age(view.horizon());
+        if let Some(store) = horizon.and_then(|horizon| replica.machine().without_surplus(horizon))
+        {
+            host.start(Job::Snapshots(Order::Drop(replica.replace_machine(store))));
+        }
+    }
+}
+
+impl Group {
+    fn usage(&self) -> Usage {
+        let store = self.replica.machine();
+        Usage {
+            stored: self.replica.footprint(),
+            live_bytes: store.image_bytes(),
+            key_count: store.key_count() as u64,
+            cost: self.cost,
+        }
+    }
+}
+
+fn log_shortage(shortage: Option<Shortage>, budget: &Budget, load: &Load) {
+    let data_bytes = load.live_bytes;
+    let (disk_bytes, available_bytes) =
+        budget.volume.map(|volume| (volume.size_bytes, volume.available_bytes)).unzip();
+    match shortage {
+        Some(Shortage::Outgrown) => warn!(
+            data_bytes,
+            disk_bytes,
+            memory_bytes = budget.memory_bytes,
+            "no room: the data fills the disk or the memory of this node, so the cluster refuses puts; delete keys, or \
+             give this node more"
+        ),
+        Some(Shortage::CrowdedOut) => warn!(
+            data_bytes,
+            available_bytes,
+            "no room: other files fill the disk, so this node takes no puts; make room for three times the data, or \
+             delete keys"
+        ),
+        None => info!("this node has room again"),
+    }
+}

@@ -1,0 +1,96 @@
+//! Measures the disk in a thread, so that requests do not wait for it, and keeps a reserve on it.
+//!
+//! The reserve is a file without a name. No other program can take its space, and a crash frees that for the next
+//! start. It is given up when the disk is full, so that the log has room for deletions.
+
+use super::memory;
+use super::worker::Worker;
+use crate::driver::budget::{MARGIN_BYTES, RESERVE_BYTES, Volume};
+use crate::driver::host::{Measured, Measurement};
+use crate::history;
+use crate::wal::Waker;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+/// A measurement is repeated, up to this many times in all, if the free space changes by more than `DRIFT_BYTES_MAX`.
+const ATTEMPTS: usize = 3;
+const DRIFT_BYTES_MAX: u64 = 2 << 20;
+/// The unit of the blocks of a file.
+const BLOCK_BYTES: u64 = 512;
+
+pub type Gauge = Worker<Measurement, Measured>;
+
+/// Starts the thread, which calls `wake` after each measurement.
+pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
+    let mut reserve = None;
+    Worker::start("disk", wake, move |Measurement { of_memory, returns_memory }| {
+        if returns_memory {
+            memory::release_free();
+        }
+        match free_bytes(&dir) {
+            Some(..MARGIN_BYTES) => reserve = None,
+            Some(free_bytes) if free_bytes > 2 * RESERVE_BYTES && reserve.is_none() => {
+                reserve = allocate(&dir)
+            }
+            Some(_) | None => {}
+        }
+        let volume = measure(&dir, if reserve.is_some() { RESERVE_BYTES } else { 0 });
+        let resident_bytes = if of_memory { memory::resident_bytes() } else { 0 };
+        Ok(Some(Measured { volume, resident_bytes }))
+    })
+}
+
+/// Returns the free space of the file system of `dir`; none if that reports none.
+pub fn free_bytes(dir: &Path) -> Option<u64> {
+    sizes(dir).map(|(_, free_bytes)| free_bytes)
+}
+
+/// Returns the size of a file system and its free space, both without the part that only root may use.
+fn sizes(dir: &Path) -> Option<(u64, u64)> {
+    let found = rustix::fs::statvfs(dir).ok().filter(|found| found.f_blocks > 0)?;
+    let blocks = found.f_blocks.saturating_sub(found.f_bfree.saturating_sub(found.f_bavail));
+    Some((blocks.saturating_mul(found.f_frsize), found.f_bavail.saturating_mul(found.f_frsize)))
+}
+
+fn measure(dir: &Path, reserve_bytes: u64) -> Option<Volume> {
+    let mut volume = None;
+    for _ in 0..ATTEMPTS {
+        let before_bytes = free_bytes(dir)?;
+        let mut files_bytes = 0;
+        let mut history_bytes = 0;
+        for entry in fs::read_dir(dir).ok()?.flatten() {
+            let size_bytes = entry.metadata().map_or(0, |file| file.blocks() * BLOCK_BYTES);
+            files_bytes += size_bytes;
+            if entry.file_name().to_str().and_then(history::parse).is_some() {
+                history_bytes += size_bytes;
+            }
+        }
+        let (size_bytes, after_bytes) = sizes(dir)?;
+        let available_bytes =
+            before_bytes.min(after_bytes).saturating_add(files_bytes + reserve_bytes);
+        volume = Some(Volume { size_bytes, available_bytes, history_bytes });
+        if before_bytes.abs_diff(after_bytes) <= DRIFT_BYTES_MAX {
+            break;
+        }
+    }
+    volume
+}
+
+/// Returns the reserve; none if the file system cannot make one.
+#[cfg(target_os = "linux")]
+fn allocate(dir: &Path) -> Option<File> {
+    use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate, open};
+
+    let file =
+        open(dir, OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)
+            .ok()?;
+    fallocate(&file, FallocateFlags::empty(), 0, RESERVE_BYTES).ok()?;
+    Some(file.into())
+}
+
+#[cfg(not(target_os = "linux"))]
+fn allocate(_: &Path) -> Option<File> {
+    None
+}

@@ -1,0 +1,157 @@
+//! Rebuilds the state of a replica at its start, from its snapshot and its decided entries. Neither is in memory as a
+//! whole. No copy of the state exists yet, so entries cost less than they would after the start.
+
+use super::failure::Failure;
+use super::memory;
+use super::startup::disk_failed;
+use crate::driver::{Settings, budget};
+use crate::kv::Store;
+use crate::protocol::{
+    Config, Contradiction, Durable, Entries, GroupId, Image, ImageBytes, Index, Output, Replica,
+    State,
+};
+use crate::snapshot::{self, Images};
+use crate::storage::Storage;
+use crate::wal::batcher::Batcher;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The size of the loaded entries that are applied at a time.
+const PIECE_BYTES: usize = 256 << 10;
+/// The memory of a node that has no data.
+const BASE_BYTES: u64 = 64 << 20;
+
+pub struct Replay<'a, S: Storage> {
+    pub images: &'a Images<S>,
+    pub log: &'a Batcher,
+    pub settings: &'a Settings,
+    pub guard: &'a MemoryGuard,
+}
+
+/// Ends a start before the memory does, which would end the process without a word.
+#[derive(Clone, Copy)]
+pub struct MemoryGuard {
+    memory_bytes: u64,
+    /// The size of the snapshots, and of the entries after them.
+    data_bytes: u64,
+}
+
+/// An image that cannot be read while the memory is short.
+struct Guarded(Image, MemoryGuard);
+
+impl<S: Storage> Replay<'_, S> {
+    /// Returns the replica, and the cost of the entries that it has applied.
+    pub fn run(
+        &self,
+        config: Config,
+        initial: Store,
+        mut durable: Durable,
+        output: &mut Output<Store>,
+    ) -> Result<(Replica<Store>, u64), Failure> {
+        let group = config.group;
+        let contradicts = |contradiction| Failure::Replica(group, contradiction);
+        durable.belongs_to(group, config.node).map_err(contradicts)?;
+        let index = durable.snapshot();
+        let image = (index > Index::ZERO).then(|| self.images.load(group, index)).transpose();
+        let image = image.map_err(Failure::Snapshot)?;
+        let mut state = State { roster: None, machine: initial };
+        if let Some(image) = &image {
+            let guarded = Image::with_digest(Arc::new(Guarded(image.clone(), *self.guard)), 0);
+            let decoded = State::of_image(&guarded, index);
+            self.guard.check()?;
+            state = decoded.map_err(|_| contradicts(Contradiction::SnapshotMalformed(index)))?;
+        }
+
+        let decided = durable.decided_index();
+        let cost = self.apply(group, &durable, &mut state)?;
+        while let Some(run) = durable.log().unloaded(decided, u64::MAX) {
+            durable.load(run.start, self.read(group, run)?);
+        }
+        let replica = Replica::resume(config, durable, image, (state, decided), output)
+            .map_err(contradicts)?;
+        Ok((replica, cost))
+    }
+
+    /// Applies the decided entries after the snapshot. Returns their cost.
+    fn apply(
+        &self,
+        group: GroupId,
+        durable: &Durable,
+        state: &mut State<Store>,
+    ) -> Result<u64, Failure> {
+        let Settings { history_bytes, memory_bytes, .. } = *self.settings;
+        let (log, decided) = (durable.log(), durable.decided_index());
+        let mut next = durable.snapshot();
+        let mut cost = 0;
+        loop {
+            if let Some(store) = budget::fit_history(&state.machine, history_bytes, memory_bytes) {
+                state.machine = store;
+            }
+            if next == decided {
+                return Ok(cost);
+            }
+            let entries = match log.unloaded(next, 0) {
+                Some(run) if run.contains(&next) => self.read(group, next..run.end.min(decided))?,
+                Some(_) | None => log.slice(next, decided, PIECE_BYTES),
+            };
+            cost += state.replay(next, &entries);
+            next = next.plus(entries.len());
+            self.guard.check()?;
+        }
+    }
+
+    fn read(&self, group: GroupId, run: Range<Index>) -> Result<Entries, Failure> {
+        self.log
+            .read(group, run, &mut |path, part| self.images.storage.read_part(path, part))
+            .map_err(disk_failed)
+    }
+}
+
+impl MemoryGuard {
+    pub fn new<S: Storage>(
+        memory_bytes: u64,
+        images: &Images<S>,
+        groups: &BTreeMap<GroupId, Durable>,
+    ) -> MemoryGuard {
+        let data_bytes = groups.iter().map(|(group, durable)| {
+            let (log, index) = (durable.log(), durable.snapshot());
+            // The start reports a snapshot that is missing.
+            let image_bytes = images
+                .storage
+                .size_bytes(&images.dir.join(snapshot::name(*group, index)))
+                .unwrap_or(0);
+            image_bytes + log.position_bytes(log.accepted()) - log.position_bytes(index)
+        });
+        MemoryGuard { memory_bytes, data_bytes: data_bytes.sum() }
+    }
+
+    fn check(&self) -> Result<(), Failure> {
+        let needed_bytes = BASE_BYTES + 3 * self.data_bytes;
+        if needed_bytes <= self.memory_bytes
+            || memory::resident_bytes() <= budget::usable_bytes(self.memory_bytes)
+        {
+            return Ok(());
+        }
+        let [needed_mb, memory_mb] =
+            [needed_bytes, self.memory_bytes].map(|bytes| bytes.div_ceil(1_000_000));
+        let message = format!(
+            "its data needs up to {needed_mb} MB, but this process may use only {memory_mb} MB; raise its limit, or \
+             add memory"
+        );
+        Err(Failure::Machine("cannot start, too little memory", io::Error::other(message)))
+    }
+}
+
+impl ImageBytes for Guarded {
+    fn size_bytes(&self) -> usize {
+        self.0.size_bytes()
+    }
+
+    fn read(&self, part: Range<usize>) -> Option<Cow<'_, [u8]>> {
+        self.1.check().ok()?;
+        self.0.part(part)
+    }
+}
