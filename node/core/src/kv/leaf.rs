@@ -1,6 +1,6 @@
 //! A few neighbouring pairs of the map. Small pairs lie in one buffer, encoded as in an image. So
 //! they need no allocations of their own, and one copy of memory clones or encodes them all. Large
-//! values are shared between copies of a leaf, and with replies.
+//! pairs are shared between copies of a leaf, and with leases, the history and replies.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -32,12 +32,13 @@ pub(super) struct Leaf {
     hashes: [u8; CAPACITY],
     starts: [u16; CAPACITY + 1],
     small: Vec<u8>,
-    large: Vec<(Key, Large)>,
+    large: Vec<Large>,
 }
 
-/// The value of a pair that is not small.
+/// A pair that is not small.
 #[derive(Clone)]
 pub(super) struct Large {
+    key: Key,
     bytes: Arc<[u8]>,
     /// That of the pair, if it is known. It spares hashing the value again when it is replaced.
     fingerprint: Option<NonZeroU64>,
@@ -53,7 +54,8 @@ pub(super) enum Value<'a> {
 /// A value to store: borrowed bytes, or shared ones, which are not copied if they are many.
 pub(super) trait NewValue: Sized {
     fn as_bytes(&self) -> &[u8];
-    fn into_large(self) -> Large;
+    /// `key`: makes the key, unless this value has it already.
+    fn into_large(self, key: impl FnOnce() -> Key) -> Large;
 }
 
 impl NewValue for &[u8] {
@@ -61,8 +63,8 @@ impl NewValue for &[u8] {
         self
     }
 
-    fn into_large(self) -> Large {
-        Arc::<[u8]>::from(self).into_large()
+    fn into_large(self, key: impl FnOnce() -> Key) -> Large {
+        Arc::<[u8]>::from(self).into_large(key)
     }
 }
 
@@ -71,8 +73,8 @@ impl NewValue for Arc<[u8]> {
         self
     }
 
-    fn into_large(self) -> Large {
-        Large { bytes: self, fingerprint: None }
+    fn into_large(self, key: impl FnOnce() -> Key) -> Large {
+        Large { key: key(), bytes: self, fingerprint: None }
     }
 }
 
@@ -81,8 +83,22 @@ impl NewValue for Value<'_> {
         self.bytes()
     }
 
-    fn into_large(self) -> Large {
-        self.shared().into_large()
+    fn into_large(self, key: impl FnOnce() -> Key) -> Large {
+        match self {
+            Value::Small(bytes) => bytes.into_large(key),
+            Value::Large(large) => large.clone(),
+        }
+    }
+}
+
+/// A value with its key, which the leaf shares.
+impl NewValue for (Key, Arc<[u8]>) {
+    fn as_bytes(&self) -> &[u8] {
+        &self.1
+    }
+
+    fn into_large(self, _: impl FnOnce() -> Key) -> Large {
+        self.1.into_large(|| self.0)
     }
 }
 
@@ -92,8 +108,8 @@ impl<V: NewValue> NewValue for (V, Fingerprint) {
         self.0.as_bytes()
     }
 
-    fn into_large(self) -> Large {
-        Large { fingerprint: self.1.pack(), ..self.0.into_large() }
+    fn into_large(self, key: impl FnOnce() -> Key) -> Large {
+        Large { fingerprint: self.1.pack(), ..self.0.into_large(key) }
     }
 }
 
@@ -110,6 +126,14 @@ impl<'a> Value<'a> {
         match self {
             Value::Small(bytes) => bytes.into(),
             Value::Large(large) => large.bytes.clone(),
+        }
+    }
+
+    /// Returns `key`, which is that of this value. Copies it only if the pair is small.
+    pub fn shared_key(self, key: &[u8]) -> Key {
+        match self {
+            Value::Small(_) => key.into(),
+            Value::Large(large) => large.key.clone(),
         }
     }
 
@@ -138,8 +162,8 @@ impl Leaf {
     pub fn pair(&self, at: usize) -> (&[u8], Value<'_>) {
         let mut pair = Reader(&self.small[self.range(at)]);
         if pair.0.is_empty() {
-            let (key, value) = &self.large[self.large_before(at)];
-            return (key, Value::Large(value));
+            let large = &self.large[self.large_before(at)];
+            return (&large.key, Value::Large(large));
         }
         let key = pair.bytes().expect("the leaf has encoded this pair");
         (key, Value::Small(&pair.rest()[4..]))
@@ -193,7 +217,7 @@ impl Leaf {
             put_bytes(&mut self.small, bytes);
             self.small[start..].rotate_right(size_bytes);
         } else {
-            self.large.insert(self.large_before(at), (key.into(), value.into_large()));
+            self.large.insert(self.large_before(at), value.into_large(|| key.into()));
         }
         self.hashes.copy_within(at..self.count, at + 1);
         self.hashes[at] = hash(key);
@@ -209,7 +233,7 @@ impl Leaf {
             self.small[range.end - bytes.len()..range.end].copy_from_slice(bytes);
         } else if range.is_empty() && key.len() + bytes.len() > SMALL_BYTES_MAX {
             let at = self.large_before(at);
-            self.large[at].1 = value.into_large();
+            self.large[at] = value.into_large(|| self.large[at].key.clone());
         } else {
             self.remove(at);
             self.insert(at, key, value);
@@ -263,7 +287,7 @@ impl Leaf {
     pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         let (mut start, mut head) = (0, Vec::new());
         let places = (0..self.count).map(|at| self.range(at)).filter(Range::is_empty);
-        for ((key, Large { bytes: value, .. }), place) in self.large.iter().zip(places) {
+        for (Large { key, bytes: value, .. }, place) in self.large.iter().zip(places) {
             head.clear();
             head.extend_from_slice(&self.small[start..place.start]);
             put_bytes(&mut head, key);

@@ -59,12 +59,25 @@ impl AsRef<[u8]> for SharedValue {
     }
 }
 
+/// Shares the key of a pair.
+struct SharedKey(Pair);
+
+impl AsRef<[u8]> for SharedKey {
+    fn as_ref(&self) -> &[u8] {
+        self.0.key()
+    }
+}
+
 impl KeyValues {
     const BUFFER_BYTES_MAX: usize = 64 << 10;
 
     pub fn of(&mut self, pair: Pair) -> KeyValue {
         let stamp = pair.stamp();
-        let key = self.copy(pair.key());
+        let key = if pair.has_large_key() {
+            Bytes::from_owner(SharedKey(pair.clone()))
+        } else {
+            self.copy(pair.key())
+        };
         let value = if pair.is_small() {
             self.copy(pair.value())
         } else {

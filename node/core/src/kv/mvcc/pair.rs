@@ -73,15 +73,19 @@ impl Stamp {
 
 impl Pair {
     pub fn new(key: &[u8], stamp: Stamp, value: &[u8]) -> Pair {
+        Pair::with_key(key.into(), stamp, value)
+    }
+
+    pub(super) fn with_key(key: Key, stamp: Stamp, value: &[u8]) -> Pair {
         let stored = shared(Stamp::BYTES + value.len(), |stored| {
             stored[..Stamp::BYTES].copy_from_slice(&stamp.encode());
             stored[Stamp::BYTES..].copy_from_slice(value);
         });
-        Pair { key: key.into(), stored }
+        Pair { key, stored }
     }
 
     pub(super) fn of((key, stored): (&[u8], Value<'_>)) -> Pair {
-        Pair { key: key.into(), stored: stored.shared() }
+        Pair { key: stored.shared_key(key), stored: stored.shared() }
     }
 
     pub fn key(&self) -> &[u8] {
@@ -101,9 +105,14 @@ impl Pair {
         self.size_bytes() <= SMALL_BYTES_MAX
     }
 
+    /// Whether the key alone makes the pair large.
+    pub fn has_large_key(&self) -> bool {
+        self.key.len() > SMALL_BYTES_MAX
+    }
+
     /// The memory that this pair has of its own.
     pub fn own_bytes(&self) -> usize {
-        self.key.len() + if self.is_small() { self.stored.len() } else { 0 }
+        if self.is_small() { self.size_bytes() } else { self.key.len().min(SMALL_BYTES_MAX) }
     }
 
     /// The size of key, stamp and value.

@@ -125,7 +125,7 @@ impl Range<'_> {
     ) -> Option<(Vec<Pair>, bool)> {
         let pair = |(key, stored): Candidate<'_>| {
             if self.only_keys {
-                Pair::new(key, Stamp::split(stored.bytes()).0, &[])
+                Pair::with_key(stored.shared_key(key), Stamp::split(stored.bytes()).0, &[])
             } else {
                 Pair::of((key, stored))
             }

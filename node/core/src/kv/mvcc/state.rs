@@ -200,13 +200,13 @@ impl State {
         if has_registry {
             state.registry = Registry::decode(from)?;
         }
-        for (key, stored) in map.pairs.pairs_from(&[]) {
-            let stamp = Stamp::decode(stored.first_chunk().ok_or(Malformed)?);
+        for (key, stored) in map.pairs.values_from(&[]) {
+            let stamp = Stamp::decode(stored.bytes().first_chunk().ok_or(Malformed)?);
             if !stamp.is_possible(revision) || !state.leases.admits(stamp.lease) {
                 return Err(Malformed);
             }
             if stamp.lease != LeaseId::NONE {
-                state.leases.reattach(&key.into(), LeaseId::NONE, stamp.lease);
+                state.leases.reattach(&stored.shared_key(key), LeaseId::NONE, stamp.lease);
             }
         }
         Ok(state)
@@ -351,9 +351,9 @@ impl State {
         let before = map.pairs.len();
         for (key, stamp, value) in pairs {
             if self.leases.admits(stamp.lease) && map.pairs.get(key).is_none() {
-                let Pair { key, stored } = Pair::new(key, *stamp, value);
-                self.leases.reattach(&key, LeaseId::NONE, stamp.lease);
-                map.set(&key, stored);
+                let pair = Pair::new(key, *stamp, value);
+                self.leases.reattach(&pair.key, LeaseId::NONE, stamp.lease);
+                map.set(key, (pair.key, pair.stored));
             }
         }
         Ok((map.pairs.len() - before) as u64)
@@ -363,7 +363,7 @@ impl State {
         let (new, old) = put.written(&map.pairs, self.revision() + 1);
         let before = old.as_ref().map_or(LeaseId::NONE, |old| old.stamp().lease);
         self.leases.reattach(&new.key, before, new.stamp().lease);
-        map.set(put.key, new.stored.clone());
+        map.set(put.key, (new.key.clone(), new.stored.clone()));
         Change { new: Some(new), old }
     }
 
@@ -376,7 +376,7 @@ impl State {
         for (key, stored) in deleted.pairs() {
             let lease = Stamp::split(stored.bytes()).0.lease;
             if lease != LeaseId::NONE {
-                self.leases.reattach(&key.into(), lease, LeaseId::NONE);
+                self.leases.reattach(&stored.shared_key(key), lease, LeaseId::NONE);
             }
             map.remove(key);
             self.deletions.add(key, self.revision() + 1);

@@ -383,7 +383,8 @@ impl Put<'_> {
         let (before, value) = old.as_ref().map_or(absent, |old| (old.stamp(), old.value()));
         let lease = if self.keeps_lease { before.lease } else { self.lease };
         let stamp = Stamp { modified: revision, version: before.version + 1, lease, ..before };
-        (Pair::new(self.key, stamp, if self.keeps_value { value } else { self.value }), old)
+        let key = old.as_ref().map_or_else(|| self.key.into(), |old| old.key.clone());
+        (Pair::with_key(key, stamp, if self.keeps_value { value } else { self.value }), old)
     }
 }
 
