@@ -56,12 +56,14 @@ class GroupsTrial:
         """Returns the keys that were not refused for lack of space."""
         replies = self.run(numbers, "put", self.letter * self.sizes.value_bytes)
         for reply in replies.values():
-            require(reply["outcome"] == "ok" or reply.get("why") == "too-large", f"a put fails: {reply}")
+            # The outcome is unknown if the cluster refuses a put that the client has sent again.
+            is_refused = reply.get("why") == "too-large" or "out of space" in reply.get("why", "")
+            require(reply["outcome"] == "ok" or is_refused, f"a put fails: {reply}")
         return sorted(number for number, reply in replies.items() if reply["outcome"] == "ok")
 
     def delete(self, numbers: Sequence[int]) -> None:
         for reply in self.run(numbers, "delete").values():
-            require(reply["outcome"] == "ok", f"a deletion fails: {reply}")
+            require(reply["outcome"] == "ok" or reply.get("why") == "missing", f"a deletion fails: {reply}")
         self.present = sorted(set(self.present) - set(numbers))
 
     def await_room(self) -> None:
@@ -80,7 +82,7 @@ class GroupsTrial:
 
         self.cluster.await_that("the keys can be written", is_as_full, 60)
         self.first_fill = self.first_fill or len(self.present)
-        self.delete(self.present[len(self.present) * 8 // 10:])
+        self.delete(sorted(set(wanted) - set(self.present[:len(self.present) * 8 // 10])))
         self.await_room()
 
     def overwrite(self) -> None:

@@ -26,6 +26,9 @@ pub mod client {
         /// The leader has refused the request until its deadline, because it has more than it can do.
         pub const OVERLOADED: Cause = Cause::Socket(ErrorKind::ResourceBusy);
 
+        /// The cluster has no room, and has refused a copy of the write. It may have taken an earlier one.
+        pub const NO_ROOM: Cause = Cause::Socket(ErrorKind::StorageFull);
+
         /// The write sets a key that is reserved for restores.
         pub const RESERVED_KEY: Cause = Cause::Socket(ErrorKind::InvalidFilename);
     }

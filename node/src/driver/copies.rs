@@ -2,7 +2,8 @@
 //!
 //! All pages of a backup must be of one moment. So the first request makes a copy of the state. It
 //! shares everything with the original that does not change later, so it takes no time, and little
-//! memory. A copy is dropped when the client has not read from it for a while.
+//! memory. A copy is dropped when the client has not read from it for a while; sooner if the
+//! original has changed so much that the copy is a burden.
 
 use super::groups::Groups;
 use super::host::{Host, Job};
@@ -18,6 +19,9 @@ use tracing::warn;
 const COPIES_MAX: usize = 4;
 /// The time after which an unused copy is dropped.
 const IDLE_MAX: Duration = Duration::from_secs(30);
+/// The same, while the copies may have more than a fraction of the node's memory for themselves.
+const COSTLY_IDLE_MAX: Duration = Duration::from_secs(3);
+const COSTLY_FRACTION: u64 = 16;
 /// The least time between two warnings about a client that cannot read large values.
 const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
@@ -35,6 +39,18 @@ struct Copy {
     store: Store,
     starts: pages::Starts,
     read: Instant,
+    /// [`Groups::written_bytes`] when it was made.
+    written_bytes: u64,
+}
+
+impl Copy {
+    /// An upper bound of the memory that the original no longer shares.
+    fn own_bytes(&self, groups: &Groups) -> u64 {
+        let size_bytes = self.store.memory_bytes();
+        let original_bytes = groups.replica(self.group).map_or(0, |it| it.machine().memory_bytes());
+        let written_bytes = groups.written_bytes() - self.written_bytes;
+        size_bytes.min(size_bytes.saturating_sub(original_bytes) + written_bytes)
+    }
 }
 
 impl Copies {
@@ -68,7 +84,8 @@ impl Copies {
                     self.drop_if(host, |copy| Some(copy.read) == oldest);
                 }
                 let starts = pages::Starts::default();
-                self.held.push(Copy { group, index, store, starts, read: groups.now() });
+                let (read, written_bytes) = (groups.now(), groups.written_bytes());
+                self.held.push(Copy { group, index, store, starts, read, written_bytes });
                 self.held.len() - 1
             }
             None => return ResponseBody::Reply(Reply::NotFound),
@@ -95,8 +112,11 @@ impl Copies {
     }
 
     /// Drops the copies that are not used any more.
-    pub fn tidy(&mut self, host: &mut dyn Host, now: Instant) {
-        self.drop_if(host, |copy| now.duration_since(copy.read) > IDLE_MAX);
+    pub fn tidy(&mut self, host: &mut dyn Host, groups: &Groups, now: Instant) {
+        let own_bytes: u64 = self.held.iter().map(|copy| copy.own_bytes(groups)).sum();
+        let are_costly = own_bytes > groups.memory_bytes() / COSTLY_FRACTION;
+        let idle_max = if are_costly { COSTLY_IDLE_MAX } else { IDLE_MAX };
+        self.drop_if(host, |copy| now.duration_since(copy.read) > idle_max);
     }
 
     /// Format 1 cannot hold the value, and a backup without it would look complete.

@@ -229,7 +229,11 @@ impl Driver {
 
         let lacks_room = self.groups.at(at).refuses_puts()
             && self.groups.at(at).replica().status().leads.is_some();
-        if (source.is_full || lacks_room) && entry.needs_space() && caller.kind == Call::Ordinary {
+        if (source.is_full || lacks_room)
+            && entry.needs_space()
+            && caller.kind == Call::Ordinary
+            && self.pending_writes.caller(client, number).is_none()
+        {
             return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
         }
 

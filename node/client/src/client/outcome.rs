@@ -78,7 +78,7 @@ impl fmt::Display for Failure {
                 write!(f, "the key had another value; it has the expected value now, so try again")
             }
             Failure::TooLarge { size_bytes_max: 0 } => f.write_str(
-                "the store has reached its quota; delete keys, or raise --quota-backend-bytes of quorate-etcd",
+                "the store has reached its quota or fills a node; delete keys, raise --quota-backend-bytes of quorate-etcd, or give the nodes more disk or memory",
             ),
             Failure::TooLarge { size_bytes_max } => {
                 write!(f, "too large: the limit is {size_bytes_max} bytes")
@@ -105,6 +105,9 @@ impl fmt::Display for Cause {
             &Cause::OVERLOADED => {
                 f.write_str("the cluster is overloaded; send less at a time, or try again later")
             }
+            &Cause::NO_ROOM => f.write_str(
+                "the cluster has run out of space while the write was sent again; delete keys, or give the nodes more disk or memory",
+            ),
             &Cause::RESERVED_KEY => f.write_str(crate::reserved::REFUSAL),
             Cause::Socket(kind) => match self.mismatch() {
                 Some(mismatch) => write!(f, "refused: {mismatch}"),

@@ -297,6 +297,9 @@ impl Kind {
             (_, ResponseBody::TooLarge { size_bytes_max }) if is_first => {
                 Outcome::Fail(Failure::TooLarge { size_bytes_max: size_bytes_max as usize })
             }
+            (_, ResponseBody::TooLarge { size_bytes_max: 0 }) => {
+                Outcome::Indeterminate(Cause::NO_ROOM)
+            }
             _ => Outcome::Indeterminate(Cause::UnexpectedReply),
         };
         Meaning::Outcome(outcome)

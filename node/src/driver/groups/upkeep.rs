@@ -81,6 +81,16 @@ impl Groups {
         self.upkeep.allowance.shortage.is_some()
     }
 
+    /// The memory that this node may use.
+    pub fn memory_bytes(&self) -> u64 {
+        self.upkeep.budget.memory_bytes
+    }
+
+    /// The size of all records that were written to the log since the start.
+    pub fn written_bytes(&self) -> u64 {
+        self.log.total_bytes()
+    }
+
     /// Runs the checks that are due.
     pub(super) fn keep_up(&mut self, host: &mut dyn Host) {
         let is_regular = self.upkeep.space.is_due(self.now, self.log.size().size_bytes);
