@@ -2,12 +2,13 @@
 # Measures a cluster of three nodes on this machine, and prints a table: puts and gets, with few and many
 # in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: both
 # interfaces beside etcd if that is installed, with large values, and with a million keys.
-# Usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS]
+# Usage: bench.sh [--compare | --etcd | --large | --regression | --deterministic] [SECONDS]
 #        bench.sh --overload [ARGUMENT...]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison
 #   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, lists, restarts, watchers, failed
 #                   writes while leaders are killed; and its memory, and the deletion of a million keys
+#   --large         only what 100 MB and 1 GB of data cost quorate-etcd and etcd: writes, disk, memory and restarts
 #   --regression    only puts and gets beside BEFORE, with the Rust client and through gRPC
 #   --deterministic only `checker run --deterministic` beside the same run in real time, on one core
 #   --overload      only quorate-etcd beside etcd at ten times the load that they can serve; it has its own --help
@@ -17,6 +18,7 @@
 #   ROUNDS=N        the rounds of the comparison, by default 3
 #   LARGE_ROUNDS=N  how many of them include a million keys, which take long to write; by default 1
 #   KILLS=N         how often --etcd kills the leader, by default 10
+#   STORES=LIST     the stores of --large, such as "25000x4000 39000x4000:1000": keys, bytes, and MB of memory
 # The data is in CARGO_TARGET_DIR, by default target. Needs cargo and jq, and an otherwise idle machine.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
@@ -29,10 +31,10 @@ refuse() {
 
 only='' numbers=()
 for argument; do
-    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; --regression) only=compare_builds ;; --deterministic) only=compare_deterministic ;; *) numbers+=("$argument") ;; esac
+    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; --large) only=compare_large ;; --regression) only=compare_builds ;; --deterministic) only=compare_deterministic ;; *) numbers+=("$argument") ;; esac
 done
 seconds=${numbers[0]-5} rounds=${ROUNDS:-3} large_rounds=${LARGE_ROUNDS:-1}
-[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS], or bench.sh --overload"
+[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --large | --regression | --deterministic] [SECONDS], or bench.sh --overload"
 for name in ROUNDS LARGE_ROUNDS; do
     [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || refuse "bench.sh: $name is '${!name}'; set it to a whole number from 1"
 done
@@ -51,6 +53,8 @@ bin=${bin:-$target/release}
 source scripts/bench/compare.sh
 # shellcheck source=scripts/bench/grpc.sh
 source scripts/bench/grpc.sh
+# shellcheck source=scripts/bench/large.sh
+source scripts/bench/large.sh
 # shellcheck source=scripts/bench/regression.sh
 source scripts/bench/regression.sh
 # shellcheck source=scripts/bench/deterministic.sh

@@ -14,6 +14,8 @@ loads=("single put 1 $small_bytes" "put put 256 $small_bytes" "get get 256 $smal
     "1kB put 64 1000" "16kB put 64 16000")
 generator=$target/etcd-load/release/etcd-load
 etcd_version='' etcd_members='' etcd_processes=() etcd_ports=()
+# Further flags of etcd, and a command that runs quorate-etcd.
+etcd_flags=() limited=()
 
 # --- Processes -----------------------------------------------------------------------------------
 
@@ -61,12 +63,13 @@ start_member() { # start_member SYSTEM POSITION: starts etcd or quorate-etcd, on
         env -i "$(command -v etcd)" --name "e$i" --data-dir "$store/etcd/$i" --initial-cluster "$peers" \
             --listen-client-urls "$client" --advertise-client-urls "$client" \
             --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
-            --quota-backend-bytes $((8 << 30)) --logger zap --log-level error &>>"$store/etcd-$i.log" &
+            --quota-backend-bytes $((8 << 30)) --logger zap --log-level error "${etcd_flags[@]}" &>>"$store/etcd-$i.log" &
     else
-        "$(programs_of "$1")/quorate-etcd" --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" \
+        "${limited[@]}" "$(programs_of "$1")/quorate-etcd" --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" \
             --listen-client-urls "$client" &>>"$store/etcd-$i.log" &
     fi
     etcd_processes[i]=$!
+    echo "$!" >"$store/pid-$i"
 }
 
 start_etcd() { # start_etcd SYSTEM: starts three members that serve etcd's API, and gives each key a value

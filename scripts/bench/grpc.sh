@@ -9,9 +9,9 @@ fi
 
 watchers=1000 listed_keys=100000 kills=${KILLS:-10}
 
-processor_us() { # prints the processor time of all members so far
+processor_us() { # processor_us PID...: prints their processor time so far
     local pid stat ticks=0
-    for pid in "${etcd_processes[@]}"; do
+    for pid; do
         read -r -a stat <"/proc/$pid/stat"
         ticks=$((ticks + stat[13] + stat[14]))
     done
@@ -31,10 +31,10 @@ kill_member() { # kill_member POSITION
 measure_grpc() { # measure_grpc SYSTEM OPERATION
     local before
     await "$generator" "$2" "$etcd_members" "$keys" "$small_bytes" 256 0 "$warm_up" >/dev/null
-    before=$(processor_us)
+    before=$(processor_us "${etcd_processes[@]}")
     await "$generator" "$2" "$etcd_members" "$keys" "$small_bytes" 256 0 "$seconds" >"$store/result"
     # shellcheck disable=SC2016
-    record "$1" "$2" --argjson used $(($(processor_us) - before)) '. + {processor_us: ($used / .ok)}'
+    record "$1" "$2" --argjson used $(($(processor_us "${etcd_processes[@]}") - before)) '. + {processor_us: ($used / .ok)}'
 }
 
 # Each kill has its own load, through a member that follows at that time. The next one starts 3 s later, or

@@ -284,7 +284,7 @@ mod tests {
         let groups = [(4, 1), (30, 900), (20, 1), (10, 1), (0, 0)];
         let groups = groups.map(|(log_mib, live_mib)| usage([0, 0, log_mib * MIB, live_mib * MIB]));
         assert_eq!(longest_logs(&groups), [2, 3, 0]);
-        assert_eq!(longest_logs(&[usage([0, 0, MIB, 100])]), []);
+        assert!(longest_logs(&[usage([0, 0, MIB, 100])]).is_empty());
     }
 
     #[test]

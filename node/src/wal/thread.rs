@@ -37,7 +37,7 @@ struct Committer<S: Storage> {
     /// The batch being written. Its buffer is reused.
     batch: Batch,
     /// See [`Writer::await_room`].
-    make_room: Option<Waker>,
+    make_room: Option<Box<dyn Fn() + Send + Sync>>,
 }
 
 struct Shared {
@@ -75,7 +75,7 @@ impl<S: Storage> Writer<S> {
 
     /// Lets the background thread, once it is started, repeat a write that finds the disk full. It calls `make_room`
     /// before each attempt.
-    pub fn await_room(&mut self, make_room: Waker) {
+    pub fn await_room(&mut self, make_room: Box<dyn Fn() + Send + Sync>) {
         if let Some(committer) = &mut self.here {
             committer.make_room = Some(make_room);
         }

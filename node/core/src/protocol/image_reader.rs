@@ -80,7 +80,7 @@ mod tests {
     #[test]
     fn strings_are_read_across_the_ends_of_blocks() {
         let mut random = Random::seeded();
-        let size = |at: u8| if at % 8 == 0 { 3 * BLOCK_BYTES } else { BLOCK_BYTES / 4 };
+        let size = |at: u8| if at.is_multiple_of(8) { 3 * BLOCK_BYTES } else { BLOCK_BYTES / 4 };
         let strings: Vec<_> =
             (0..40).map(|at| vec![at; random.below(size(at) as u64) as usize]).collect();
         let mut bytes = Vec::new();

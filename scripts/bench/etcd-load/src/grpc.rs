@@ -13,10 +13,10 @@ use http::{HeaderMap, Request, StatusCode, Uri};
 use tokio::net::TcpStream;
 
 /// The time after which a call counts as failed, as in `checker bench`.
-const TIMEOUT: Duration = Duration::from_secs(5);
+pub const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// So large that flow control never delays a reply.
-const WINDOW_BYTES: u32 = 1 << 30;
+pub const WINDOW_BYTES: u32 = 1 << 30;
 
 /// A flag for compression and a length precede each message.
 pub const PREFIX_BYTES: usize = 5;
@@ -165,14 +165,17 @@ impl Method {
         }
         // A refusal without a message has its status in the headers.
         check_status(&body.trailers().await?.unwrap_or(head.headers))?;
-        match reply.split_first_chunk::<PREFIX_BYTES>() {
-            Some(([0, length @ ..], rest))
-                if u32::from_be_bytes(*length) as usize == rest.len() =>
-            {
-                Ok(Bytes::from(reply).slice(PREFIX_BYTES..))
-            }
-            _ => Err(Failure::Unexpected("the reply is not one whole message")),
+        only_message(reply)
+    }
+}
+
+/// Returns the message in the body of a reply.
+pub fn only_message(body: Vec<u8>) -> Result<Bytes, Failure> {
+    match body.split_first_chunk::<PREFIX_BYTES>() {
+        Some(([0, length @ ..], rest)) if u32::from_be_bytes(*length) as usize == rest.len() => {
+            Ok(Bytes::from(body).slice(PREFIX_BYTES..))
         }
+        _ => Err(Failure::Unexpected("the reply is not one whole message")),
     }
 }
 

@@ -2,13 +2,17 @@
 //! The numbers of the fields are those of etcd's `rpc.proto` and `kv.proto`.
 
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::grpc::{Failure, Field, Method, encode_with, field, fields};
+use bytes::Bytes;
+
+use crate::grpc::{Failure, Field, Method, encode, encode_with, field, fields};
+use crate::pipeline::{Ended, Pipeline};
 
 /// The number of writes in flight while each key gets its first value.
-const FILLING: u64 = 256;
+const FILLING: usize = 256;
 
 /// The keys in a page of a list, as Kubernetes asks for them.
 const PAGE_KEYS: u64 = 500;
@@ -31,16 +35,27 @@ pub struct Tally {
     pub first_failure: Option<Failure>,
 }
 
-/// Sends one kind of operation. Clones share the connections.
-#[derive(Clone)]
+/// Sends one kind of operation.
 pub struct Client {
-    connections: Vec<Method>,
+    connections: Vec<Pipeline>,
+    work: Work,
+}
+
+/// Puts write a fixed value; gets fail unless they find it.
+#[derive(Clone)]
+struct Work {
     operation: Operation,
     value: Arc<[u8]>,
 }
 
+impl Tally {
+    fn fail(&mut self, count: usize, failure: Failure) {
+        self.not_ok += count as u64;
+        self.first_failure.get_or_insert(failure);
+    }
+}
+
 impl Client {
-    /// Puts write a fixed value of `value_bytes`; gets fail unless they find it.
     pub async fn connect(
         server: SocketAddr,
         operation: Operation,
@@ -50,77 +65,96 @@ impl Client {
             Operation::Put => "/etcdserverpb.KV/Put",
             Operation::Get => "/etcdserverpb.KV/Range",
         };
-        let value = value(value_bytes);
         let mut connections = Vec::new();
         for _ in 0..CONNECTIONS {
-            connections.push(Method::connect(server, path).await?);
+            connections.push(Pipeline::connect(server, path).await?);
         }
-        Ok(Client { connections, operation, value })
+        Ok(Client { connections, work: Work { operation, value: value(value_bytes) } })
     }
 
-    /// Sends the operation once for each key.
-    pub async fn visit_all(&self, keys: u64) -> Tally {
-        let share = |first| (first..keys).step_by(FILLING as usize);
-        self.run((0..FILLING).map(share)).await
+    /// Sends the operation once for each of these keys.
+    pub async fn visit(&mut self, keys: Range<u64>) -> Tally {
+        self.run(FILLING, |at| keys.clone().skip(at).step_by(CONNECTIONS)).await
     }
 
     /// Keeps `in_flight` operations on random keys pending for `time`, and waits for the last ones.
-    pub async fn load(&self, keys: u64, in_flight: u64, time: Duration) -> Tally {
+    pub async fn load(&mut self, keys: u64, in_flight: usize, time: Duration) -> Tally {
         let end = Instant::now() + time;
         let draw = |_| {
             let mut random = fastrand::Rng::new();
             std::iter::from_fn(move || (Instant::now() < end).then(|| random.u64(..keys)))
         };
-        self.run((0..in_flight).map(draw)).await
+        self.run(in_flight, draw).await
     }
 
-    /// Runs all sequences of keys at the same time, each with one operation in flight.
-    async fn run<S>(&self, sequences: impl Iterator<Item = S>) -> Tally
+    /// `keys_of`: the keys for the connection at a position.
+    async fn run<K>(&mut self, in_flight: usize, keys_of: impl Fn(usize) -> K) -> Tally
     where
-        S: Iterator<Item = u64> + Send + 'static,
+        K: Iterator<Item = u64> + Send + 'static,
     {
-        let tasks: Vec<_> = sequences
-            .zip(self.connections.iter().cycle())
-            .map(|(keys, method)| tokio::spawn(self.clone().send_all(method.clone(), keys)))
-            .collect();
+        let mut tasks = Vec::new();
+        for (at, connection) in self.connections.drain(..).enumerate() {
+            let share = (at..in_flight).step_by(CONNECTIONS).count();
+            tasks.push(tokio::spawn(self.work.clone().send_all(connection, share, keys_of(at))));
+        }
         let mut all = Tally::default();
         for task in tasks {
-            let tally = task.await.expect("tasks do not panic");
+            let (connection, tally) = task.await.expect("tasks do not panic");
+            self.connections.push(connection);
             all.latencies.extend(tally.latencies);
-            all.not_ok += tally.not_ok;
-            all.first_failure = all.first_failure.or(tally.first_failure);
+            if let Some(failure) = tally.first_failure {
+                all.fail(tally.not_ok as usize, failure);
+            }
         }
         all
     }
+}
 
-    async fn send_all(self, mut method: Method, keys: impl Iterator<Item = u64>) -> Tally {
-        let mut tally = Tally::default();
-        for number in keys {
-            let started = Instant::now();
-            match self.send(&mut method, number).await {
-                Ok(()) => tally.latencies.push(started.elapsed()),
-                Err(failure) => {
-                    tally.not_ok += 1;
-                    tally.first_failure.get_or_insert(failure);
-                    // On a closed connection, calls fail without letting other tasks run.
-                    tokio::task::yield_now().await;
+impl Work {
+    async fn send_all(
+        self,
+        mut connection: Pipeline,
+        in_flight: usize,
+        mut keys: impl Iterator<Item = u64>,
+    ) -> (Pipeline, Tally) {
+        let (mut tally, mut ended) = (Tally::default(), Vec::new());
+        loop {
+            for number in keys.by_ref().take(in_flight.saturating_sub(connection.in_flight())) {
+                connection.start(self.request(number));
+            }
+            if connection.in_flight() == 0 {
+                return (connection, tally);
+            }
+
+            let result = connection.exchange(&mut ended).await;
+            for Ended { started, reply } in ended.drain(..) {
+                match reply.and_then(|reply| self.check(&reply)) {
+                    Ok(()) => tally.latencies.push(started.elapsed()),
+                    Err(failure) => tally.fail(1, failure),
                 }
             }
+            if let Err(failure) = result {
+                tally.fail(connection.in_flight(), failure);
+                return (connection, tally);
+            }
         }
-        tally
     }
 
-    async fn send(&self, method: &mut Method, number: u64) -> Result<(), Failure> {
-        let key = key(number);
-        if self.operation == Operation::Put {
-            return method.call(&[(1, key.as_bytes()), (2, &self.value)]).await.map(drop);
+    fn request(&self, number: u64) -> Bytes {
+        match self.operation {
+            Operation::Put => encode(&[(1, key(number).as_bytes()), (2, &self.value)]),
+            Operation::Get => encode(&[(1, key(number).as_bytes())]),
         }
-        let reply = method.call(&[(1, key.as_bytes())]).await?;
+    }
+
+    fn check(&self, reply: &[u8]) -> Result<(), Failure> {
         // RangeResponse.kvs, KeyValue.value
-        match field(&reply, &[2, 5]) {
-            Some(Field::Bytes(value)) if *value == *self.value => Ok(()),
-            _ => Err(Failure::Unexpected("a get did not find the value that was written")),
+        if self.operation == Operation::Get
+            && field(reply, &[2, 5]) != Some(Field::Bytes(&self.value))
+        {
+            return Err(Failure::Unexpected("a get did not find the value that was written"));
         }
+        Ok(())
     }
 }
 
@@ -172,8 +206,8 @@ pub fn value(size_bytes: usize) -> Arc<[u8]> {
 
 /// Whether a linearizable get of the key `number` finds its value.
 pub async fn serves(server: SocketAddr, number: u64, value_bytes: usize) -> Result<(), Failure> {
-    let client = Client::connect(server, Operation::Get, value_bytes).await?;
-    client.send(&mut client.connections[0].clone(), number).await
+    let mut client = Client::connect(server, Operation::Get, value_bytes).await?;
+    client.visit(number..number + 1).await.first_failure.map_or(Ok(()), Err)
 }
 
 /// Whether the member at `server` leads its cluster.

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 mod flood;
 mod grpc;
 mod load;
+mod pipeline;
 mod watch;
 
 use load::{Client, Operation};
@@ -65,17 +66,18 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
         ["fill", members, keys, value_bytes] => {
             let (keys, value_bytes) = (count(keys)?, count(value_bytes)? as usize);
             let client = Client::connect(leader(members).await?, Operation::Put, value_bytes);
-            let failure = client.await?.visit_all(keys).await.first_failure;
+            let failure = client.await?.visit(0..keys).await.first_failure;
             failure.map_or(Ok(()), |failure| Err(failure.into()))
         }
         [name @ ("put" | "get"), members, keys, value_bytes, in_flight, warm_up, duration] => {
             let operation = if name == "put" { Operation::Put } else { Operation::Get };
-            let (keys, in_flight) = (count(keys)?, count(in_flight)?);
+            let (keys, in_flight) = (count(keys)?, count(in_flight)? as usize);
             let (warm_up, duration) = (seconds(warm_up)?, seconds(duration)?);
             let value_bytes = count(value_bytes)? as usize;
-            let client = Client::connect(leader(members).await?, operation, value_bytes).await?;
+            let mut client =
+                Client::connect(leader(members).await?, operation, value_bytes).await?;
             client.load(keys, in_flight, warm_up).await;
-            measure(&client, keys, in_flight, duration).await
+            measure(&mut client, keys, in_flight, duration).await
         }
         ["flood", member, keys, value_bytes, per_second] => {
             let value_bytes = count(value_bytes)? as usize;
@@ -207,7 +209,12 @@ async fn leader(members: &str) -> Result<SocketAddr, Error> {
 }
 
 /// Prints one JSON object. Only operations that succeeded count for the rate and the latencies.
-async fn measure(client: &Client, keys: u64, in_flight: u64, time: Duration) -> Result<(), Error> {
+async fn measure(
+    client: &mut Client,
+    keys: u64,
+    in_flight: usize,
+    time: Duration,
+) -> Result<(), Error> {
     let started = Instant::now();
     let tally = client.load(keys, in_flight, time).await;
     let (ok, not_ok) = (tally.latencies.len(), tally.not_ok);
