@@ -68,7 +68,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} stops when its disk is full. Make room, but never delete single files of its data directory."
+          summary: "{{ $labels.instance }} takes no puts when its disk is full. Make room, but never delete single files of its data directory."
+
+      - alert: QuorateNodeLacksRoom
+        expr: quorate_lacks_room == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no room for more data. Read its log; delete keys, or give it more disk or memory."
 
       - alert: QuorateLogIsFull
         expr: count without (group, exported_group) (quorate_log_is_full == 1) > 0
