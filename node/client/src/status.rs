@@ -76,6 +76,12 @@ pub struct Replica {
     /// Whether this node gets more writes than the group can decide. Left out if not.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub overloaded: bool,
+    /// Whether the group refuses puts, because its nodes lack room. Left out if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_puts: bool,
+    /// Whether this node takes no entries, because it lacks room. Left out if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub withdrawn: bool,
     pub first: u64,
     pub snapshot: u64,
     pub snapshot_bytes: u64,

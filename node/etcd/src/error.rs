@@ -36,6 +36,8 @@ pub enum Error {
     Stopped,
     /// The node is not a member.
     Removed,
+    /// This node does not follow the log, because its disk is too full.
+    Withdrawn,
     /// The cluster is at level 1.
     NotUpgraded,
     /// A refusal that concerns users or members, with etcd's code and text.
@@ -101,9 +103,11 @@ impl Error {
             | Error::Busy
             | Error::NoSpace
             | Error::Refused(Refusal::PartsGone | Refusal::Outdated) => Code::ResourceExhausted,
-            Error::NoLeader | Error::TimedOut | Error::Stopped | Error::Removed => {
-                Code::Unavailable
-            }
+            Error::NoLeader
+            | Error::TimedOut
+            | Error::Stopped
+            | Error::Removed
+            | Error::Withdrawn => Code::Unavailable,
             Error::Unsupported(_) | Error::Compressed => Code::Unimplemented,
             Error::Deadline => Code::DeadlineExceeded,
             Error::Unknown(_) => Code::Unknown,
@@ -144,6 +148,9 @@ impl Error {
             }
             Error::Removed => {
                 return "this node is not a member of the cluster; use another one, and see: kv member list".into();
+            }
+            Error::Withdrawn => {
+                return "the disk of this node is too full; use another node, and make room".into();
             }
             Error::LargeReply(bytes) => {
                 return format!("the reply takes too much memory: the limit is {bytes} bytes; read the keys in pages, with a limit");

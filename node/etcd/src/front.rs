@@ -374,8 +374,8 @@ impl Front {
             state = Box::pin(self.await_state(applied)).await?;
             if state.applied >= applied {
                 return Ok(state);
-            } else if state.is_removed {
-                return Err(Error::Removed);
+            } else if let Some(error) = state.standstill() {
+                return Err(error);
             } else if state.applied > before {
                 progressed = Instant::now();
             }

@@ -489,7 +489,9 @@ impl Groups {
             room.log_changes(replica);
             for envelope in output.messages.drain(..) {
                 let Envelope { to, message: what, .. } = &envelope;
-                if is_recovering && !recovery::may_send(what) {
+                if is_recovering && !recovery::may_send(what)
+                    || self.upkeep.withholds(what, self.now)
+                {
                     continue;
                 }
                 trace!(group = id.0, to = to.0, %what, "sent");

@@ -92,6 +92,8 @@ pub struct Measurement {
     pub of_memory: bool,
     /// Return free memory to the system.
     pub returns_memory: bool,
+    /// A write has found no room. A quota of the user does not show in the free space.
+    pub is_full: bool,
 }
 
 /// See [`Budget`](super::budget::Budget).

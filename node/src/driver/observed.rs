@@ -60,6 +60,8 @@ pub struct Observed<'a> {
     pub health: Health,
     /// Whether the nodes lack the room for more data.
     pub lacks_room: bool,
+    /// Whether this node takes no entries, because it alone lacks room.
+    pub is_withdrawn: bool,
     heartbeat: Duration,
 }
 
@@ -81,6 +83,7 @@ impl<'a> Observed<'a> {
             cluster_id,
             health: replica.health(extra_ticks),
             lacks_room: group.refuses_puts(),
+            is_withdrawn: replica.is_withdrawn(),
             heartbeat,
         }
     }

@@ -15,7 +15,10 @@ impl Room {
     /// Logs what has changed since the last call.
     pub fn log_changes(&mut self, replica: &Replica<Store>) {
         let group = replica.config().group.0;
-        let now = Room { is_full: replica.is_full(), slows_writes: replica.slows_writes() };
+        let now = Room {
+            is_full: replica.is_full() && !replica.is_withdrawn(),
+            slows_writes: replica.slows_writes(),
+        };
         match (self.is_full, now.is_full) {
             (false, true) => warn!(
                 group,

@@ -162,6 +162,8 @@ fn of_group(group: &Group, pressure: Pressure, host: &dyn Host) -> Replica {
         full: replica.is_full(),
         undecided_ms: Some(group.stall().duration().as_millis() as u64).filter(|ms| *ms > 0),
         overloaded: pressure.is_overloaded,
+        refuses_puts: group.refuses_puts(),
+        withdrawn: replica.is_withdrawn(),
         first: status.first.0,
         snapshot: status.snapshot.0,
         snapshot_bytes: host.snapshot_file_bytes(id, status.snapshot),

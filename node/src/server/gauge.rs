@@ -8,6 +8,7 @@ use super::worker::Worker;
 use crate::driver::budget::{MARGIN_BYTES, RESERVE_BYTES, Volume};
 use crate::driver::host::{Measured, Measurement};
 use crate::history;
+use crate::storage::is_lack_of_room;
 use crate::wal::Waker;
 use std::fs::{self, File};
 use std::io;
@@ -25,18 +26,28 @@ pub type Gauge = Worker<Measurement, Measured>;
 /// Starts the thread, which calls `wake` after each measurement.
 pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
     let mut reserve = None;
-    Worker::start("disk", wake, move |Measurement { of_memory, returns_memory }| {
+    let mut was_full = false;
+    Worker::start("disk", wake, move |Measurement { of_memory, returns_memory, is_full }| {
         if returns_memory {
             memory::release_free();
         }
+        // On a disk that shows as full, a trial would take the room of the log.
+        let is_still_full = || {
+            free_bytes(&dir).is_some_and(|free_bytes| free_bytes > 4 * RESERVE_BYTES)
+                && allocate(&dir, 2 * RESERVE_BYTES).is_err_and(|error| is_lack_of_room(&error))
+        };
+        was_full = is_full || was_full && is_still_full();
         match free_bytes(&dir) {
+            _ if was_full => reserve = None,
             Some(..MARGIN_BYTES) => reserve = None,
             Some(free_bytes) if free_bytes > 2 * RESERVE_BYTES && reserve.is_none() => {
-                reserve = allocate(&dir)
+                reserve = allocate(&dir, RESERVE_BYTES).ok()
             }
             Some(_) | None => {}
         }
-        let volume = measure(&dir, if reserve.is_some() { RESERVE_BYTES } else { 0 });
+        let free_bytes_max = if was_full { RESERVE_BYTES } else { u64::MAX };
+        let volume =
+            measure(&dir, if reserve.is_some() { RESERVE_BYTES } else { 0 }, free_bytes_max);
         let resident_bytes = if of_memory { memory::resident_bytes() } else { 0 };
         Ok(Some(Measured { volume, resident_bytes }))
     })
@@ -54,7 +65,7 @@ fn sizes(dir: &Path) -> Option<(u64, u64)> {
     Some((blocks.saturating_mul(found.f_frsize), found.f_bavail.saturating_mul(found.f_frsize)))
 }
 
-fn measure(dir: &Path, reserve_bytes: u64) -> Option<Volume> {
+fn measure(dir: &Path, reserve_bytes: u64, free_bytes_max: u64) -> Option<Volume> {
     let mut volume = None;
     for _ in 0..ATTEMPTS {
         let before_bytes = free_bytes(dir)?;
@@ -68,8 +79,10 @@ fn measure(dir: &Path, reserve_bytes: u64) -> Option<Volume> {
             }
         }
         let (size_bytes, after_bytes) = sizes(dir)?;
-        let available_bytes =
-            before_bytes.min(after_bytes).saturating_add(files_bytes + reserve_bytes);
+        let available_bytes = before_bytes
+            .min(after_bytes)
+            .min(free_bytes_max)
+            .saturating_add(files_bytes + reserve_bytes);
         volume = Some(Volume { size_bytes, available_bytes, history_bytes });
         if before_bytes.abs_diff(after_bytes) <= DRIFT_BYTES_MAX {
             break;
@@ -78,19 +91,18 @@ fn measure(dir: &Path, reserve_bytes: u64) -> Option<Volume> {
     volume
 }
 
-/// Returns the reserve; none if the file system cannot make one.
+/// Returns a file without a name that takes this much space.
 #[cfg(target_os = "linux")]
-fn allocate(dir: &Path) -> Option<File> {
+fn allocate(dir: &Path, size_bytes: u64) -> io::Result<File> {
     use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate, open};
 
     let file =
-        open(dir, OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)
-            .ok()?;
-    fallocate(&file, FallocateFlags::empty(), 0, RESERVE_BYTES).ok()?;
-    Some(file.into())
+        open(dir, OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)?;
+    fallocate(&file, FallocateFlags::empty(), 0, size_bytes)?;
+    Ok(file.into())
 }
 
 #[cfg(not(target_os = "linux"))]
-fn allocate(_: &Path) -> Option<File> {
-    None
+fn allocate(_: &Path, _: u64) -> io::Result<File> {
+    Err(io::ErrorKind::Unsupported.into())
 }

@@ -66,9 +66,11 @@ impl Machine {
         };
         let mut log = Writer::here(files.segments);
         let gauge = gauge::start(files.path.clone(), wake())?;
+        let measure = gauge.giver();
+        log.await_room(Box::new(move || {
+            measure(Measurement { is_full: true, ..Measurement::default() })
+        }));
         if sync == SyncMode::Always {
-            let measure = gauge.giver();
-            log.await_room(Box::new(move || measure(Measurement::default())));
             log = log.into_background(wake())?;
         }
         let images = Images::new(Disk, &files.path);

@@ -13,11 +13,16 @@ use crate::protocol::{
 use crate::snapshot::{self, Images};
 use crate::storage::Storage;
 use crate::wal::batcher::Batcher;
+use crate::wal::segments;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fs;
 use std::io;
 use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The size of the loaded entries that are applied at a time.
 const PIECE_BYTES: usize = 256 << 10;
@@ -40,7 +45,12 @@ pub struct MemoryGuard {
 }
 
 /// An image that cannot be read while the memory is short.
-struct Guarded(Image, MemoryGuard);
+struct Guarded {
+    image: Image,
+    guard: MemoryGuard,
+    /// Whether that has happened. After the failed read, the memory is free again.
+    was_short: AtomicBool,
+}
 
 impl<S: Storage> Replay<'_, S> {
     /// Returns the replica, and the cost of the entries that it has applied.
@@ -59,9 +69,12 @@ impl<S: Storage> Replay<'_, S> {
         let image = image.map_err(Failure::Snapshot)?;
         let mut state = State { roster: None, machine: initial };
         if let Some(image) = &image {
-            let guarded = Image::with_digest(Arc::new(Guarded(image.clone(), *self.guard)), 0);
-            let decoded = State::of_image(&guarded, index);
-            self.guard.check()?;
+            let was_short = AtomicBool::new(false);
+            let guarded = Arc::new(Guarded { image: image.clone(), guard: *self.guard, was_short });
+            let decoded = State::of_image(&Image::with_digest(guarded.clone(), 0), index);
+            if guarded.was_short.load(Ordering::Relaxed) {
+                return Err(self.guard.failure());
+            }
             state = decoded.map_err(|_| contradicts(Contradiction::SnapshotMalformed(index)))?;
         }
 
@@ -128,30 +141,51 @@ impl MemoryGuard {
         MemoryGuard { memory_bytes, data_bytes: data_bytes.sum() }
     }
 
-    fn check(&self) -> Result<(), Failure> {
-        let needed_bytes = BASE_BYTES + 3 * self.data_bytes;
-        if needed_bytes <= self.memory_bytes
-            || memory::resident_bytes() <= budget::usable_bytes(self.memory_bytes)
-        {
+    /// Fails if a file of the log in `dir` does not fit the memory. A start reads each as a whole.
+    pub fn check_log(memory_bytes: u64, dir: &Path) -> Result<(), Failure> {
+        let mut data_bytes = 0;
+        let mut segment_bytes = 0;
+        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+            let size_bytes = entry.metadata().map_or(0, |file| file.len().min(file.blocks() * 512));
+            data_bytes += size_bytes;
+            if entry.file_name().to_str().and_then(segments::number).is_some() {
+                segment_bytes = segment_bytes.max(size_bytes);
+            }
+        }
+        if memory::resident_bytes() + segment_bytes + segment_bytes / 8 <= memory_bytes {
             return Ok(());
         }
+        Err(MemoryGuard { memory_bytes, data_bytes }.failure())
+    }
+
+    fn check(&self) -> Result<(), Failure> {
+        let has_room = self.needed_bytes() <= self.memory_bytes
+            || memory::resident_bytes() <= budget::usable_bytes(self.memory_bytes);
+        if has_room { Ok(()) } else { Err(self.failure()) }
+    }
+
+    fn needed_bytes(&self) -> u64 {
+        BASE_BYTES + 3 * self.data_bytes
+    }
+
+    fn failure(&self) -> Failure {
         let [needed_mb, memory_mb] =
-            [needed_bytes, self.memory_bytes].map(|bytes| bytes.div_ceil(1_000_000));
+            [self.needed_bytes(), self.memory_bytes].map(|bytes| bytes.div_ceil(1_000_000));
         let message = format!(
             "its data needs up to {needed_mb} MB, but this process may use only {memory_mb} MB; raise its limit, or \
              add memory"
         );
-        Err(Failure::Machine("cannot start, too little memory", io::Error::other(message)))
+        Failure::Machine("cannot start, too little memory", io::Error::other(message))
     }
 }
 
 impl ImageBytes for Guarded {
     fn size_bytes(&self) -> usize {
-        self.0.size_bytes()
+        self.image.size_bytes()
     }
 
     fn read(&self, part: Range<usize>) -> Option<Cow<'_, [u8]>> {
-        self.1.check().ok()?;
-        self.0.part(part)
+        self.guard.check().inspect_err(|_| self.was_short.store(true, Ordering::Relaxed)).ok()?;
+        self.image.part(part)
     }
 }

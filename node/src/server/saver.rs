@@ -50,6 +50,11 @@ pub fn start(
             }
             save_to(&images, group, save, &mut damaged)
         });
+        let saved = match saved {
+            // Without its directory, the node would write its log to files that no start finds.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error),
+            saved => saved,
+        };
         match (std::mem::replace(&mut is_failing, saved.is_err()), &saved) {
             (false, Err(error)) => {
                 warn!(group = group.0, "cannot save a snapshot, and keeps trying: {error}")

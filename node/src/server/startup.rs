@@ -2,6 +2,7 @@
 
 use super::failure::Failure;
 use super::format;
+use super::gauge;
 use super::machine::Files;
 use super::replay::{MemoryGuard, Replay};
 use crate::command_line::{Member, Run};
@@ -9,11 +10,12 @@ use crate::config::{Cluster, Secret};
 use crate::driver::{Recovered, Settings, Started, budget};
 use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;
+use crate::kv::mvcc::Revision;
 use crate::placement::Table;
 use crate::protocol::{Config, Durable, Output, Replica};
 use crate::snapshot::Images;
 use crate::socket::Socket;
-use crate::storage::{Disk, Storage};
+use crate::storage::{Disk, Storage, is_lack_of_room};
 use crate::wal::Options;
 use crate::wal::batcher::Batcher;
 use crate::wal::segments::Segments;
@@ -22,6 +24,7 @@ use quorate_client::internal::is_unresolved;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::time::Instant;
 use tracing::{info, warn};
 
 /// Reads the cluster file. Also returns the address to bind: `listen`, or else the one in the file.
@@ -68,6 +71,12 @@ pub fn open(
     socket: &mut Socket,
 ) -> Result<(Files, Recovered), Failure> {
     let mut dir = open_dir(member, cluster, secret, socket)?;
+    MemoryGuard::check_log(settings.memory_bytes, &member.data)?;
+    if gauge::free_bytes(&member.data).is_some_and(|free_bytes| free_bytes < budget::MARGIN_BYTES) {
+        // A start must write, and the node can do without these files.
+        let mut files = history::Files::open(&member.data).map_err(disk_failed)?;
+        files.retire(Revision::MAX, Instant::now());
+    }
     let options = Options { sync: run.sync, ..Options::new(member.id, dir.record().log) };
     let mut configs: Vec<Config> = Table::new(cluster).replicas(member.id, cluster).collect();
     budget::fit_logs(&mut configs, settings.memory_bytes);
@@ -143,6 +152,13 @@ pub fn recover<S: Storage>(
 }
 
 pub(super) fn disk_failed(error: io::Error) -> Failure {
+    if is_lack_of_room(&error) {
+        let message = format!("{error}; free a few MB, but delete no file of the data directory");
+        return Failure::Machine(
+            "cannot start, the disk is full",
+            io::Error::new(error.kind(), message),
+        );
+    }
     Failure::Machine("cannot start, the disk failed", error)
 }
 

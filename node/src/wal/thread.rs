@@ -22,6 +22,8 @@ const SLOW: Duration = Duration::from_millis(50);
 
 /// The pause before a write to a full disk is repeated.
 const FULL_PAUSE: Duration = Duration::from_millis(20);
+/// The longest time for which such a write holds up a caller without a background thread.
+const BLOCKING_MAX: Duration = Duration::from_secs(2);
 
 /// Passes batches to the log's files, in the caller's thread or in a background thread.
 pub struct Writer<S: Storage> {
@@ -73,8 +75,8 @@ impl<S: Storage> Writer<S> {
         Writer { shared, here: Some(committer), thread: None }
     }
 
-    /// Lets the background thread, once it is started, repeat a write that finds the disk full. It calls `make_room`
-    /// before each attempt.
+    /// Repeats a write that finds the disk full, and calls `make_room` before each attempt. Only a background thread
+    /// never gives up.
     pub fn await_room(&mut self, make_room: Box<dyn Fn() + Send + Sync>) {
         if let Some(committer) = &mut self.here {
             committer.make_room = Some(make_room);
@@ -102,7 +104,7 @@ impl<S: Storage> Writer<S> {
         drop(state);
         match &mut self.here {
             Some(committer) => {
-                committer.write_next(&self.shared);
+                committer.write_next(&self.shared, BLOCKING_MAX);
                 self.progress().map(drop)
             }
             None => Ok(()),
@@ -156,7 +158,7 @@ impl<S: Storage> Committer<S> {
     /// Writes all batches until the writer stops, or until the first failure.
     fn write_all(mut self, shared: &Shared, waker: &Waker) -> Committer<S> {
         let _guard = PanicGuard { shared, waker };
-        while self.write_next(shared) {
+        while self.write_next(shared, Duration::MAX) {
             waker();
         }
         // The caller must notice a failure, too.
@@ -165,12 +167,12 @@ impl<S: Storage> Committer<S> {
     }
 
     /// Waits for the next batch and writes it. Returns whether another one may follow.
-    fn write_next(&mut self, shared: &Shared) -> bool {
+    fn write_next(&mut self, shared: &Shared, patience: Duration) -> bool {
         if !shared.next(&mut self.batch) {
             return false;
         }
         let (started, bytes) = (Instant::now(), self.batch.size_bytes());
-        let committed = self.commit(shared);
+        let committed = self.commit(shared, || started.elapsed() < patience);
         if started.elapsed() > SLOW {
             debug!(bytes, took = ?started.elapsed(), "slow write to the log");
         }
@@ -187,7 +189,11 @@ impl<S: Storage> Committer<S> {
         state.failure.is_none()
     }
 
-    fn commit(&mut self, shared: &Shared) -> io::Result<Option<Duration>> {
+    fn commit(
+        &mut self,
+        shared: &Shared,
+        may_wait: impl Fn() -> bool,
+    ) -> io::Result<Option<Duration>> {
         let mut has_waited = false;
         loop {
             let error = match self.segments.commit(&mut self.batch) {
@@ -199,7 +205,7 @@ impl<S: Storage> Committer<S> {
                 }
                 Err(error) => error,
             };
-            let may_repeat = self.segments.may_repeat(&error) && !shared.lock().stop;
+            let may_repeat = self.segments.may_repeat(&error) && may_wait() && !shared.lock().stop;
             let Some(make_room) = self.make_room.as_ref().filter(|_| may_repeat) else {
                 return Err(error);
             };

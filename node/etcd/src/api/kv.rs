@@ -69,8 +69,10 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
         return Err(Error::LargeRequest);
     }
     // It would run, but this node could not build the reply.
-    if front.is_removed() && !txn.has_plain_writes() {
-        return Err(Error::Removed);
+    if !txn.has_plain_writes()
+        && let Some(error) = front.state().standstill()
+    {
+        return Err(error);
     }
     if txn.names_revision() || !txn.has_plain_writes() && may_have_large_reply(&txn, &front.state())
     {

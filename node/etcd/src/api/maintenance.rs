@@ -17,6 +17,7 @@ pub async fn status(client: Client, _: Empty) -> Result<StatusResponse> {
         client.allowed_unless_legacy(front.latest().await?, |rights, _| rights.named()).await?;
     let errors = [
         (state.is_removed, Error::Removed),
+        (state.is_withdrawn, Error::Withdrawn),
         (!state.is_removed && state.leader.is_none(), Error::NoLeader),
         (!state.is_removed && state.store.level() == 1, Error::NotUpgraded),
         (!state.is_removed && state.is_restoring, Error::RESTORING),

@@ -19,6 +19,8 @@ pub enum Condition {
     CutOff,
     /// The node is not a member, so its state does not change.
     Removed,
+    /// The disk of the node is too full, so its state does not change.
+    Withdrawn,
     /// The node stops. Calls without streams still finish.
     Stopped,
 }
@@ -46,6 +48,8 @@ pub(super) async fn run(front: Arc<Front>) {
         front.count_lease_time();
         front.set_condition(if front.is_removed() {
             Condition::Removed
+        } else if front.state().is_withdrawn {
+            Condition::Withdrawn
         } else if front.state().health == Health::CutOff {
             Condition::CutOff
         } else {

@@ -59,7 +59,7 @@ struct Mark {
     oldest: Revision,
     /// What changes without an entry: the leader, the health, the round, the id of the cluster, whether the node is a member,
     /// the limit of the history, and whether there is room.
-    standing: (Option<NodeId>, Health, u64, u64, bool, u64, bool),
+    standing: (Option<NodeId>, Health, u64, u64, bool, u64, [bool; 2]),
 }
 
 impl Mailbox {
@@ -79,7 +79,7 @@ impl Mailbox {
             ClusterId::number(cluster_id),
             observed.is_member(),
             history_bytes_max,
-            observed.lacks_room,
+            [observed.lacks_room, observed.is_withdrawn],
         );
         let oldest = observed.store().view().map_or(0, |view| view.oldest());
         self.record(Mark { time: Instant::now(), applied, oldest, standing }, || {
@@ -191,7 +191,7 @@ mod tests {
                 time,
                 applied,
                 oldest: 1,
-                standing: (None, Health::Serving, round, 0, true, 0, false),
+                standing: (None, Health::Serving, round, 0, true, 0, [false; 2]),
             };
             mailbox.record(mark, || State { applied, ..State::default() });
             let is_woken = mailbox.news().now_or_never().is_some();

@@ -390,8 +390,9 @@ impl Pump {
             Need::Applied => (&mut self.written, self.applied),
             Need::Nothing => return caller.succeed(receipt, &self.state),
         };
-        // A node that is not a member gets no entries.
-        if receipt.applied <= reached || self.state.is_removed && receipt.applied > self.applied {
+        if receipt.applied <= reached
+            || self.state.standstill().is_some() && receipt.applied > self.applied
+        {
             return caller.succeed(receipt, &self.state);
         }
         self.count += 1;

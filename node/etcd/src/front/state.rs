@@ -32,6 +32,8 @@ pub struct State {
     pub is_restoring: bool,
     /// See [`Observed::lacks_room`].
     pub lacks_room: bool,
+    /// See [`Observed::is_withdrawn`].
+    pub is_withdrawn: bool,
 }
 
 impl State {
@@ -47,6 +49,7 @@ impl State {
             roster: Some(observed.roster()),
             is_removed,
             lacks_room: observed.lacks_room,
+            is_withdrawn: observed.is_withdrawn,
             is_restoring: mark::owner(observed.store(), mark::KEY).is_some(),
         }
     }
@@ -59,6 +62,11 @@ impl State {
     /// Panics at level 1: see [`Front::local`](super::Front::local).
     pub fn view(&self) -> View<'_> {
         self.store.view().expect("calls wait for level 2, from which there is no way back")
+    }
+
+    /// Why this node gets no entries, if it does not.
+    pub fn standstill(&self) -> Option<Error> {
+        self.is_removed.then_some(Error::Removed).or(self.is_withdrawn.then_some(Error::Withdrawn))
     }
 
     /// Fails if clients must not see the keys.

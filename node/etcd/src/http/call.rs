@@ -227,6 +227,7 @@ fn refusal(condition: Condition, requires_leader: bool) -> Option<Error> {
     match condition {
         Condition::Stopped => Some(Error::Stopped),
         Condition::Removed => Some(Error::Removed),
+        Condition::Withdrawn => Some(Error::Withdrawn),
         Condition::CutOff if requires_leader => Some(Error::NoLeader),
         Condition::CutOff | Condition::Serving => None,
     }

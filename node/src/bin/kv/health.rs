@@ -20,6 +20,8 @@ use super::{FAILED, Kv, OK, Stop, complain};
 /// The largest number of groups that a message names.
 const NAMED_MAX: usize = 8;
 
+pub const NO_ROOM: &str = "a node has no room; delete keys, or see the logs of the nodes";
+
 const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Kv {
@@ -44,8 +46,12 @@ impl Kv {
             failed.values_mut().for_each(|why| *why = mark::UNFINISHED.to_owned());
         }
         let mut overloaded = BTreeSet::new();
+        let mut refusing = BTreeSet::new();
         if failed.is_empty() {
             for replica in self.replicas_with_writes(&mut pipeline, &keys) {
+                if replica.refuses_puts && replica.leads() {
+                    refusing.insert(u64::from(replica.group));
+                }
                 if let Some(ms) = replica.undecided_ms.filter(|ms| *ms >= STALLED_MS_MIN) {
                     let why = format!(
                         "the leader has decided no write for {} s; check the links to its followers, and their disks",
@@ -58,9 +64,14 @@ impl Kv {
             }
         }
         let code = if failed.is_empty() { OK } else { FAILED };
-        let text = sentence(keys.len(), &failed, &overloaded);
+        let mut text = sentence(keys.len(), &failed, &overloaded);
+        let mut object = object(keys.len(), &failed, &overloaded);
+        if !refusing.is_empty() {
+            text += &format!("; group {} refuses puts: {NO_ROOM}", named(refusing.iter()));
+            object["refuses_puts"] = json!(refusing);
+        }
         let printed = match code {
-            _ if json => writeln!(io::stdout(), "{}", object(keys.len(), &failed, &overloaded)),
+            _ if json => writeln!(io::stdout(), "{object}"),
             OK => writeln!(io::stdout(), "{text}"),
             _ => {
                 complain(text);

@@ -8,6 +8,8 @@ use node::internal::status::Status;
 use node::wire::{Mismatch, NodeId};
 use serde_json::{Value, json};
 
+use super::health::NO_ROOM;
+
 /// The status of each node as it sent it, or why it is unknown.
 pub type Replies = BTreeMap<NodeId, Result<Value, NoStatus>>;
 
@@ -84,7 +86,7 @@ pub fn table(replies: &Replies) -> String {
     let mut text = aligned(&rows);
     for (node, status) in statuses {
         text += &status.as_ref().map_or(String::new(), |status| not_voting(*node, status));
-        text += &status.as_ref().map_or(String::new(), |status| full_logs(*node, status));
+        text += &status.as_ref().map_or(String::new(), |status| lack_of_room(*node, status));
         text += &status.as_ref().map_or(String::new(), |it| super::encryption::lines(*node, it));
     }
     text += &super::encryption::differences(statuses);
@@ -143,8 +145,14 @@ fn not_voting(node: NodeId, status: &Status) -> String {
     }
 }
 
-/// Returns in how many groups the log of a node is full, and what to do; empty if there is none.
-fn full_logs(node: NodeId, status: &Status) -> String {
+/// Returns why a node takes no writes or no puts, and what to do; empty if it takes them.
+fn lack_of_room(node: NodeId, status: &Status) -> String {
+    if status.groups.iter().any(|replica| replica.withdrawn) {
+        return format!("{node} takes no writes: its disk is too full; make room\n");
+    }
+    if status.groups.iter().any(|replica| replica.refuses_puts && replica.leads()) {
+        return format!("{node} refuses puts: {NO_ROOM}\n");
+    }
     match status.groups.iter().filter(|replica| replica.full).count() as u64 {
         0 => String::new(),
         count => format!(
@@ -307,6 +315,7 @@ pub fn size(bytes: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::health::NO_ROOM;
     use super::*;
 
     fn status(node: u64, groups: u64) -> Value {

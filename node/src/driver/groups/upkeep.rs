@@ -17,6 +17,11 @@ const STEPS: u64 = 32;
 const STEP_BYTES_MIN: u64 = 256 << 10;
 /// The time between two checks while the log is tight.
 const TIGHT_INTERVAL: Duration = Duration::from_millis(10);
+/// The time for which writes wait before the node counts as crowded out. Its own files seem to be those of others
+/// while they are deleted.
+const DOUBT: Duration = Duration::from_millis(500);
+/// The time after which a node asks again for a snapshot that was too large. Each request makes the peer keep its log.
+const PULL_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
 pub(super) struct Upkeep {
@@ -32,11 +37,25 @@ pub(super) struct Upkeep {
     /// Whether the log must get shorter.
     is_tight: bool,
     is_measuring: bool,
-    /// Whether it was logged that the snapshot of a peer does not fit.
-    has_refused_image: bool,
+    /// Since when the disk seems to be crowded.
+    crowded: Option<Instant>,
+    /// The size of the last snapshot of a peer that did not fit, and when it was offered.
+    refused_image: Option<(u64, Instant)>,
 }
 
 impl Upkeep {
+    fn is_in_doubt(&self) -> bool {
+        self.crowded.is_some() && self.allowance.shortage.is_none()
+    }
+
+    /// Whether to hold a message back, because it asks for a snapshot that cannot fit.
+    pub fn withholds(&self, message: &Message, now: Instant) -> bool {
+        matches!(message, Message::SnapshotPull { index: None, .. })
+            && self.refused_image.is_some_and(|(size_bytes, offered)| {
+                size_bytes > self.allowance.image_bytes_max && now < offered + PULL_PAUSE
+            })
+    }
+
     pub fn new(
         space: Space,
         shortages: Shortages,
@@ -54,7 +73,8 @@ impl Upkeep {
             due: None,
             is_tight: false,
             is_measuring: false,
-            has_refused_image: false,
+            crowded: None,
+            refused_image: None,
         }
     }
 }
@@ -105,7 +125,7 @@ impl Groups {
 
         let usages: Vec<Usage> = self.groups.iter().map(Group::usage).collect();
         let load = self.load_of(&usages);
-        if is_regular || has_written {
+        if is_regular || has_written || self.upkeep.is_in_doubt() {
             self.measure(host, &load, is_regular && self.upkeep.space.has_just_settled());
         }
         self.keep_budget(host, &usages, &load);
@@ -116,7 +136,7 @@ impl Groups {
 
     /// Handles a message that concerns the room of a node. Returns any other.
     pub(super) fn unless_of_room(&mut self, envelope: Envelope) -> Option<Envelope> {
-        let Upkeep { shortages, allowance, due, has_refused_image, .. } = &mut self.upkeep;
+        let Upkeep { shortages, allowance, due, refused_image, .. } = &mut self.upkeep;
         if envelope.group == shortage::GROUP {
             if shortages.receive(envelope.from, &envelope.message, self.now) {
                 *due = Some(self.now);
@@ -125,7 +145,7 @@ impl Groups {
         }
         if let Message::SnapshotPiece { size_bytes, offset: 0, .. } = envelope.message {
             let is_too_large = size_bytes > allowance.image_bytes_max;
-            if is_too_large && !*has_refused_image {
+            if is_too_large && refused_image.is_none() {
                 warn!(
                     needed_bytes = size_bytes,
                     free_bytes = allowance.image_bytes_max,
@@ -133,7 +153,7 @@ impl Groups {
                      more memory, or delete keys"
                 );
             }
-            *has_refused_image = is_too_large;
+            *refused_image = is_too_large.then_some((size_bytes, self.now));
             if is_too_large {
                 return None;
             }
@@ -181,12 +201,17 @@ impl Groups {
         *due_bytes = self.log.total_bytes() + step_bytes.max(STEP_BYTES_MIN);
         if !std::mem::replace(is_measuring, true) || returns_memory {
             let of_memory = load.stores_bytes > budget.memory_bytes / 2;
-            host.start(Job::Measure(Measurement { of_memory, returns_memory }));
+            host.start(Job::Measure(Measurement { of_memory, returns_memory, is_full: false }));
         }
     }
 
     fn keep_budget(&mut self, host: &mut dyn Host, usages: &[Usage], load: &Load) {
-        let allowance = self.upkeep.budget.assess(load);
+        let mut allowance = self.upkeep.budget.assess(load);
+        let is_crowded = allowance.shortage == Some(Shortage::CrowdedOut);
+        self.upkeep.crowded = is_crowded.then(|| self.upkeep.crowded.unwrap_or(self.now));
+        if !self.lacks_room() && self.upkeep.crowded.is_some_and(|since| self.now < since + DOUBT) {
+            allowance.shortage = None;
+        }
         let before = std::mem::replace(&mut self.upkeep.allowance, allowance);
         if allowance.shortage != before.shortage {
             log_shortage(allowance.shortage, &self.upkeep.budget, load);
@@ -200,7 +225,8 @@ impl Groups {
         let can_free =
             space::can_free(usages, load.log_bytes, self.log.live_bytes(), allowance.can_save);
         self.upkeep.is_tight = can_free && (lacks_disk || self.upkeep.budget.has_long_logs(load));
-        self.upkeep.due = self.upkeep.is_tight.then(|| self.now + TIGHT_INTERVAL);
+        let is_in_doubt = self.upkeep.is_in_doubt();
+        self.upkeep.due = (self.upkeep.is_tight || is_in_doubt).then(|| self.now + TIGHT_INTERVAL);
         if self.upkeep.is_tight {
             self.shorten_log(usages, lacks_disk);
         }
@@ -208,7 +234,7 @@ impl Groups {
         // While no snapshot fits, a pause would not end, and would hold up the deletions.
         let pauses = can_free && allowance.can_save && load.log_bytes > allowance.log_bytes_max;
         for at in 0..self.groups.len() {
-            self.set_intake(at, pauses);
+            self.set_intake(at, pauses || is_in_doubt);
         }
         let step_bytes = (allowance.log_bytes_max / STEPS).max(STEP_BYTES_MIN);
         self.upkeep.due_bytes = self.upkeep.due_bytes.min(self.log.total_bytes() + step_bytes);
@@ -344,8 +370,9 @@ impl Group {
 
 fn log_shortage(shortage: Option<Shortage>, budget: &Budget, load: &Load) {
     let data_bytes = load.live_bytes;
-    let (disk_bytes, available_bytes) =
-        budget.volume.map(|volume| (volume.size_bytes, volume.available_bytes)).unzip();
+    let disk_bytes = budget.volume.map(|volume| volume.size_bytes);
+    let others_bytes =
+        budget.volume.map(|volume| volume.size_bytes.saturating_sub(volume.available_bytes));
     match shortage {
         Some(Shortage::Outgrown) => warn!(
             data_bytes,
@@ -356,9 +383,10 @@ fn log_shortage(shortage: Option<Shortage>, budget: &Budget, load: &Load) {
         ),
         Some(Shortage::CrowdedOut) => warn!(
             data_bytes,
-            available_bytes,
-            "no room: other files fill the disk, so this node takes no puts; make room for three times the data, or \
-             delete keys"
+            disk_bytes,
+            others_bytes,
+            "no room: the disk cannot hold another snapshot, so this node takes no puts; delete other files or keys, \
+             until the node has four times its data"
         ),
         None => info!("this node has room again"),
     }
