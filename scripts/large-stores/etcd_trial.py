@@ -46,7 +46,8 @@ class EtcdTrial:
         self.backed_up = range(0)
 
     def steps(self) -> list[Callable[[], None]]:
-        middle = [self.read_all, self.transact, self.back_up, self.restart, self.return_late, self.replace_disk]
+        middle = [self.read_all, self.transact, self.back_up, self.restart, self.return_late, self.replace_disk,
+                  self.starve]
         if self.sizes.disks_mb:
             middle.append(self.fill_disks)
         self.random.shuffle(middle)
@@ -181,6 +182,12 @@ class EtcdTrial:
 
     def restart(self) -> None:
         self.cluster.restart()
+        self.verify()
+
+    def starve(self) -> None:
+        self.verify()
+        self.cluster.starve(self.random.choice(self.cluster.nodes),
+                            len(self.present) * (self.sizes.key_bytes + self.sizes.value_bytes))
         self.verify()
 
     def return_late(self) -> None:

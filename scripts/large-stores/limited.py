@@ -17,6 +17,8 @@ from sizes import MB, Sizes
 
 # The time for anything that a sound cluster does, even beside other work.
 TIMEOUT_S = 120
+# The memory in which a node without data starts.
+PROGRAM_MB = 32
 IN_NAMESPACES = "LARGE_STORES_IN_NAMESPACES"
 # The network is private, so each cluster can have fixed ports.
 BASE_PORTS = itertools.count(7001, 10)
@@ -51,6 +53,8 @@ class LimitedNode:
         self.log = home / f"n{number}.log"
         self.own = ["--id", str(number), "--cluster", str(home / "cluster.json"), "--data", str(self.volume / "data")]
         self.command: list[str] = []
+        # The command without its limit.
+        self.program: list[str] = []
         self.process: subprocess.Popen[bytes] | None = None
         self.earlier_peak_mb = 0
 
@@ -138,10 +142,11 @@ class LimitedCluster:
             next(file for file in limits if file.exists()).write_text(str(memory_bytes))
             node.command = ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(cgroup / "cgroup.procs")]
         if self.sizes.groups == 1:
-            node.command += [str(self.programs / "quorate-etcd"), f"--listen-client-urls=http://127.0.0.1:{node.port}"]
+            node.program = [str(self.programs / "quorate-etcd"), f"--listen-client-urls=http://127.0.0.1:{node.port}"]
         else:
-            node.command.append(str(self.programs / "quorate-node"))
-        node.command += node.own
+            node.program = [str(self.programs / "quorate-node")]
+        node.program += node.own
+        node.command += node.program
 
     def run(self, program: str, *arguments: str) -> str:
         done = subprocess.run([self.programs / program, *arguments], capture_output=True, text=True, timeout=TIMEOUT_S,
@@ -188,6 +193,16 @@ class LimitedCluster:
             node.kill()
         for node in self.nodes:
             node.start()
+
+    def starve(self, node: LimitedNode, data_bytes: int) -> None:
+        """Starts a node with less memory than its data, unless a node without data needs that much."""
+        if data_bytes < PROGRAM_MB * MB:
+            return
+        node.kill()
+        line = ["prlimit", f"--data={data_bytes}", *node.program]
+        said = subprocess.run(line, capture_output=True, text=True, timeout=TIMEOUT_S, check=False).stderr
+        require("too little memory: its data needs" in said, f"a start with too little memory says: {said[-300:]}")
+        node.start()
 
     def replace_disk(self, node: LimitedNode) -> None:
         node.kill()

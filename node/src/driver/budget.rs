@@ -104,7 +104,9 @@ impl Budget {
         };
 
         let history_bytes = volume.history_bytes + load.history_bytes;
-        let keeps_history = shortage.is_none() && history_bytes <= room_bytes / 2;
+        let keeps_history = shortage.is_none()
+            && history_bytes <= room_bytes / 2
+            && volume.history_bytes <= free_bytes - load.live_bytes;
         Allowance {
             shortage,
             keeps_history,

@@ -21,7 +21,7 @@ const TIGHT_INTERVAL: Duration = Duration::from_millis(10);
 /// while they are deleted.
 const DOUBT: Duration = Duration::from_millis(500);
 /// The time after which a node asks again for a snapshot that was too large. Each request makes the peer keep its log.
-const PULL_PAUSE: Duration = Duration::from_secs(10);
+const PULL_PAUSE: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
 pub(super) struct Upkeep {
@@ -50,7 +50,7 @@ impl Upkeep {
 
     /// Whether to hold a message back, because it asks for a snapshot that cannot fit.
     pub fn withholds(&self, message: &Message, now: Instant) -> bool {
-        matches!(message, Message::SnapshotPull { index: None, .. })
+        matches!(message, Message::SnapshotPull { .. })
             && self.refused_image.is_some_and(|(size_bytes, offered)| {
                 size_bytes > self.allowance.image_bytes_max && now < offered + PULL_PAUSE
             })
@@ -143,7 +143,11 @@ impl Groups {
             }
             return None;
         }
-        if let Message::SnapshotPiece { size_bytes, offset: 0, .. } = envelope.message {
+        // The room shrinks while a snapshot arrives, so its first piece decides for all.
+        if let Message::SnapshotPiece { size_bytes, offset, .. } = envelope.message
+            && (offset == 0
+                || refused_image.is_some_and(|(refused_bytes, _)| refused_bytes == size_bytes))
+        {
             let is_too_large = size_bytes > allowance.image_bytes_max;
             if is_too_large && refused_image.is_none() {
                 warn!(
