@@ -8,7 +8,7 @@ if [ "${BASH_SOURCE[0]}" = "$0" ]; then
 fi
 
 # Each store is KEYSxVALUE_BYTES, and optionally the MB of memory that quorate-etcd may use.
-read -r -a stores <<<"${STORES:-25000x4000 39000x4000:1000 1000000x100 250000x4000 1000000x1000}"
+read -r -a stores <<<"${STORES:-25000x4000 39000x4000:1000 1000000x100 250000x4000}"
 key_bytes=16 passes=3
 
 sample_peaks() { # prints the memory and the files of each member in kB, five times a second

@@ -34,6 +34,6 @@ compare_builds() { # prints the table as Markdown, and each result as JSON on st
         group_by(.load)[] | .[0].load as $load
         | [("before", "quorate") as $system | map(select(.system == $system).per_second)]
         | (transpose | map(.[1] / .[0] * 100 | round / 100)) as $ratios
-        | [$load, (.[] | median | figure), "\($ratios | median)", "\($ratios | min), \($ratios | max)"] | line
+        | [$load, (.[] | median | figure), "\($ratios | median * 100 | round / 100)", "\($ratios | min), \($ratios | max)"] | line
         ' "$store/results"
 }

@@ -161,7 +161,7 @@ impl Call {
 
     fn client(&self) -> Client {
         let names = ["token", "grpc-metadata-token", "authorization"];
-        let token = names.into_iter().find_map(|name| self.request.headers().get(name));
+        let token = names.into_iter().find_map(|name| grpc::metadata(&self.request, name));
         let timeout = grpc::timeout(&self.request).ok().flatten();
         let deadline = timeout.and_then(|timeout| std::time::Instant::now().checked_add(timeout));
         Client::new(
@@ -176,7 +176,7 @@ impl Call {
     fn requires_leader(&self) -> bool {
         let name =
             if self.encoding == Encoding::Grpc { "hasleader" } else { "grpc-metadata-hasleader" };
-        self.request.headers().get(name).is_some_and(|value| value == "true")
+        grpc::metadata(&self.request, name).is_some_and(|value| value == "true")
     }
 
     /// Returns the timeout of a call that may start. A node that is removed still passes writes on, and one that

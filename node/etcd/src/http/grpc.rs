@@ -26,6 +26,11 @@ use crate::front::{Reserved, Share};
 /// The size of the header of a message.
 const PREFIX_BYTES: usize = 5;
 
+/// Returns the first header with this name in lower case. A call has so few that hashing the name would take longer.
+pub fn metadata<'a>(request: &'a Request, name: &str) -> Option<&'a HeaderValue> {
+    request.headers().iter().find(|(found, _)| found.as_str() == name).map(|(_, value)| value)
+}
+
 pub fn is_grpc(request: &Request) -> bool {
     request
         .headers()
@@ -34,12 +39,12 @@ pub fn is_grpc(request: &Request) -> bool {
 }
 
 pub fn is_compressed(request: &Request) -> bool {
-    request.headers().get("grpc-encoding").is_some_and(|encoding| encoding != "identity")
+    metadata(request, "grpc-encoding").is_some_and(|encoding| encoding != "identity")
 }
 
 /// Returns the time that the client gives a call. JSON has the same header.
 pub fn timeout(request: &Request) -> Result<Option<Duration>> {
-    let Some(value) = request.headers().get("grpc-timeout") else { return Ok(None) };
+    let Some(value) = metadata(request, "grpc-timeout") else { return Ok(None) };
     let parsed = value.to_str().ok().and_then(|text| {
         let (count, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
         let units = [
