@@ -52,7 +52,8 @@ def check(arguments: argparse.Namespace, work: Path, seed: int) -> bool:
                 step()
                 cluster.require_running()
             except (BrokenError, OSError, subprocess.SubprocessError) as error:
-                failure = f"{step.__name__}: {cluster.ended() or error}"
+                failure = f"{step.__name__}: {cluster.ended() or error}\n  {cluster.memory()}"
+                cluster.log_files()
                 break
             if arguments.verbose:
                 print(f"  {time.monotonic() - started:5.1f} s  {step.__name__}: {cluster.memory()}", flush=True)

@@ -117,8 +117,9 @@ class EtcdTrial:
             self.present = range(self.present.start, self.present.stop + 2 * WRITERS * self.batch)
 
     def make_room(self) -> None:
-        """Deletes the last tenth of the keys."""
-        self.present = self.present[:len(self.present) * 9 // 10]
+        """Deletes the last tenth of the keys, and at least those that were in flight at the limit."""
+        count = len(self.present)
+        self.present = self.present[:min(count * 9 // 10, count - WRITERS * self.batch)]
         self.delete(self.present.stop, 10**10)
         self.await_room()
 
@@ -194,6 +195,9 @@ class EtcdTrial:
         absent = self.random.choice(self.cluster.nodes)
         absent.kill()
         self.overwrite()
+        # A node must have the whole log of a later leader before it can follow.
+        if self.random.random() < 0.5:
+            self.cluster.restart()
         absent.start()
         self.verify()
 
@@ -203,6 +207,7 @@ class EtcdTrial:
 
     def fill_disks(self) -> None:
         """A majority with room goes on. Without one, reads and deletions still work."""
+        self.verify()
         nodes = self.random.sample(self.cluster.nodes, self.random.choice([1, 3]))
         with self.cluster.full_disks(nodes):
             if len(nodes) == 1:
@@ -211,7 +216,7 @@ class EtcdTrial:
                     self.cluster.await_that("the majority takes a put", self.put_at(port, start), 30)
             else:
                 self.put_at(self.port(), 0)()
-                time.sleep(2)
+                self.cluster.await_full()
                 require(not self.write(self.present[:1]), "a put succeeds on full disks")
                 self.present = self.present[:len(self.present) * 9 // 10]
                 self.delete(self.present.stop, 10**10)

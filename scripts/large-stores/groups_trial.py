@@ -3,7 +3,6 @@
 import json
 import random
 import subprocess
-import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -118,7 +117,7 @@ class GroupsTrial:
 
     def fill_disks(self) -> None:
         with self.cluster.full_disks(self.cluster.nodes):
-            time.sleep(2)
+            self.cluster.await_full()
             require(not self.write(self.present[:CLIENTS]), "a put succeeds on full disks")
             self.delete(self.present[len(self.present) * 9 // 10:])
             self.verify()

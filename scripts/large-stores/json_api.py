@@ -15,7 +15,7 @@ Json = dict[str, Any]
 NO_SPACE = "database space exceeded"
 COMPACTED = "required revision has been compacted"
 # The errors after which a client repeats its call.
-PASSING = ("too many requests", "no leader", "request timed out", "no connection")
+PASSING = ("too many requests", "no leader", "request timed out", "no connection", "use another node")
 PAIR_MARK = b'"create_revision"'
 
 

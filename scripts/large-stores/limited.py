@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Self
 
@@ -19,6 +20,10 @@ from sizes import MB, Sizes
 TIMEOUT_S = 120
 # The memory in which a node without data starts.
 PROGRAM_MB = 32
+# What the faster allocator of a node with ample memory keeps.
+AMPLE_BASE_MB = 100
+# What a node frees for deletions if its disk is full.
+RESERVE_BYTES = 8 << 20
 IN_NAMESPACES = "LARGE_STORES_IN_NAMESPACES"
 # The network is private, so each cluster can have fixed ports.
 BASE_PORTS = itertools.count(7001, 10)
@@ -76,6 +81,9 @@ class LimitedNode:
             found = re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{self.process.pid}/status").read_text())
         return int(found[1]) * 1024 // MB if found else 0
 
+    def has_less(self, memory_mb: int) -> bool:
+        return self.status_mb("RssAnon") < memory_mb
+
     def peak_mb(self) -> int:
         return max(self.earlier_peak_mb, self.status_mb("VmHWM"))
 
@@ -86,11 +94,14 @@ class LimitedNode:
                 size_bytes += file.stat().st_blocks * 512
         return size_bytes // MB
 
-    def fill_disk(self) -> None:
-        """Takes all free space, as another program would."""
+    def free_bytes(self) -> int:
+        return shutil.disk_usage(self.volume).free
+
+    def fill_disk(self, left_bytes: int = 0) -> None:
+        """Takes the free space, as another program would."""
         with (self.volume / "other").open("ab", buffering=0) as file:
             try:
-                while True:
+                while self.free_bytes() > left_bytes:
                     file.write(bytes(1 << 20))
             except OSError as error:
                 if error.errno != errno.ENOSPC:
@@ -132,7 +143,7 @@ class LimitedCluster:
             self.cleanup.callback(lambda: subprocess.run(["umount", node.volume], check=True))
         self.run("quorate-node", "format", *node.own)
 
-        memory_bytes = self.sizes.memory_mb * MB
+        memory_bytes = self.sizes.memory_bytes(node.number)
         node.command = ["prlimit", f"--data={memory_bytes}"]
         if self.parent_cgroup:
             cgroup = self.parent_cgroup / f"quorate-{os.getpid()}-{node.port}"
@@ -169,6 +180,13 @@ class LimitedCluster:
                 return f"n{node.number} has ended with the code {node.process.returncode}: {reason[-200:]}"
         return None
 
+    def log_files(self) -> None:
+        """Ends the log of each node with its files, which go with its disk."""
+        for node in self.nodes:
+            with node.log.open("a") as log:
+                subprocess.run(["df", "-k", node.volume], stdout=log, check=False)
+                subprocess.run(["ls", "-lsRk", node.volume], stdout=log, check=False)
+
     def require_running(self) -> None:
         ended = self.ended()
         require(not ended, str(ended))
@@ -189,9 +207,10 @@ class LimitedCluster:
 
     def restart(self) -> None:
         self.require_running()
-        for node in self.nodes:
+        running = [node for node in self.nodes if node.process]
+        for node in running:
             node.kill()
-        for node in self.nodes:
+        for node in running:
             node.start()
 
     def starve(self, node: LimitedNode, data_bytes: int) -> None:
@@ -218,8 +237,19 @@ class LimitedCluster:
         for node in nodes:
             (node.volume / "other").unlink()
 
+    def await_full(self) -> None:
+        """Takes what the nodes free of their own files, but not their reserves, until that has ended."""
+        def is_settled() -> bool:
+            for node in self.nodes:
+                node.fill_disk(RESERVE_BYTES)
+            time.sleep(3)
+            return all(node.free_bytes() <= RESERVE_BYTES for node in self.nodes)
+
+        self.await_that("the nodes free no more of their disks", is_settled)
+
     def await_freed(self, memory_mb: int) -> None:
         """Waits until nodes without keys and clients have returned their disk, and all but `memory_mb`."""
         self.await_that("the files are small", lambda: all(node.files_mb() < 12 for node in self.nodes), 60)
-        self.await_that(f"the nodes have less than {memory_mb} MB of memory",
-                        lambda: all(node.status_mb("RssAnon") < memory_mb for node in self.nodes), 60)
+        for node in self.nodes:
+            limit_mb = AMPLE_BASE_MB if node.number in self.sizes.ample else memory_mb
+            self.await_that(f"n{node.number} has less than {limit_mb} MB of memory", partial(node.has_less, limit_mb), 60)

@@ -5,6 +5,7 @@ import random
 from dataclasses import dataclass
 
 MB = 1_000_000
+AMPLE_MB = 4000
 
 
 @dataclass(frozen=True)
@@ -16,10 +17,16 @@ class Sizes:
     groups: int
     key_bytes: int
     value_bytes: int
+    # The numbers of the nodes that have `AMPLE_MB` in place of `memory_mb`.
+    ample: tuple[int, ...] = ()
+
+    def memory_bytes(self, node: int) -> int:
+        return (AMPLE_MB if node in self.ample else self.memory_mb) * MB
 
     def __str__(self) -> str:
         disks = "/".join(map(str, self.disks_mb)) + " MB" if self.disks_mb else "large"
-        return (f"memory {self.memory_mb} MB, disks {disks}, groups {self.groups}, "
+        memory = "/".join(str(self.memory_bytes(node) // MB) for node in (1, 2, 3))
+        return (f"memory {memory} MB, disks {disks}, groups {self.groups}, "
                 f"keys {self.key_bytes} B, values {self.value_bytes} B")
 
 
@@ -40,4 +47,10 @@ def draw_sizes(seed: int) -> Sizes:
         return Sizes(memory_mb, disks_mb, groups, logarithmic(generator, 12, 1000), logarithmic(generator, 8000, 60_000))
     key_bytes = generator.choice([12, 16, logarithmic(generator, 12, 1000)])
     value_bytes = generator.choice([generator.randrange(32), logarithmic(generator, 32, 1_400_000)])
-    return Sizes(memory_mb, disks_mb, 1, key_bytes, value_bytes)
+    ample: tuple[int, ...] = ()
+    # With small values, it would take long until the disk alone is the limit.
+    if disks_mb and value_bytes > 1000 and generator.random() < 0.4:
+        ample = (1, 2, 3)
+    elif generator.random() < 0.3:
+        ample = tuple(generator.sample([1, 2, 3], 2))
+    return Sizes(memory_mb, disks_mb, 1, key_bytes, value_bytes, ample)

@@ -9,7 +9,7 @@
 //!
 //! Applied entries leave the memory, so the share for entries holds only recent ones, and those that wait.
 
-use super::shortage::Shortage;
+use super::shortage::{Notice, Shortage};
 use crate::kv::Store;
 use crate::protocol::Config;
 
@@ -26,8 +26,8 @@ const FRACTION: u64 = 8;
 const LOG_BYTES_MIN: u64 = 16 << 20;
 /// The undecided writes of a group have room for a few windows, however many groups there are.
 const UNDECIDED_BYTES_MIN: u64 = 8 << 20;
-/// The memory that a process needs beside its data to go on: this size, or the fraction if that is more.
-const HEADROOM_BYTES_MIN: u64 = 32 << 20;
+/// The memory that a process needs beside its data to go on: this size, but between one and two fractions.
+const HEADROOM_BYTES: u64 = 32 << 20;
 
 /// What a node has.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +59,10 @@ pub struct Load {
     /// The newest snapshots, and images of the present states.
     pub images_bytes: u64,
     pub live_bytes: u64,
+    /// The keys and values in those. An image also has the last revision, which only a write replaces.
+    pub data_bytes: u64,
+    /// By how much the snapshots that are being saved exceed the present states.
+    pub outdated_bytes: u64,
     /// The memory of the stores and of the history.
     pub stores_bytes: u64,
     pub history_bytes: u64,
@@ -71,10 +75,29 @@ pub struct Allowance {
     pub keeps_history: bool,
     /// The room for the files of the log.
     pub log_bytes_max: u64,
-    /// Whether there is room for new snapshots of all groups.
-    pub can_save: bool,
+    /// The free space, with the reserve.
+    pub free_bytes: u64,
+    /// What new snapshots of all groups would leave of that; none if they do not fit.
+    pub spare_bytes: Option<u64>,
+    /// Whether those snapshots fit only with the reserve.
+    pub needs_reserve: bool,
     /// The size of the largest snapshot that the node can take from a peer.
     pub image_bytes_max: u64,
+}
+
+impl Volume {
+    /// The most data for which it has two snapshots, the reserve and the least room for the log.
+    fn capacity_bytes(&self) -> u64 {
+        let rest_bytes = self.size_bytes.saturating_sub(RESERVE_BYTES + LOG_ROOM_BYTES_MIN);
+        rest_bytes / (2 * LOG_ROOM_FRACTION + 1) * LOG_ROOM_FRACTION
+    }
+}
+
+impl Allowance {
+    /// Whether there is room for new snapshots of all groups.
+    pub fn can_save(&self) -> bool {
+        self.spare_bytes.is_some()
+    }
 }
 
 impl Budget {
@@ -82,22 +105,22 @@ impl Budget {
         let unlimited =
             Volume { size_bytes: u64::MAX, available_bytes: u64::MAX, history_bytes: 0 };
         let volume = self.volume.unwrap_or(unlimited);
-        let snapshots_bytes = load.images_bytes.max(load.live_bytes) + load.live_bytes;
+        let snapshots_bytes =
+            load.images_bytes.max(load.live_bytes) + load.live_bytes + load.outdated_bytes;
         let room_bytes = volume.available_bytes.saturating_sub(RESERVE_BYTES + snapshots_bytes);
-        let room_bytes_min = LOG_ROOM_BYTES_MIN + load.live_bytes / LOG_ROOM_FRACTION;
+        let room_bytes_min = LOG_ROOM_BYTES_MIN + load.data_bytes / LOG_ROOM_FRACTION;
+        let needed_bytes = RESERVE_BYTES + 2 * load.data_bytes + room_bytes_min / 2;
         let free_bytes = volume
             .available_bytes
             .saturating_sub(load.log_bytes + load.images_bytes + MARGIN_BYTES);
-        let can_save = free_bytes >= load.live_bytes;
+        let spare_bytes = free_bytes.checked_sub(load.live_bytes);
 
         // The estimate of the stores may be too high, and a process may keep memory that is free.
         let lacks_memory = load.stores_bytes > self.memory_bytes / 4 * 3
             && self.resident_bytes > usable_bytes(self.memory_bytes);
-        let shortage = if lacks_memory
-            || volume.size_bytes < RESERVE_BYTES + 2 * load.live_bytes + room_bytes_min
-        {
+        let shortage = if lacks_memory || load.data_bytes > volume.capacity_bytes() {
             Some(Shortage::Outgrown)
-        } else if room_bytes < room_bytes_min / 2 || !can_save {
+        } else if volume.available_bytes < needed_bytes || spare_bytes.is_none() {
             Some(Shortage::CrowdedOut)
         } else {
             None
@@ -106,15 +129,25 @@ impl Budget {
         let history_bytes = volume.history_bytes + load.history_bytes;
         let keeps_history = shortage.is_none()
             && history_bytes <= room_bytes / 2
-            && volume.history_bytes <= free_bytes - load.live_bytes;
+            && spare_bytes
+                .is_some_and(|spare_bytes| volume.history_bytes + RESERVE_BYTES <= spare_bytes);
         Allowance {
             shortage,
             keeps_history,
             log_bytes_max: if keeps_history { room_bytes - history_bytes } else { room_bytes },
-            can_save,
+            free_bytes,
+            spare_bytes,
+            needs_reserve: spare_bytes.is_some_and(|spare_bytes| spare_bytes < RESERVE_BYTES),
             image_bytes_max: free_bytes
                 .min(usable_bytes(self.memory_bytes).saturating_sub(load.stores_bytes)),
         }
+    }
+
+    /// Returns what the peers must know of a node with this `shortage`.
+    pub fn notice(&self, shortage: Option<Shortage>) -> Option<Notice> {
+        let capacity_bytes = self.volume.map(|volume| volume.capacity_bytes());
+        let capacity_bytes = capacity_bytes.filter(|size_bytes| *size_bytes < self.memory_bytes);
+        shortage.map(Notice::Short).or(capacity_bytes.map(Notice::Capacity))
     }
 
     /// Whether the logs of all groups together have more entries than their snapshots justify. A restart would
@@ -144,7 +177,8 @@ pub fn fit_history(store: &Store, chosen_bytes: Option<u64>, memory_bytes: u64) 
 
 /// Returns the memory that data may take before the process is about to end.
 pub fn usable_bytes(memory_bytes: u64) -> u64 {
-    memory_bytes.saturating_sub(HEADROOM_BYTES_MIN.max(memory_bytes / FRACTION))
+    let fraction_bytes = memory_bytes / FRACTION;
+    memory_bytes - HEADROOM_BYTES.clamp(fraction_bytes, 2 * fraction_bytes)
 }
 
 /// Lowers the limits of the logs to their share of the memory. Replicas need not agree on them.
@@ -178,6 +212,7 @@ mod tests {
         Load {
             images_bytes: images_mib * MIB,
             live_bytes,
+            data_bytes: live_bytes,
             stores_bytes: live_bytes,
             log_bytes: log_mib * MIB,
             ..Load::default()
@@ -192,12 +227,38 @@ mod tests {
             (on_disk(450, 450), load(210, 20, 10), None),
             (on_disk(9_000, 250), load(120, 120, 1), Some(Shortage::CrowdedOut)),
             (on_disk(9_000, 400), load(120, 120, 270), Some(Shortage::CrowdedOut)),
+            // The image still has the values that were just deleted.
+            (on_disk(90, 90), Load { data_bytes: 33 * MIB, ..load(37, 37, 1) }, None),
             // A snapshot frees the log.
             (on_disk(9_000, 109), load(1, 1, 100), None),
             (Budget { volume: None, ..on_disk(0, 0) }, load(900, 900, 900), None),
         ] {
             assert_eq!(budget.assess(&load).shortage, expected, "{budget:?}, {load:?}");
         }
+    }
+
+    #[test]
+    fn reserve_is_freed_only_for_a_snapshot_that_then_fits() {
+        let needs_reserve =
+            |log_mib| on_disk(100, 100).assess(&load(36, 32, log_mib)).needs_reserve;
+        assert_eq!([20, 25, 33].map(needs_reserve), [false, true, false]);
+    }
+
+    #[test]
+    fn snapshot_from_before_a_deletion_takes_its_room_from_the_log() {
+        let load = Load { outdated_bytes: 14 * MIB, ..load(112, 112, 0) };
+        assert_eq!(on_disk(284, 284).assess(&load).log_bytes_max, 38 * MIB);
+    }
+
+    #[test]
+    fn peers_find_a_small_disk_outgrown_when_its_node_does() {
+        let budget = on_disk(450, 450);
+        let notice = budget.notice(None).expect("the disk is the limit");
+        for live_mib in [100, 204, 205, 300] {
+            let load = load(0, live_mib, 0);
+            assert_eq!(notice.shortage(load.data_bytes), budget.assess(&load).shortage);
+        }
+        assert_eq!(on_disk(90_000, 90_000).notice(None), None);
     }
 
     #[test]

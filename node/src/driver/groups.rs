@@ -17,8 +17,8 @@ use super::{Link, Settings, Started};
 use crate::config::Cluster;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
-    Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Outcome,
-    Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
+    Answer, Body, DiskId, Envelope, GroupId, Index, Input, LogRoom, Members, Message, NodeId,
+    Outcome, Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
 use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
@@ -97,7 +97,7 @@ pub struct Group {
 
 impl Group {
     pub fn new(Started { mut replica, output, synced, cost }: Started) -> Group {
-        replica.extend_log();
+        replica.extend_log(LogRoom { free_bytes: u64::MAX, awaits_deletions: false });
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
         let (roster, saves) = (replica.roster_number(), Saves::default());
@@ -403,7 +403,7 @@ impl Groups {
             self.groups[at].replica.restored(index, state);
         }
         self.step(host, at, Input::SnapshotSaved { index, image });
-        self.groups[at].replica.extend_log();
+        self.extend_log(at);
     }
 
     /// Records that a snapshot could not be saved. It is repeated after a pause.

@@ -92,6 +92,8 @@ pub struct Measurement {
     pub of_memory: bool,
     /// Return free memory to the system.
     pub returns_memory: bool,
+    /// Free the reserve, because the next snapshot fits only then.
+    pub needs_reserve: bool,
     /// A write has found no room. A quota of the user does not show in the free space.
     pub is_full: bool,
 }

@@ -50,13 +50,40 @@ pub enum Order {
 /// queue, the replica could install the first one while an order to remove it waits behind it.
 #[derive(Clone, Default)]
 pub struct Saves {
-    /// The saves that the thread has got, oldest first: the index, and whether the image was pulled.
-    given: VecDeque<(Index, bool)>,
+    /// The saves that the thread has got, oldest first.
+    given: VecDeque<Given>,
     /// The last pulled image, until the thread gets it.
     waiting: Option<Save<Store>>,
 }
 
+#[derive(Clone, Copy)]
+struct Given {
+    index: Index,
+    is_pulled: bool,
+    size_bytes: u64,
+}
+
+impl Given {
+    fn of(Save { index, content }: &Save<Store>) -> Given {
+        let is_pulled = matches!(content, Content::Image(_));
+        Given { index: *index, is_pulled, size_bytes: image_bytes(content) }
+    }
+}
+
+/// Returns the size of the image that is saved for `content`.
+pub fn image_bytes(content: &Content<Store>) -> u64 {
+    match content {
+        Content::State(state) => state.machine.image_bytes(),
+        Content::Image(pieces) => pieces.iter().map(|piece| piece.len() as u64).sum(),
+    }
+}
+
 impl Saves {
+    /// The size of the largest image that is being saved.
+    pub fn largest_bytes(&self) -> u64 {
+        self.given.iter().map(|save| save.size_bytes).max().unwrap_or(0)
+    }
+
     /// Gives the orders for `saves`, the output of the replica, and for a save that has waited.
     /// `named`: returns the snapshot in the replica's last record, which may not be durable yet.
     pub fn order(
@@ -70,15 +97,15 @@ impl Saves {
             if matches!(save.content, Content::Image(_)) {
                 self.waiting = Some(save);
             } else {
-                self.given.push_back((save.index, false));
+                self.given.push_back(Given::of(&save));
                 give(Order::Save(group, save));
             }
         }
         let Saves { given, waiting } = self;
-        if let Some(save) = waiting.take_if(|_| given.iter().all(|(_, is_pulled)| !is_pulled)) {
-            given.push_back((save.index, true));
+        if let Some(save) = waiting.take_if(|_| given.iter().all(|save| !save.is_pulled)) {
+            given.push_back(Given::of(&save));
             // A record may name each of these as soon as the thread reports an image with its index.
-            let kept = given.iter().map(|(index, _)| *index).collect();
+            let kept = given.iter().map(|save| save.index).collect();
             give(Order::Discard { group, named: named(), kept });
             give(Order::Save(group, save));
         }

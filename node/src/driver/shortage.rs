@@ -6,7 +6,7 @@
 //! | crowded out, and a quorum has room | that voter withdraws, so one full disk does not stop the group |
 //! | crowded out, and no quorum has room | the group refuses puts; the voter takes deletions, from its reserve |
 //!
-//! A node announces a shortage again and again, and its end once. It sends a message to a group that no cluster has,
+//! A node announces a shortage, or the capacity of a small disk, again and again, and the end of that once. It sends a message to a group that no cluster has,
 //! which earlier releases drop without a word.
 
 use crate::protocol::{Ballot, GroupId, Message, NodeId};
@@ -24,19 +24,27 @@ const LIFETIME: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Shortage {
     /// Other programs have taken the disk.
-    CrowdedOut = 1,
+    CrowdedOut,
     /// The data is too large for the disk or the memory.
-    Outgrown = 2,
+    Outgrown,
 }
 
-/// The shortages of this node and of its peers.
+/// What a node announces.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Notice {
+    Short(Shortage),
+    /// The node has room, but only for data of this size. It may lag, and notice too late that there is more.
+    Capacity(u64),
+}
+
+/// The notices of this node and of its peers.
 #[derive(Clone)]
 pub struct Shortages {
-    pub own: Option<Shortage>,
+    pub own: Option<Notice>,
     /// Each with the time at which it is forgotten.
-    of_peers: BTreeMap<NodeId, (Shortage, Instant)>,
+    of_peers: BTreeMap<NodeId, (Notice, Instant)>,
     /// The last announcement, and its time.
-    announced: Option<(Shortage, Instant)>,
+    announced: Option<(Notice, Instant)>,
     lifetime: Duration,
 }
 
@@ -54,6 +62,33 @@ pub struct Response {
     pub withdraws: bool,
 }
 
+impl Notice {
+    /// The shortage of a node that has announced this, once it has data of `data_bytes`.
+    pub fn shortage(self, data_bytes: u64) -> Option<Shortage> {
+        match self {
+            Notice::Short(shortage) => Some(shortage),
+            Notice::Capacity(size_bytes) => (data_bytes > size_bytes).then_some(Shortage::Outgrown),
+        }
+    }
+
+    fn encode(self) -> u64 {
+        match self {
+            Notice::Short(Shortage::CrowdedOut) => 1,
+            Notice::Short(Shortage::Outgrown) => 2,
+            Notice::Capacity(size_bytes) => size_bytes.max(3),
+        }
+    }
+
+    fn decode(number: u64) -> Option<Notice> {
+        match number {
+            0 => None,
+            1 => Some(Notice::Short(Shortage::CrowdedOut)),
+            2 => Some(Notice::Short(Shortage::Outgrown)),
+            size_bytes => Some(Notice::Capacity(size_bytes)),
+        }
+    }
+}
+
 impl Shortages {
     pub fn new(election_timeout: Duration) -> Shortages {
         Shortages {
@@ -64,34 +99,34 @@ impl Shortages {
         }
     }
 
-    pub fn of_peer(&self, peer: NodeId, now: Instant) -> Option<Shortage> {
-        self.of_peers.get(&peer).filter(|(_, until)| now < *until).map(|(shortage, _)| *shortage)
+    /// Returns the notices of the peers that still hold.
+    pub fn of_peers(&self, now: Instant) -> impl Iterator<Item = (NodeId, Notice)> {
+        let holding = self.of_peers.iter().filter(move |(_, (_, until))| now < *until);
+        holding.map(|(peer, (notice, _))| (*peer, *notice))
     }
 
     /// Takes the announcement of a peer. Returns whether it is news.
     pub fn receive(&mut self, peer: NodeId, message: &Message, now: Instant) -> bool {
         let Message::Nack { promised } = message else { return false };
-        let all = [Shortage::CrowdedOut, Shortage::Outgrown];
-        let shortage = all.into_iter().find(|shortage| *shortage as u64 == promised.round);
-        let is_news = self.of_peer(peer, now) != shortage;
-        match shortage {
-            Some(shortage) => self.of_peers.insert(peer, (shortage, now + self.lifetime)),
+        let notice = Notice::decode(promised.round);
+        let before = match notice {
+            Some(notice) => self.of_peers.insert(peer, (notice, now + self.lifetime)),
             None => self.of_peers.remove(&peer),
         };
-        is_news
+        before.filter(|(_, until)| now < *until).map(|(notice, _)| notice) != notice
     }
 
     /// Returns the announcement for all peers, if one is due.
     pub fn announcement(&mut self, now: Instant) -> Option<Message> {
         let is_due = match self.announced {
-            Some((shortage, time)) => self.own != Some(shortage) || now >= time + INTERVAL,
+            Some((notice, time)) => self.own != Some(notice) || now >= time + INTERVAL,
             None => self.own.is_some(),
         };
         if !is_due {
             return None;
         }
-        self.announced = self.own.map(|shortage| (shortage, now));
-        let round = self.own.map_or(0, |shortage| shortage as u64);
+        self.announced = self.own.map(|notice| (notice, now));
+        let round = self.own.map_or(0, Notice::encode);
         Some(Message::Nack { promised: Ballot { round, ..Ballot::NONE } })
     }
 }
@@ -140,12 +175,14 @@ mod tests {
         let (start, peer) = (Instant::now(), NodeId(2));
         let [mut sender, mut receiver] = [(); 2].map(|()| Shortages::new(Duration::ZERO));
         assert_eq!(sender.announcement(start), None);
-        for own in [Some(CrowdedOut), None, Some(Outgrown)] {
+        let [crowded, outgrown] = [CrowdedOut, Outgrown].map(Notice::Short);
+        for own in [Some(crowded), None, Some(Notice::Capacity(900)), Some(outgrown)] {
             sender.own = own;
             assert!(receiver.receive(peer, &sender.announcement(start).unwrap(), start));
-            assert_eq!((receiver.of_peer(peer, start), sender.announcement(start)), (own, None));
+            assert_eq!(receiver.of_peers(start).next(), own.map(|notice| (peer, notice)));
+            assert_eq!(sender.announcement(start), None);
         }
         assert!(sender.announcement(start + INTERVAL).is_some());
-        assert_eq!(receiver.of_peer(peer, start + LIFETIME), None);
+        assert_eq!(receiver.of_peers(start + LIFETIME).next(), None);
     }
 }

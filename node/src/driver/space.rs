@@ -131,26 +131,19 @@ impl Space {
         worthwhile(groups, |usage| if may_trim { usage.stored.covered_bytes } else { 0 })
     }
 
-    /// Whether the shared log should shrink. `live_bytes`: the size of its needed entries.
-    pub fn should_shrink(&self, live_bytes: u64) -> bool {
-        self.is_quiet() && shrinking_pays(self.log_bytes, live_bytes)
-    }
-
     /// Whether the node has been quiet for long enough to have freed more memory, since it last answered with true.
     pub fn has_just_settled(&self) -> bool {
         self.is_quiet() && self.quiet_checks.is_power_of_two()
     }
 
-    fn is_quiet(&self) -> bool {
+    pub fn is_quiet(&self) -> bool {
         self.quiet_checks >= QUIET_CHECKS
     }
 }
 
-/// Whether some step would make the log shorter by enough. `live_bytes`: the size of its needed entries.
-pub fn can_free(groups: &[Usage], log_bytes: u64, live_bytes: u64, can_save: bool) -> bool {
-    !to_trim_at_once(groups).is_empty()
-        || shrinking_pays(log_bytes, live_bytes)
-        || can_save && !longest_logs(groups).is_empty()
+/// Whether trimming, or a snapshot before that, would free enough entries.
+pub fn can_free(groups: &[Usage], can_save: bool) -> bool {
+    !to_trim_at_once(groups).is_empty() || can_save && !longest_logs(groups).is_empty()
 }
 
 /// As [`Space::to_trim`], for a log that exceeds the budget.
@@ -237,9 +230,8 @@ mod tests {
     #[test]
     fn overwritten_values_are_freed_only_while_the_node_is_quiet() {
         let groups = [usage([MIB, 20 * MIB, 40 * MIB, MIB])];
-        let steps = |space: Space| {
-            (space.to_snapshot(&groups), space.to_trim(&groups), space.should_shrink(MIB))
-        };
+        let steps =
+            |space: Space| (space.to_snapshot(&groups), space.to_trim(&groups), space.is_quiet());
         assert_eq!(steps(quiet()), (vec![0], vec![0], true));
         let busy = after(&[57 * MIB, 58 * MIB, 59 * MIB, 60 * MIB]);
         assert_eq!(steps(busy), (vec![], vec![], false));
@@ -269,7 +261,7 @@ mod tests {
     fn large_state_is_not_written_again_for_a_small_gain() {
         let groups = [usage([900 * MIB, 60 * MIB, 60 * MIB, 800 * MIB])];
         assert_eq!((quiet().to_snapshot(&groups), quiet().to_trim(&groups)), (vec![], vec![]));
-        assert!(!quiet().should_shrink(50 * MIB));
+        assert_eq!([MIB, 50 * MIB].map(|live| shrinking_pays(60 * MIB, live)), [true, false]);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Measures the disk in a thread, so that requests do not wait for it, and keeps a reserve on it.
 //!
 //! The reserve is a file without a name. No other program can take its space, and a crash frees that for the next
-//! start. It is given up when the disk is full, so that the log has room for deletions.
+//! start. It is given up when the disk is full, so that the log has room for deletions, and when a snapshot needs it.
 
 use super::memory;
 use super::worker::Worker;
@@ -27,7 +27,8 @@ pub type Gauge = Worker<Measurement, Measured>;
 pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
     let mut reserve = None;
     let mut was_full = false;
-    Worker::start("disk", wake, move |Measurement { of_memory, returns_memory, is_full }| {
+    Worker::start("disk", wake, move |measurement| {
+        let Measurement { of_memory, returns_memory, needs_reserve, is_full } = measurement;
         if returns_memory {
             memory::release_free();
         }
@@ -38,7 +39,7 @@ pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
         };
         was_full = is_full || was_full && is_still_full();
         match free_bytes(&dir) {
-            _ if was_full => reserve = None,
+            _ if was_full || needs_reserve => reserve = None,
             Some(..MARGIN_BYTES) => reserve = None,
             Some(free_bytes) if free_bytes > 2 * RESERVE_BYTES && reserve.is_none() => {
                 reserve = allocate(&dir, RESERVE_BYTES).ok()

@@ -35,10 +35,26 @@ fn machine_bytes() -> u64 {
 
 /// Returns the resident memory of this process, without mapped files; zero if the system does not report it.
 pub(super) fn resident_bytes() -> u64 {
+    let [_, resident, mapped, ..] = sizes_bytes()[..] else { return 0 };
+    resident.saturating_sub(mapped)
+}
+
+/// Returns what a small `ulimit -d` leaves, which also counts memory that was never touched. With a larger one, an
+/// allocator may reserve far more than it uses.
+pub(super) fn unallocated_bytes() -> u64 {
+    match (getrlimit(Resource::Data).current, sizes_bytes().get(5)) {
+        (Some(limit_bytes @ ..SMALL_BYTES), Some(data_bytes)) => {
+            limit_bytes.saturating_sub(*data_bytes)
+        }
+        _ => u64::MAX,
+    }
+}
+
+/// Returns the fields of `/proc/self/statm`.
+fn sizes_bytes() -> Vec<u64> {
     let text = fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    let pages: Vec<u64> = text.split(' ').map_while(|field| field.parse().ok()).collect();
-    let [_, resident, mapped, ..] = pages[..] else { return 0 };
-    resident.saturating_sub(mapped) * rustix::param::page_size() as u64
+    let pages = text.split(' ').map_while(|field| field.parse::<u64>().ok());
+    pages.map(|pages| pages * rustix::param::page_size() as u64).collect()
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

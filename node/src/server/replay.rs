@@ -26,8 +26,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The size of the loaded entries that are applied at a time.
 const PIECE_BYTES: usize = 256 << 10;
-/// The memory of a node that has no data.
-const BASE_BYTES: u64 = 64 << 20;
+/// The memory of a node that has no data, while it reads a file of its log.
+const BASE_BYTES: u64 = 72 << 20;
+/// What a start may allocate between two checks.
+const STEP_BYTES: u64 = 8 << 20;
 
 pub struct Replay<'a, S: Storage> {
     pub images: &'a Images<S>,
@@ -144,15 +146,21 @@ impl MemoryGuard {
     /// Fails if a file of the log in `dir` does not fit the memory. A start reads each as a whole.
     pub fn check_log(memory_bytes: u64, dir: &Path) -> Result<(), Failure> {
         let mut data_bytes = 0;
-        let mut segment_bytes = 0;
+        let (mut written_bytes, mut length_bytes) = (0, 0);
         for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-            let size_bytes = entry.metadata().map_or(0, |file| file.len().min(file.blocks() * 512));
+            let Ok(file) = entry.metadata() else { continue };
+            let size_bytes = file.len().min(file.blocks() * 512);
             data_bytes += size_bytes;
             if entry.file_name().to_str().and_then(segments::number).is_some() {
-                segment_bytes = segment_bytes.max(size_bytes);
+                written_bytes = written_bytes.max(size_bytes);
+                length_bytes = length_bytes.max(file.len());
             }
         }
-        if memory::resident_bytes() + segment_bytes + segment_bytes / 8 <= memory_bytes {
+        let decoded_bytes =
+            written_bytes / 8 + 2 * written_bytes.min(budget::loaded_bytes(memory_bytes));
+        if memory::resident_bytes() + written_bytes + decoded_bytes <= memory_bytes
+            && length_bytes + decoded_bytes <= memory::unallocated_bytes()
+        {
             return Ok(());
         }
         Err(MemoryGuard { memory_bytes, data_bytes }.failure())
@@ -160,7 +168,8 @@ impl MemoryGuard {
 
     fn check(&self) -> Result<(), Failure> {
         let has_room = self.needed_bytes() <= self.memory_bytes
-            || memory::resident_bytes() <= budget::usable_bytes(self.memory_bytes);
+            || memory::resident_bytes() <= budget::usable_bytes(self.memory_bytes)
+                && memory::unallocated_bytes() >= STEP_BYTES;
         if has_room { Ok(()) } else { Err(self.failure()) }
     }
 

@@ -3,7 +3,7 @@
 use super::gauge;
 use super::worker::Worker;
 use crate::driver::budget::MARGIN_BYTES;
-use crate::driver::saves::{Order, Saved, Unsaved};
+use crate::driver::saves::{self, Order, Saved, Unsaved};
 use crate::history;
 use crate::kv::Store;
 use crate::protocol::{Content, GroupId, Image, Index, Malformed, Save, State};
@@ -68,10 +68,7 @@ pub fn start(
 
 /// Fails if an image would fill the disk. The attempt alone would hold up the log.
 fn require_room(images: &Images<Disk>, content: &Content<Store>) -> io::Result<()> {
-    let size_bytes = match content {
-        Content::State(state) => state.machine.image_bytes(),
-        Content::Image(pieces) => pieces.iter().map(|piece| piece.len() as u64).sum(),
-    };
+    let size_bytes = saves::image_bytes(content);
     match gauge::free_bytes(&images.dir) {
         Some(free_bytes) if free_bytes < size_bytes + MARGIN_BYTES / 2 => {
             Err(io::Error::other(format!(

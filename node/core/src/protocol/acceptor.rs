@@ -9,6 +9,7 @@ use super::interface::{Config, Output, StateMachine, Synced};
 use super::log::Log;
 use super::message::Report;
 use super::roster::Roster;
+use super::staging;
 use alloc::collections::VecDeque;
 use core::hash::{Hash, Hasher};
 
@@ -26,8 +27,7 @@ pub(super) struct Acceptor {
     pub intake: Intake,
     /// Whether the entries that wait to be applied take all memory that a log has.
     pub has_backlog: bool,
-    /// The size of the entries that a peer may have to stage, if it is limited: see `staging.rs`.
-    pub staged_bytes_max: Option<u64>,
+    pub staging: staging::Limits,
     /// The state after each pending write, oldest first; the last is write number `writes`.
     unsynced: VecDeque<Marks>,
     writes: WriteNumber,
@@ -80,7 +80,7 @@ impl Acceptor {
             durable: marks,
             intake: Intake::Open,
             has_backlog: false,
-            staged_bytes_max: None,
+            staging: staging::Limits::NONE,
             unsynced: VecDeque::new(),
             writes: WriteNumber(0),
             decided_recorded: durable.decided,

@@ -110,9 +110,9 @@ impl<'a> Size<'a> {
     ) -> Size<'a> {
         // One read of all keys is possible, but not a transaction that repeats it.
         let all_bytes = state.store.key_count() * ITEM_BYTES + state.store.pairs_bytes() as usize;
-        // They may have been deleted since. A change counts half of `ITEM_BYTES` in the history.
+        // They may have been deleted since. In the history, a change counts at least a third of what it does here.
         let deleted_bytes =
-            if is_of_past { 2 * state.view().history_bytes().0 as usize } else { 0 };
+            if is_of_past { 3 * state.view().history_bytes().0 as usize } else { 0 };
         let own_bytes_max = (all_bytes + deleted_bytes).max(front.replies.limit_bytes());
         Size {
             front,

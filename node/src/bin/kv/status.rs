@@ -315,7 +315,6 @@ pub fn size(bytes: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::health::NO_ROOM;
     use super::*;
 
     fn status(node: u64, groups: u64) -> Value {

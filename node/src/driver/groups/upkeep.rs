@@ -3,11 +3,11 @@
 use super::super::budget::{self, Allowance, Budget, Load};
 use super::super::host::{Host, Job, Measured, Measurement};
 use super::super::saves::Order;
-use super::super::shortage::{self, Shortage, Shortages, Voter};
+use super::super::shortage::{self, Notice, Shortage, Shortages, Voter};
 use super::super::space::{self, Space, Usage};
 use super::{Group, Groups};
 use crate::kv::mvcc::Revision;
-use crate::protocol::{Envelope, Image, Input, Intake, Member, Message};
+use crate::protocol::{Envelope, Image, Input, Intake, LogRoom, Member, Message, NodeId};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
@@ -184,12 +184,14 @@ impl Groups {
 
     fn load_of(&self, usages: &[Usage]) -> Load {
         let mut load = Load { log_bytes: self.log.size().size_bytes, ..Load::default() };
-        for (Group { replica, .. }, Usage { stored, live_bytes, .. }) in
+        for (Group { replica, saves, .. }, Usage { stored, live_bytes, .. }) in
             self.groups.iter().zip(usages)
         {
             load.entries_bytes += stored.covered_bytes + stored.uncovered_bytes;
             load.images_bytes += stored.image_bytes;
             load.live_bytes += live_bytes;
+            load.data_bytes += replica.machine().pairs_bytes();
+            load.outdated_bytes += saves.largest_bytes().saturating_sub(*live_bytes);
             load.stores_bytes += replica.machine().memory_bytes();
             // A revision that exceeds the history is not written.
             let (size_bytes, limit_bytes) =
@@ -205,7 +207,10 @@ impl Groups {
         *due_bytes = self.log.total_bytes() + step_bytes.max(STEP_BYTES_MIN);
         if !std::mem::replace(is_measuring, true) || returns_memory {
             let of_memory = load.stores_bytes > budget.memory_bytes / 2;
-            host.start(Job::Measure(Measurement { of_memory, returns_memory, is_full: false }));
+            let needs_reserve = allowance.needs_reserve;
+            let measurement =
+                Measurement { of_memory, returns_memory, needs_reserve, is_full: false };
+            host.start(Job::Measure(measurement));
         }
     }
 
@@ -223,11 +228,10 @@ impl Groups {
         if before.keeps_history && !allowance.keeps_history {
             host.start(Job::Snapshots(Order::RetireHistory(Revision::MAX)));
         }
-        self.upkeep.shortages.own = allowance.shortage;
+        self.upkeep.shortages.own = self.upkeep.budget.notice(allowance.shortage);
 
         let lacks_disk = load.log_bytes > allowance.log_bytes_max / 2;
-        let can_free =
-            space::can_free(usages, load.log_bytes, self.log.live_bytes(), allowance.can_save);
+        let can_free = self.can_shrink() || space::can_free(usages, allowance.can_save());
         self.upkeep.is_tight = can_free && (lacks_disk || self.upkeep.budget.has_long_logs(load));
         let is_in_doubt = self.upkeep.is_in_doubt();
         self.upkeep.due = (self.upkeep.is_tight || is_in_doubt).then(|| self.now + TIGHT_INTERVAL);
@@ -236,12 +240,37 @@ impl Groups {
         }
 
         // While no snapshot fits, a pause would not end, and would hold up the deletions.
-        let pauses = can_free && allowance.can_save && load.log_bytes > allowance.log_bytes_max;
+        let pauses = can_free && allowance.can_save() && load.log_bytes > allowance.log_bytes_max;
+        let of_peers = self.shortages_of_peers();
         for at in 0..self.groups.len() {
-            self.set_intake(at, pauses || is_in_doubt);
+            self.set_intake(at, pauses || is_in_doubt, &of_peers);
+            self.extend_log(at);
         }
-        let step_bytes = (allowance.log_bytes_max / STEPS).max(STEP_BYTES_MIN);
+        let capacities =
+            self.upkeep.shortages.of_peers(self.now).filter_map(|(_, notice)| match notice {
+                Notice::Capacity(size_bytes) => Some(size_bytes),
+                Notice::Short(_) => None,
+            });
+        let step_bytes =
+            (capacities.fold(allowance.log_bytes_max, u64::min) / STEPS).max(STEP_BYTES_MIN);
         self.upkeep.due_bytes = self.upkeep.due_bytes.min(self.log.total_bytes() + step_bytes);
+    }
+
+    /// Returns the shortages that the peers have, or will have once they have caught up with this node.
+    fn shortages_of_peers(&self) -> BTreeMap<NodeId, Shortage> {
+        let shortage = |(peer, notice): (NodeId, Notice)| {
+            let replicas = self.groups.iter().map(Group::replica);
+            let shared = replicas.filter(|it| it.config().members.position(peer).is_some());
+            Some((peer, notice.shortage(shared.map(|it| it.machine().pairs_bytes()).sum())?))
+        };
+        self.upkeep.shortages.of_peers(self.now).filter_map(shortage).collect()
+    }
+
+    /// Whether the log gains enough by a copy of its needed entries, and the disk has room for that.
+    fn can_shrink(&self) -> bool {
+        let live_bytes = self.log.live_bytes();
+        space::shrinking_pays(self.log.size().size_bytes, live_bytes)
+            && live_bytes <= self.upkeep.allowance.free_bytes
     }
 
     /// Takes the cheapest step that makes the log shorter.
@@ -249,33 +278,28 @@ impl Groups {
         if self.trim(space::to_trim_at_once(usages)) || self.log.is_shrinking() {
             return;
         }
-        if lacks_disk && space::shrinking_pays(self.log.size().size_bytes, self.log.live_bytes()) {
+        if lacks_disk && self.can_shrink() {
             return self.log.shrink();
         }
-        if self.upkeep.allowance.can_save
+        if self.upkeep.allowance.can_save()
             && !self.groups.iter().any(|group| group.replica.is_saving())
         {
             self.take_snapshots(space::longest_logs(usages));
         }
     }
 
-    fn set_intake(&mut self, at: usize, pauses: bool) {
-        let shortages = &self.upkeep.shortages;
+    fn set_intake(&mut self, at: usize, pauses: bool, of_peers: &BTreeMap<NodeId, Shortage>) {
+        let own = self.upkeep.allowance.shortage;
         let Group { replica, output, refuses_puts, .. } = &mut self.groups[at];
-        replica.extend_log();
 
         let (config, suspects) = (replica.config(), replica.status().suspects);
         let voter = |Member { node, .. }: &Member| Voter {
-            shortage: if *node == config.node {
-                shortages.own
-            } else {
-                shortages.of_peer(*node, self.now)
-            },
+            shortage: if *node == config.node { own } else { of_peers.get(node).copied() },
             is_suspected: suspects.contains(node),
         };
         let voters: Vec<Voter> =
             config.members.list().iter().filter(|member| member.votes).map(voter).collect();
-        let response = shortage::response(shortages.own, &voters, config.members.quorum());
+        let response = shortage::response(own, &voters, config.members.quorum());
         *refuses_puts = response.refuses_puts;
 
         let intake = if response.withdraws {
@@ -290,6 +314,15 @@ impl Groups {
         }
     }
 
+    pub(super) fn extend_log(&mut self, at: usize) {
+        let Group { replica, refuses_puts, .. } = &mut self.groups[at];
+        let spare_bytes = self.upkeep.allowance.spare_bytes;
+        replica.extend_log(LogRoom {
+            free_bytes: spare_bytes.unwrap_or(0),
+            awaits_deletions: *refuses_puts && spare_bytes.is_none(),
+        });
+    }
+
     /// Takes the next steps that free the space of old values: see [`Space`].
     fn free_space(&mut self, usages: &[Usage]) {
         let misses_member = |group: &Group| !group.replica.status().suspects.is_empty();
@@ -299,7 +332,7 @@ impl Groups {
         let mut has_acted = self.trim(self.upkeep.space.to_trim(usages));
         has_acted |= self.take_snapshots(self.upkeep.space.to_snapshot(usages));
         // Last, so that it does not copy entries that are about to be trimmed.
-        if !has_acted && self.upkeep.space.should_shrink(self.log.live_bytes()) {
+        if !has_acted && self.upkeep.space.is_quiet() && self.can_shrink() {
             self.log.shrink();
         }
     }
@@ -373,7 +406,7 @@ impl Group {
 }
 
 fn log_shortage(shortage: Option<Shortage>, budget: &Budget, load: &Load) {
-    let data_bytes = load.live_bytes;
+    let data_bytes = load.data_bytes;
     let disk_bytes = budget.volume.map(|volume| volume.size_bytes);
     let others_bytes =
         budget.volume.map(|volume| volume.size_bytes.saturating_sub(volume.available_bytes));

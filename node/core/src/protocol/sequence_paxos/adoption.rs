@@ -35,6 +35,7 @@ pub(in super::super) struct Adoption<M> {
     end: Index,
     staged: Vec<Entries>,
     staged_end: Index,
+    staged_bytes: u64,
     bridge: Bridge<M>,
     /// Whether the snapshot may be of a later roster.
     is_later: bool,
@@ -194,6 +195,7 @@ impl<M: StateMachine> Adoption<M> {
             end: Index::ZERO,
             staged: Vec::new(),
             staged_end: Index::ZERO,
+            staged_bytes: 0,
             bridge: Bridge::NotNeeded,
             is_later: false,
             out_of_order: OutOfOrder::default(),
@@ -307,13 +309,33 @@ impl<M: StateMachine> Adoption<M> {
             let known = self.staged_end.since(index) as usize;
             let wanted = (self.end.since(index) as usize).min(entries.len());
             if known < wanted {
-                self.staged.push(entries.slice(known, wanted));
+                let entries = entries.slice(known, wanted);
+                self.staged_bytes += entries.size_bytes() as u64;
+                self.staged.push(entries);
                 self.staged_end = index.plus(wanted);
                 self.silent_ticks = 0;
                 answered = last;
             }
         }
         if answered {
+            self.pull(config, out);
+        }
+    }
+
+    /// Requests a snapshot in place of the staged entries, if they exceed `limit_bytes` and a snapshot can cover them.
+    /// `decided`: as far as the source is known to have decided.
+    pub fn limit_staged(
+        &mut self,
+        config: &Config,
+        limit_bytes: u64,
+        decided: Index,
+        out: &mut Output<M>,
+    ) {
+        let are_decided = self.is_history() || self.staged_end <= decided;
+        if self.staged_bytes > limit_bytes && are_decided && self.bridge == Bridge::NotNeeded {
+            self.stage_from(self.from);
+            self.bridge = Bridge::Fetching(Fetch::from(self.source));
+            self.is_later = self.is_history();
             self.pull(config, out);
         }
     }
@@ -418,7 +440,12 @@ impl<M: StateMachine> Adoption<M> {
     /// missing.
     fn close_gap(&mut self) {
         let index = self.bridge.index().expect("a saved snapshot has an index");
-        (self.from, self.staged_end) = (index, index);
+        self.stage_from(index);
+    }
+
+    /// Drops the staged entries. The next ones start at `index`.
+    fn stage_from(&mut self, index: Index) {
+        (self.from, self.staged_end, self.staged_bytes) = (index, index, 0);
         self.end = self.end.max(index);
         (self.staged, self.out_of_order) = (Vec::new(), OutOfOrder::default());
         self.silent_ticks = 0;
@@ -547,6 +574,28 @@ mod tests {
         assert!(!adoption.is_trimmed(NodeId(1), Index(2)));
         assert!(!adoption.is_trimmed(NodeId(2), Index(5)));
         assert!(adoption.is_trimmed(NodeId(1), Index(5)));
+    }
+
+    #[test]
+    fn snapshot_replaces_too_many_entries_only_if_they_are_decided() {
+        let config = Config::new(GroupId(0), NodeId(3), Members::new([1, 2, 3].map(NodeId)));
+        let source = NodeId(1);
+        let ballot = Ballot { round: 1, priority: 0, node: source };
+        let (from, end, first) = (Index(2), Index(9), Index(0));
+        let offer = Offer { ballot, source, accepted_ballot: ballot, from, end, first };
+        let mut adoption = Adoption::<Store>::none();
+        adoption.begin(&config, offer, &mut Output::default());
+        let entries = Entries::of([[7; 50].as_slice(); 2]);
+        let pulled =
+            Message::Pulled { ballot, accepted_ballot: ballot, index: from, entries, last: false };
+        adoption.pulled(&config, source, pulled, &mut Output::default());
+
+        let pulls_snapshot = |(limit_bytes, decided)| {
+            let mut out = Output::default();
+            adoption.clone().limit_staged(&config, limit_bytes, Index(decided), &mut out);
+            out.messages.iter().any(|sent| matches!(sent.message, Message::SnapshotPull { .. }))
+        };
+        assert_eq!([(100, 4), (99, 3), (99, 4)].map(pulls_snapshot), [false, false, true]);
     }
 
     #[test]
