@@ -35,6 +35,7 @@ unsafe extern "C" {
 pub fn choose(memory_bytes: u64) {
     if memory_bytes >= memory::SMALL_BYTES {
         USES_MIMALLOC.store(true, Relaxed);
+        memory::set_collector(|| mi_collect(false));
     }
 }
 

@@ -40,6 +40,8 @@ pub enum Order {
     Remove(PathBuf),
     /// Free this state, which takes long if it is large.
     Drop(Store),
+    /// Release what is free of the states that this thread has decoded.
+    Collect,
 }
 
 /// The unfinished saves of one replica. They limit the images of failed attempts to catch up, on the

@@ -25,6 +25,8 @@ use std::time::{Duration, Instant};
 pub const INTERVAL: Duration = Duration::from_secs(1);
 /// A node is quiet after this many checks in a row without much writing. A failover is shorter.
 const QUIET_CHECKS: u32 = 3;
+/// A quiet node returns its free memory at least once in this many checks, because a small write can free much.
+const SETTLED_CHECKS: u32 = 32;
 /// The number of checks for which entries are kept for an absent member.
 const AWAITED_CHECKS: u32 = 300;
 /// The number of checks for which they are kept after its return, while it catches up.
@@ -133,7 +135,8 @@ impl Space {
 
     /// Whether the node has been quiet for long enough to have freed more memory, since it last answered with true.
     pub fn has_just_settled(&self) -> bool {
-        self.is_quiet() && self.quiet_checks.is_power_of_two()
+        let checks = self.quiet_checks;
+        self.is_quiet() && (checks.is_power_of_two() || checks.is_multiple_of(SETTLED_CHECKS))
     }
 
     pub fn is_quiet(&self) -> bool {

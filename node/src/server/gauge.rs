@@ -8,7 +8,7 @@ use super::worker::Worker;
 use crate::driver::budget::{MARGIN_BYTES, RESERVE_BYTES, Volume};
 use crate::driver::host::{Measured, Measurement};
 use crate::history;
-use crate::storage::is_lack_of_room;
+use crate::storage::{is_lack_of_room, is_removing};
 use crate::wal::Waker;
 use std::fs::{self, File};
 use std::io;
@@ -27,6 +27,7 @@ pub type Gauge = Worker<Measurement, Measured>;
 pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
     let mut reserve = None;
     let mut was_full = false;
+    let mut volume = None;
     Worker::start("disk", wake, move |measurement| {
         let Measurement { of_memory, returns_memory, needs_reserve, is_full } = measurement;
         if returns_memory {
@@ -47,8 +48,13 @@ pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
             Some(_) | None => {}
         }
         let free_bytes_max = if was_full { RESERVE_BYTES } else { u64::MAX };
-        let volume =
+        let was_removing = is_removing();
+        let found =
             measure(&dir, if reserve.is_some() { RESERVE_BYTES } else { 0 }, free_bytes_max);
+        // The space of such a file would seem to be taken by another program.
+        if volume.is_none() || !was_removing && !is_removing() {
+            volume = found;
+        }
         let resident_bytes = if of_memory { memory::resident_bytes() } else { 0 };
         Ok(Some(Measured { volume, resident_bytes }))
     })

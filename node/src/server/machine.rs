@@ -6,6 +6,7 @@ use super::logging;
 use super::recorder::{self, Recorder};
 use super::saver::{self, Saver};
 use crate::driver::host::{Host, Job, JobResult, Measurement, Statistics};
+use crate::driver::saves::Order;
 use crate::history;
 use crate::identity::DataDir;
 use crate::protocol::{GroupId, Index};
@@ -106,7 +107,13 @@ impl Host for Machine {
             Job::Snapshots(order) => self.saver.give(order),
             Job::Apply(entry) => self.applier.give(entry),
             Job::Record(stored, log) => self.recorder.give((Some(stored), log)),
-            Job::Measure(measurement) => self.gauge.give(measurement),
+            Job::Measure(measurement) => {
+                if measurement.returns_memory {
+                    super::memory::collect();
+                    self.saver.give(Order::Collect);
+                }
+                self.gauge.give(measurement);
+            }
             Job::Resolve => self.refresher.start(Instant::now()),
         }
     }

@@ -3,9 +3,25 @@
 use rustix::process::{Resource, getrlimit};
 use std::fs;
 use std::path::Path;
+use std::sync::OnceLock;
 
 /// A process with less memory trades speed for it.
 pub const SMALL_BYTES: u64 = 768 << 20;
+
+static COLLECTOR: OnceLock<fn()> = OnceLock::new();
+
+/// For an allocator with a heap for each thread. `collect` must release what other threads have freed in the heap of the
+/// calling one.
+pub fn set_collector(collect: fn()) {
+    COLLECTOR.get_or_init(|| collect);
+}
+
+/// Releases the free memory of the calling thread: see [`set_collector`].
+pub(super) fn collect() {
+    if let Some(collect) = COLLECTOR.get() {
+        collect();
+    }
+}
 
 /// Returns the least of the memory of the machine, of the control groups of this process, and of its limits.
 pub fn limit_bytes() -> u64 {

@@ -1,7 +1,7 @@
 //! Encodes and saves snapshots in a thread, so that requests do not wait for it.
 
-use super::gauge;
 use super::worker::Worker;
+use super::{gauge, memory};
 use crate::driver::budget::MARGIN_BYTES;
 use crate::driver::saves::{self, Order, Saved, Unsaved};
 use crate::history;
@@ -94,6 +94,7 @@ pub fn carry_out<S: Storage>(
         }
         Order::Remove(file) => images.storage.remove(&file)?,
         Order::Drop(state) => drop(state),
+        Order::Collect => memory::collect(),
         Order::RetireHistory(_) => {}
     }
     Ok(None)

@@ -16,6 +16,10 @@ use super::{State, locked};
 
 /// A state that no call needs is posted at most this often, for the timers of leases.
 const PERIOD: Duration = Duration::from_millis(100);
+/// It is also posted when the size of the store has changed by this fraction, and at least by `STEP_BYTES_MIN`. Otherwise
+/// fast writes would go far beyond the quota.
+const STEP_FRACTION: u64 = 64;
+const STEP_BYTES_MIN: u64 = 256 << 10;
 
 /// Holds the latest posted state until the front takes it. The history is in the state, so no change is missed.
 #[derive(Clone)]
@@ -55,6 +59,8 @@ struct Slot {
 struct Mark {
     time: Instant,
     applied: Index,
+    /// What counts towards the quota.
+    size_bytes: u64,
     /// The start of the history. The front must drop its last state before the memory of earlier revisions is free.
     oldest: Revision,
     /// What changes without an entry: the leader, the health, the round, the id of the cluster, whether the node is a member,
@@ -82,7 +88,8 @@ impl Mailbox {
             [observed.lacks_room, observed.is_withdrawn],
         );
         let oldest = observed.store().view().map_or(0, |view| view.oldest());
-        self.record(Mark { time: Instant::now(), applied, oldest, standing }, || {
+        let size_bytes = observed.store().memory_bytes();
+        self.record(Mark { time: Instant::now(), applied, size_bytes, oldest, standing }, || {
             State::of(observed)
         });
         let round_trips = &mut locked(&self.0.slot).round_trips;
@@ -94,7 +101,10 @@ impl Mailbox {
         let mut slot = locked(&self.0.slot);
         let has_applied = slot.turned.replace(now).is_none_or(|last| last.applied != now.applied);
         let is_due = slot.posted.is_none_or(|last| {
-            let is_wanted = slot.need == Need::State || now.time >= last.time + PERIOD;
+            let step_bytes = (last.size_bytes / STEP_FRACTION).max(STEP_BYTES_MIN);
+            let is_wanted = slot.need == Need::State
+                || now.time >= last.time + PERIOD
+                || now.size_bytes.abs_diff(last.size_bytes) >= step_bytes;
             let has_changed = last.applied != now.applied || last.oldest != now.oldest;
             last.standing != now.standing || has_changed && is_wanted
         });
@@ -181,6 +191,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn state_is_posted_before_the_store_has_grown_much() {
+        let (mailbox, time) = (Mailbox::new(|| ()), Instant::now());
+        let is_posted = |size_mb: u64| {
+            let standing = (None, Health::Serving, 0, 0, true, 0, [false; 2]);
+            let size_bytes = size_mb * 1_000_000;
+            let mark = Mark { time, applied: Index(size_mb), size_bytes, oldest: 1, standing };
+            mailbox.record(mark, State::default);
+            mailbox.take(Need::Nothing).0.is_some()
+        };
+        assert_eq!([128, 129, 130, 131, 20].map(is_posted), [true, false, true, false, true]);
+    }
+
+    #[test]
     fn state_is_posted_when_it_is_needed_or_old_or_has_another_leader() {
         static WAKES: AtomicU32 = AtomicU32::new(0);
         let (mailbox, start) = (Mailbox::new(|| _ = WAKES.fetch_add(1, Relaxed)), Instant::now());
@@ -190,6 +213,7 @@ mod tests {
             let mark = Mark {
                 time,
                 applied,
+                size_bytes: 0,
                 oldest: 1,
                 standing: (None, Health::Serving, round, 0, true, 0, [false; 2]),
             };

@@ -17,8 +17,8 @@ const STEPS: u64 = 32;
 const STEP_BYTES_MIN: u64 = 256 << 10;
 /// The time between two checks while the log is tight.
 const TIGHT_INTERVAL: Duration = Duration::from_millis(10);
-/// The time for which writes wait before the node counts as crowded out. Its own files seem to be those of others
-/// while they are deleted.
+/// The time for which writes wait before the node counts as crowded out. A snapshot that it has removed seems to be
+/// the file of another program, until no peer pulls it.
 const DOUBT: Duration = Duration::from_millis(500);
 /// The time after which a node asks again for a snapshot that was too large. Each request makes the peer keep its log.
 const PULL_PAUSE: Duration = Duration::from_secs(30);
@@ -45,7 +45,7 @@ pub(super) struct Upkeep {
 
 impl Upkeep {
     fn is_in_doubt(&self) -> bool {
-        self.crowded.is_some() && self.allowance.shortage.is_none()
+        self.crowded.is_some() && self.allowance.shortage != Some(Shortage::CrowdedOut)
     }
 
     /// Whether to hold a message back, because it asks for a snapshot that cannot fit.
@@ -218,8 +218,8 @@ impl Groups {
         let mut allowance = self.upkeep.budget.assess(load);
         let is_crowded = allowance.shortage == Some(Shortage::CrowdedOut);
         self.upkeep.crowded = is_crowded.then(|| self.upkeep.crowded.unwrap_or(self.now));
-        if !self.lacks_room() && self.upkeep.crowded.is_some_and(|since| self.now < since + DOUBT) {
-            allowance.shortage = None;
+        if self.upkeep.crowded.is_some_and(|since| self.now < since + DOUBT) {
+            allowance.shortage = self.upkeep.allowance.shortage;
         }
         let before = std::mem::replace(&mut self.upkeep.allowance, allowance);
         if allowance.shortage != before.shortage {
