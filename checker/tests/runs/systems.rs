@@ -272,15 +272,13 @@ fn power_loss_reveals_a_store_that_does_not_sync() {
 
 #[test]
 #[ignore = "slow"]
-fn node_with_a_full_disk_stops_and_names_the_file() {
+fn node_with_a_full_disk_waits_and_goes_on() {
     let Some(project) = Project::with(&[Feature::Disk]) else { return };
     project.run("--nemesis disk-full --nemesis-interval 3 --time-limit 9 --seed 1").expect(0, &[]);
     let log = |node: u16| project.read(format!("store/latest/nodes/{node}/node.log"));
     let logs: String = (1..=3).map(log).collect();
-    let errors: Vec<&str> = logs.lines().filter(|line| line.contains(" ERROR ")).collect();
-    let names_the_file =
-        |line: &&str| line.contains("/data/") && line.contains("No space left on device");
-    assert!(!errors.is_empty() && errors.iter().all(names_the_file), "{errors:?}");
+    let says = |text| logs.contains(text);
+    assert!(says("no room") && says("has room again") && !says(" ERROR "), "{logs}");
 }
 
 #[test]

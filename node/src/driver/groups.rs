@@ -456,6 +456,7 @@ impl Groups {
         mut reply: impl FnMut(&Replica<Store>, Answer<Reply>),
     ) {
         self.announce_shortage(&mut send);
+        self.loading.reply_bytes = 0;
         for at in self.touched.drain(..) {
             let is_recovering = self.recovering.contains(&at);
             if enabled!(Level::DEBUG) {

@@ -98,7 +98,7 @@ pub struct Measurement {
     pub is_full: bool,
 }
 
-/// See [`Budget`](super::budget::Budget).
+/// The input of the budget of a node.
 #[derive(Clone, Copy)]
 pub struct Measured {
     pub volume: Option<Volume>,

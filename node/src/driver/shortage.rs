@@ -6,8 +6,8 @@
 //! | crowded out, and a quorum has room | that voter withdraws, so one full disk does not stop the group |
 //! | crowded out, and no quorum has room | the group refuses puts; the voter takes deletions, from its reserve |
 //!
-//! A node announces a shortage, or the capacity of a small disk, again and again, and the end of that once. It sends a message to a group that no cluster has,
-//! which earlier releases drop without a word.
+//! A node announces a shortage, or the capacity of a small disk, again and again, and the end of that once. It sends a
+//! message to a group that no cluster has, which earlier releases drop without a word.
 
 use crate::protocol::{Ballot, GroupId, Message, NodeId};
 use std::collections::BTreeMap;

@@ -179,7 +179,8 @@ impl Prober {
         }
 
         let repetition = self.repetition(view);
-        let urgent = self.first_of_line(view).or(repetition);
+        let urgent =
+            self.first_of_line(view).or(repetition).or_else(|| self.write_beside_reads(view));
         let Some(probe) = urgent.or_else(|| self.take_turn(view)) else {
             let poll_ns = demand.age_ns_max.map_or(POLL_NS, |age_ns| age_ns / 8);
             return NextProbe::WaitUntil(
@@ -297,6 +298,20 @@ impl Prober {
         let function = view.demand.function?;
         let key = view.oldest_outage(function).and_then(|(_, part)| part.key());
         Some(Probe { function, key: key.or(self.key_at_cursor(view)) })
+    }
+
+    /// The sweep writes a key only after its read. If reads are slow, an expectation of writes would see none for a
+    /// whole round of the keys.
+    fn write_beside_reads(&self, view: View<'_>) -> Option<Probe> {
+        let is_pending = |function| self.pending.values().any(|(_, pending)| *pending == function);
+        let key = *view.service.served_keys.get(&Function::Reads)?;
+        let is_due = view.demand.function == Some(Function::Writes)
+            && view.demand.latency_ns > 0
+            && is_pending(Function::Reads)
+            && !is_pending(Function::Writes)
+            && view.oldest_outage(Function::Writes).is_none()
+            && self.may_write(key, view);
+        is_due.then_some(Probe { function: Function::Writes, key: Some(key) })
     }
 
     /// The latest probe, if another node may serve it: its node is cut off, or is one of the first to refuse. A client

@@ -9,8 +9,13 @@ use crate::protocol::{Envelope, Index, Input, Message};
 use std::io;
 use std::ops::Range;
 
+/// The replies to the pulls of one turn have this size together. Further ones have the least size.
+const REPLY_BYTES_MAX: usize = 8 << 20;
+
 #[derive(Clone)]
 pub(super) struct Loading {
+    /// The size of the replies to the pulls of this turn.
+    pub reply_bytes: usize,
     round_bytes: u64,
     /// The bytes that were read, and the sum of these and the written ones at which the next round is due.
     read_bytes: u64,
@@ -21,11 +26,26 @@ pub(super) struct Loading {
 
 impl Loading {
     pub fn new(round_bytes: u64) -> Loading {
-        Loading { round_bytes, read_bytes: 0, due_bytes: round_bytes, pulls: Vec::new() }
+        Loading {
+            reply_bytes: 0,
+            round_bytes,
+            read_bytes: 0,
+            due_bytes: round_bytes,
+            pulls: Vec::new(),
+        }
     }
 }
 
 impl Groups {
+    /// Returns the size of the reply, if the message is a pull. `wanted_bytes`: what its link can take.
+    pub fn grant_reply(&mut self, envelope: &Envelope, wanted_bytes: usize) -> usize {
+        let size_bytes = wanted_bytes.min(REPLY_BYTES_MAX - self.loading.reply_bytes);
+        if matches!(envelope.message, Message::Pull { .. } | Message::SnapshotPull { .. }) {
+            self.loading.reply_bytes += size_bytes;
+        }
+        size_bytes
+    }
+
     pub(super) fn unload_if_due(&mut self, host: &mut dyn Host) {
         let total_bytes = self.log.total_bytes() + self.loading.read_bytes;
         if total_bytes < self.loading.due_bytes {
