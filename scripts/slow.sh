@@ -76,7 +76,7 @@ check_store() {
     enqueue optional etcd 'apt-get install etcd-server' "quorate-etcd serves no worse than etcd in seeded trouble" \
         scripts/beside-etcd.py "$programs" --jobs 1 --seed 2 3 25 28
     enqueue step "nodes with little memory and disk survive whatever their quota admits" \
-        scripts/large-stores.py "$programs" --jobs 1 --seed 1 4 5 195
+        scripts/large-stores.py "$programs" --jobs 1 --seed 1 4 5 195 3046904
     enqueue step "clusters serve through the steps of a deployment" \
         env BIN="$programs" JOBS=2 scripts/deployment.sh 1 2 3 5
     if git cat-file -e 'b8027e3^{commit}' 2>/dev/null; then

@@ -35,7 +35,7 @@ use core::hash::{Hash, Hasher};
 use self::entry::Entry;
 use self::keys::Keys;
 use self::leaf::{NewValue, Value};
-use self::mvcc::{Horizon, View};
+use self::mvcc::{HistoryBounds, Horizon, View};
 use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
 pub use crate::command::{Command, Operation, Reply};
@@ -63,12 +63,14 @@ const CACHED_KEYS_MAX: usize = 50_000;
 
 /// The map and its sessions. A clone copies no keys or values, so a copy of a million keys takes as
 /// little time as one of a single key.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Eq, Debug)]
 pub struct Store {
     map: Map,
     sessions: Sessions,
     /// None at level 1.
     mvcc: Option<Box<mvcc::State>>,
+    /// A setting of this replica, and no part of the state.
+    history_bounds: HistoryBounds,
 }
 
 /// Invariant: `digest` is the digest of `pairs`, and `size_bytes` their size in an image.
@@ -83,7 +85,8 @@ impl Store {
     /// Creates an empty map with the given session limits. Tests and simulations use low limits, to
     /// reach them soon. All replicas of a group need the same limits. Panics on a limit of zero.
     pub fn with_limits(limits: Limits) -> Store {
-        Store { map: Map::default(), sessions: Sessions::new(limits), mvcc: None }
+        let (map, sessions) = (Map::default(), Sessions::new(limits));
+        Store { map, sessions, mvcc: None, history_bounds: HistoryBounds::NONE }
     }
 
     /// The number of keys.
@@ -111,9 +114,10 @@ impl Store {
     /// Applies an upgrade or, after it, a command of level 2. Before it, such a command is malformed, as it
     /// is for programs that know only level 1.
     fn apply_at_level_2(&mut self, index: Index, entry: Entry<'_>) -> Option<Reply> {
-        let Store { map, sessions, mvcc } = self;
+        let Store { map, sessions, mvcc, history_bounds } = self;
         if let Entry::Upgrade(upgrade) = entry {
             let state = mvcc.get_or_insert_with(|| mvcc::State::upgrade(map, upgrade).into());
+            state.bound_history(*history_bounds);
             return Some(mvcc::Receipt::of_barrier(index.plus(1), state.revision()).encode());
         }
         let (state, Entry::Level2(command)) = (mvcc.as_mut()?, entry) else { return None };
@@ -153,15 +157,14 @@ impl Store {
             map: map.clone(),
             sessions: sessions.clone(),
             mvcc: Some(mvcc),
+            history_bounds: self.history_bounds,
         })
     }
 
-    /// Returns a copy whose history has this limit; none if this one has it, or has no history.
-    pub fn with_history_bytes(&self, size_bytes: u64) -> Option<Store> {
-        self.view().filter(|view| view.history_bytes().1 != size_bytes)?;
-        let mut store = self.clone();
-        store.mvcc.as_mut()?.limit_history(size_bytes);
-        Some(store)
+    /// Bounds the size of the history of this replica, also after a later upgrade or a snapshot of a peer.
+    pub fn bound_history(&mut self, bounds: HistoryBounds) {
+        self.history_bounds = bounds;
+        self.mvcc.iter_mut().for_each(|state| state.bound_history(bounds));
     }
 
     /// The level: 1; 2 after an [`Upgrade`](mvcc::Upgrade); 3 after the first edit of the registry.
@@ -186,6 +189,13 @@ impl Default for Store {
     }
 }
 
+impl PartialEq for Store {
+    fn eq(&self, other: &Store) -> bool {
+        let Store { map, sessions, mvcc, history_bounds: _ } = self;
+        (map, sessions, mvcc) == (&other.map, &other.sessions, &other.mvcc)
+    }
+}
+
 /// Hashes only the digest, which is equal for equal stores: models hash millions of states.
 impl Hash for Store {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
@@ -203,7 +213,7 @@ impl StateMachine for Store {
             Err(Malformed) => return Reply::Malformed,
         };
         let Command { session, number, acknowledged, operation } = command;
-        let Store { map, sessions, mvcc } = self;
+        let Store { map, sessions, mvcc, .. } = self;
         let mut keys = Keys { map, mvcc: mvcc.as_deref_mut() };
         let mut once = |execute: &mut dyn FnMut() -> Reply| {
             sessions.once(index, session, (number, acknowledged), execute)
@@ -243,6 +253,10 @@ impl StateMachine for Store {
 
     fn is_read_at_followers(&self) -> bool {
         self.mvcc.is_some()
+    }
+
+    fn inherit_settings(&mut self, replaced: &Store) {
+        self.bound_history(replaced.history_bounds);
     }
 
     fn prefetch<'a>(&self, bodies: impl Iterator<Item = Body<'a>>) {
@@ -297,7 +311,8 @@ impl StateMachine for Store {
         let has_registry = IMAGES_OF_LEVEL_3.contains(&version);
         let mvcc = (version >= IMAGE_OF_LEVEL_2)
             .then(|| mvcc::State::decode(&mut from, &map, index, (lacks_newest, has_registry)));
-        let store = Store { mvcc: mvcc.transpose()?.map(Box::new), map, sessions };
+        let mvcc = mvcc.transpose()?.map(Box::new);
+        let store = Store { map, sessions, mvcc, history_bounds: HistoryBounds::NONE };
         // The digest of version 1 covers values that were dropped here, so it cannot be compared.
         // The snapshot file has its own checksum.
         if from.u64()? != store.digest() && !has_values {

@@ -10,7 +10,7 @@
 //! Applied entries leave the memory, so the share for entries holds only recent ones, and those that wait.
 
 use super::shortage::{Notice, Shortage};
-use crate::kv::Store;
+use crate::kv::mvcc::HistoryBounds;
 use crate::protocol::Config;
 
 /// The part of the disk that a node keeps from other programs, until the disk is full.
@@ -167,12 +167,14 @@ pub fn loaded_bytes(memory_bytes: u64) -> u64 {
     (log_bytes_max(memory_bytes) / FRACTION).min(8 << 20)
 }
 
-/// Returns a copy of `store` whose history has the size for this node; none if it has that. `chosen_bytes`: the
-/// setting of the user, without which the size of the cluster holds, as far as it fits.
-pub fn fit_history(store: &Store, chosen_bytes: Option<u64>, memory_bytes: u64) -> Option<Store> {
-    let fitting_bytes =
-        store.view()?.history_bytes().1.min((memory_bytes / FRACTION).max(LOG_BYTES_MIN));
-    store.with_history_bytes(chosen_bytes.unwrap_or(fitting_bytes))
+/// Returns the bounds for the history of a node. `chosen_bytes`: the setting of the user, without which the size of the
+/// cluster holds, as far as it fits.
+pub fn history_bounds(chosen_bytes: Option<u64>, memory_bytes: u64) -> HistoryBounds {
+    let fitting_bytes = (memory_bytes / FRACTION).max(LOG_BYTES_MIN);
+    HistoryBounds {
+        min_bytes: chosen_bytes.unwrap_or(0),
+        max_bytes: chosen_bytes.unwrap_or(fitting_bytes),
+    }
 }
 
 /// Returns the memory that data may take before the process is about to end.

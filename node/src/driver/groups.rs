@@ -179,7 +179,7 @@ impl Groups {
             positions,
             timers,
             log,
-            upkeep: Upkeep::new(space, shortages, settings.memory_bytes, settings.history_bytes),
+            upkeep: Upkeep::new(space, shortages, settings.memory_bytes),
             loading: Loading::new(settings.loaded_bytes),
             appended: Vec::new(),
             unsynced: VecDeque::new(),

@@ -4,11 +4,11 @@
 use super::failure::Failure;
 use super::memory;
 use super::startup::disk_failed;
-use crate::driver::{Settings, budget};
+use crate::driver::budget;
 use crate::kv::Store;
 use crate::protocol::{
     Config, Contradiction, Durable, Entries, GroupId, Image, ImageBytes, Index, Output, Replica,
-    State,
+    State, StateMachine,
 };
 use crate::snapshot::{self, Images};
 use crate::storage::Storage;
@@ -34,7 +34,6 @@ const STEP_BYTES: u64 = 8 << 20;
 pub struct Replay<'a, S: Storage> {
     pub images: &'a Images<S>,
     pub log: &'a Batcher,
-    pub settings: &'a Settings,
     pub guard: &'a MemoryGuard,
 }
 
@@ -77,7 +76,10 @@ impl<S: Storage> Replay<'_, S> {
             if guarded.was_short.load(Ordering::Relaxed) {
                 return Err(self.guard.failure());
             }
-            state = decoded.map_err(|_| contradicts(Contradiction::SnapshotMalformed(index)))?;
+            let mut decoded: State<Store> =
+                decoded.map_err(|_| contradicts(Contradiction::SnapshotMalformed(index)))?;
+            decoded.machine.inherit_settings(&state.machine);
+            state = decoded;
         }
 
         let decided = durable.decided_index();
@@ -97,17 +99,10 @@ impl<S: Storage> Replay<'_, S> {
         durable: &Durable,
         state: &mut State<Store>,
     ) -> Result<u64, Failure> {
-        let Settings { history_bytes, memory_bytes, .. } = *self.settings;
         let (log, decided) = (durable.log(), durable.decided_index());
         let mut next = durable.snapshot();
         let mut cost = 0;
-        loop {
-            if let Some(store) = budget::fit_history(&state.machine, history_bytes, memory_bytes) {
-                state.machine = store;
-            }
-            if next == decided {
-                return Ok(cost);
-            }
+        while next < decided {
             let entries = match log.unloaded(next, 0) {
                 Some(run) if run.contains(&next) => self.read(group, next..run.end.min(decided))?,
                 Some(_) | None => log.slice(next, decided, PIECE_BYTES),
@@ -116,6 +111,7 @@ impl<S: Storage> Replay<'_, S> {
             next = next.plus(entries.len());
             self.guard.check()?;
         }
+        Ok(cost)
     }
 
     fn read(&self, group: GroupId, run: Range<Index>) -> Result<Entries, Failure> {

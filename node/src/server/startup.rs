@@ -126,10 +126,12 @@ pub fn recover<S: Storage>(
     let images = Images::new(storage, path);
     let mut states = log.states();
     let guard = MemoryGuard::new(settings.memory_bytes, &images, &states);
+    let mut initial = initial.clone();
+    initial.bound_history(budget::history_bounds(settings.history_bytes, settings.memory_bytes));
     let mut replicas = Vec::new();
     for config in configs {
         let durable = states.remove(&config.group);
-        let replay = Replay { images: &images, log: &log, settings, guard: &guard };
+        let replay = Replay { images: &images, log: &log, guard: &guard };
         let mut output = Output::default();
         let (replica, cost) = start(config, initial.clone(), durable, dir, &replay, &mut output)?;
         let write = output.take_write().expect("a start writes a record");

@@ -35,7 +35,7 @@ pub use super::entry::Entry;
 pub use changes::{Change, Changes};
 pub use command::{BARRIER, Command, Operation, TimerQuery, Upgrade};
 pub use earlier::Earlier;
-pub use history::Horizon;
+pub use history::{HistoryBounds, Horizon};
 pub use leases::{Lease, LeaseId};
 pub use pair::{Pair, Span, Stamp};
 pub use parts::{JOINED_BYTES_MAX, PART_BYTES_MAX};

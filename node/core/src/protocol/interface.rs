@@ -39,6 +39,9 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     fn is_read_at_followers(&self) -> bool {
         false
     }
+    /// Takes the settings of one replica, which no image has, from the machine that this one replaces.
+    #[doc(hidden)]
+    fn inherit_settings(&mut self, _replaced: &Self) {}
     /// A hash of the state: equal states have equal digests.
     fn digest(&self) -> u64;
     /// Passes the encoded state to `put` in consecutive pieces. Equal states have equal bytes.

@@ -1,6 +1,6 @@
 //! Keeps the groups within the [`Budget`] of their node, and frees the [`Space`] of old values.
 
-use super::super::budget::{self, Allowance, Budget, Load};
+use super::super::budget::{Allowance, Budget, Load};
 use super::super::host::{Host, Job, Measured, Measurement};
 use super::super::saves::Order;
 use super::super::shortage::{self, Notice, Shortage, Shortages, Voter};
@@ -29,8 +29,6 @@ pub(super) struct Upkeep {
     budget: Budget,
     allowance: Allowance,
     shortages: Shortages,
-    /// The size of the history, unless it is that of the cluster.
-    history_bytes: Option<u64>,
     /// The next check is due at this [total](crate::wal::batcher::Batcher::total_bytes) of the log, or at this time.
     due_bytes: u64,
     due: Option<Instant>,
@@ -56,19 +54,13 @@ impl Upkeep {
             })
     }
 
-    pub fn new(
-        space: Space,
-        shortages: Shortages,
-        memory_bytes: u64,
-        history_bytes: Option<u64>,
-    ) -> Upkeep {
+    pub fn new(space: Space, shortages: Shortages, memory_bytes: u64) -> Upkeep {
         let budget = Budget { memory_bytes, volume: None, resident_bytes: 0 };
         Upkeep {
             space,
             budget,
             allowance: budget.assess(&Load::default()),
             shortages,
-            history_bytes,
             due_bytes: 0,
             due: None,
             is_tight: false,
@@ -374,14 +366,8 @@ impl Groups {
 
     /// Frees the revisions that have not been needed for some seconds. Only a cluster with one group has a history.
     fn free_history(&mut self, host: &mut dyn Host) {
-        let Upkeep { space, budget, allowance, history_bytes, .. } = &mut self.upkeep;
+        let Upkeep { space, allowance, .. } = &mut self.upkeep;
         let replica = &mut self.groups[0].replica;
-        // A snapshot of a peer has the size of the cluster.
-        if let Some(store) =
-            budget::fit_history(replica.machine(), *history_bytes, budget.memory_bytes)
-        {
-            replica.replace_machine(store);
-        }
         let Some(view) = replica.machine().view() else { return };
         let oldest = if allowance.keeps_history { view.oldest() } else { Revision::MAX };
         host.start(Job::Snapshots(Order::RetireHistory(oldest)));

@@ -30,6 +30,17 @@ pub struct Horizon {
     pub floor: Revision,
 }
 
+/// The limit of one replica's history is that of the cluster, as far as it is within these bounds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct HistoryBounds {
+    pub min_bytes: u64,
+    pub max_bytes: u64,
+}
+
+impl HistoryBounds {
+    pub const NONE: HistoryBounds = HistoryBounds { min_bytes: 0, max_bytes: u64::MAX };
+}
+
 /// Invariant: `revisions` has the changes of the consecutive revisions up to `newest`; `size_bytes` is their
 /// size, and `charged_bytes` the sum of their charges; `blocks` ascend, and do not overlap.
 #[derive(Clone)]
@@ -72,8 +83,8 @@ impl History {
     }
 
     /// Sets the limit of this replica. What exceeds it becomes [surplus](History::surplus).
-    pub fn limit(&mut self, size_bytes_max: u64) {
-        self.size_bytes_max = size_bytes_max;
+    pub fn bound(&mut self, HistoryBounds { min_bytes, max_bytes }: HistoryBounds) {
+        self.size_bytes_max = self.default_bytes.clamp(min_bytes, max_bytes);
         let charges = self.revisions.iter().map(|changes| self.charge(changes.size_bytes()));
         self.charged_bytes = charges.sum();
     }

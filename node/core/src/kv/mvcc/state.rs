@@ -12,7 +12,7 @@ use super::super::leaf::Value;
 use super::super::tree::Extract;
 use super::changes::{LISTED_MAX, Part};
 use super::deletions::Deletions;
-use super::history::{self, History, Horizon};
+use super::history::{self, History, HistoryBounds, Horizon};
 use super::leases::Leases;
 use super::parts::Parts;
 use super::{
@@ -73,9 +73,8 @@ impl State {
         count > 0
     }
 
-    /// Sets the size of the history of this replica.
-    pub fn limit_history(&mut self, size_bytes: u64) {
-        self.history.limit(size_bytes);
+    pub fn bound_history(&mut self, bounds: HistoryBounds) {
+        self.history.bound(bounds);
     }
 
     /// Returns the user's value in a value of the map.

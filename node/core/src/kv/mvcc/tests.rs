@@ -600,11 +600,28 @@ fn history_is_rebuilt_from_its_old_values_and_an_image() {
 #[test]
 fn size_of_the_history_of_one_replica_is_no_part_of_its_state() {
     let mut client = Client::new(0);
-    let mut larger = Client { store: client.store.with_history_bytes(1 << 20).unwrap(), ..client };
+    let mut larger = client.clone();
+    larger.store.bound_history(HistoryBounds { min_bytes: 1 << 20, max_bytes: 1 << 20 });
     for it in [&mut client, &mut larger] {
         it.run(Operation::Advance { revision: 10, if_empty: false });
         (0..5).for_each(|_| _ = it.put(b"k", b"v", 0));
     }
     assert_eq!([client.view().oldest(), larger.view().oldest()], [15, 10]);
     assert_eq!(client.image(), larger.image());
+}
+
+#[test]
+fn bounds_of_the_history_hold_from_the_upgrade_on_and_after_a_snapshot_of_a_peer() {
+    for (cluster_bytes, own_bytes) in [(0, 1_000), (3_000, 3_000), (1 << 30, 5_000)] {
+        let mut client = Client::at_level_1();
+        client.store.bound_history(HistoryBounds { min_bytes: 1_000, max_bytes: 5_000 });
+        client.apply(&Upgrade { history_bytes: cluster_bytes }.encode());
+        assert_eq!(client.view().history_bytes().1, own_bytes);
+
+        let mut pulled = Store::decode(&client.image(), Index(client.applied)).unwrap();
+        assert_eq!(pulled.view().unwrap().history_bytes().1, cluster_bytes);
+        assert_eq!(pulled, client.store);
+        pulled.inherit_settings(&client.store);
+        assert_eq!(pulled.view().unwrap().history_bytes().1, own_bytes);
+    }
 }
