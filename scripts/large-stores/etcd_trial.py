@@ -156,7 +156,7 @@ class EtcdTrial:
                 for number in self.present[:STEPS_MAX]]
         revision = self.revision()
         self.call("kv/txn", {"success": kept})
-        self.read_earlier(revision)
+        self.read_earlier(self.port(), revision)
 
         # The reply may never fit. Then the put must not run.
         revision = self.revision()
@@ -166,9 +166,9 @@ class EtcdTrial:
             require(error.has("the limit is"), f"a transaction with a large reply fails without a limit: {error}")
             require(self.revision() == revision, "a refused transaction has run")
 
-    def read_earlier(self, revision: int) -> None:
+    def read_earlier(self, port: int, revision: int) -> None:
         try:
-            found = count_pairs(self.port(), "kv/range", {**ALL, "revision": revision})
+            found = count_pairs(port, "kv/range", {**ALL, "revision": revision})
             require(found == len(self.present), f"an earlier revision has {found} of {len(self.present)} keys")
         except RefusedError as error:
             if not error.has(COMPACTED):
@@ -242,6 +242,9 @@ class EtcdTrial:
         found = 0
         with post(port, "watch", request) as response:
             for piece in pieces(response):
+                if not found and PAIR_MARK in piece:
+                    # So the node still has the events while it serves other large calls.
+                    time.sleep(2)
                 found += piece.count(PAIR_MARK)
                 if found >= len(self.present) or b'"canceled"' in piece:
                     break
@@ -249,28 +252,28 @@ class EtcdTrial:
                 require(False, f"a watch ends after {found} of {len(self.present)} events")
         require(found <= len(self.present), f"a watch has {found} events for {len(self.present)} keys")
 
-    def delete_all(self, deletion: Callable[[], object]) -> None:
-        """Deletes all keys at the quota, while clients watch them."""
+    def delete_all(self, deletion: Callable[[int], object]) -> None:
+        """Deletes all keys at the quota. One node serves the deletion, and clients that watch and read the keys."""
         self.grow()
         self.delete(self.present.stop, 10**10)
         revision = self.revision()
         port = self.port()
         with ThreadPoolExecutor(2) as pool:
             watches = [pool.submit(self.watch_deletion, port, revision + 1) for _ in range(2)]
-            deletion()
+            deletion(port)
             self.cluster.await_that("the keys are gone", lambda: self.count(port) == 0)
-            self.read_earlier(revision)
+            self.read_earlier(port, revision)
             for watch in watches:
                 watch.result()
         self.present = range(0)
         self.leases = [0]
 
     def delete_range(self) -> None:
-        self.delete_all(lambda: self.call("kv/deleterange", ALL))
+        self.delete_all(lambda port: self.call("kv/deleterange", ALL, port))
 
     def delete_with_old_values(self) -> None:
-        def deletion() -> None:
-            found = count_pairs(self.port(), "kv/deleterange", {**ALL, "prev_kv": True})
+        def deletion(port: int) -> None:
+            found = count_pairs(port, "kv/deleterange", {**ALL, "prev_kv": True})
             require(found == len(self.present), f"a deletion returns {found} of {len(self.present)} keys")
 
         self.delete_all(deletion)
@@ -278,10 +281,10 @@ class EtcdTrial:
     def delete_in_transaction(self) -> None:
         bounds = [self.key(self.present.stop * part // 16) for part in range(16)] + [b"l"]
         steps = [{"request_delete_range": span(bounds[part], bounds[part + 1])} for part in reversed(range(16))]
-        self.delete_all(lambda: self.call("kv/txn", {"success": steps}))
+        self.delete_all(lambda port: self.call("kv/txn", {"success": steps}, port))
 
     def revoke(self) -> None:
-        self.delete_all(lambda: [self.call("lease/revoke", {"ID": lease}) for lease in self.leases])
+        self.delete_all(lambda port: [self.call("lease/revoke", {"ID": lease}, port) for lease in self.leases])
 
     def expire(self) -> None:
         """Moves the keys to leases that are renewed only until all have them."""
@@ -305,7 +308,7 @@ class EtcdTrial:
 
             try:
                 self.overwrite()
-                self.delete_all(stop_renewing)
+                self.delete_all(lambda _: stop_renewing())
             finally:
                 is_renewing = False
 

@@ -88,6 +88,8 @@ pub struct Front {
     pub readers: Arc<Semaphore>,
     /// The queue of the reads that wait for room in `replies`.
     turns: tokio::sync::Mutex<()>,
+    /// The queue of the responses that exceed `replies` or `events` on their own.
+    oversized: tokio::sync::Mutex<()>,
     /// The queue of the streams whose watches lag.
     pub lagging: tokio::sync::Mutex<()>,
     /// The queue of the edits of the registry.
@@ -155,6 +157,7 @@ impl Front {
             streams: Semaphore::new(limits.streams).into(),
             readers: Semaphore::new(limits.readers).into(),
             turns: Default::default(),
+            oversized: Default::default(),
             lagging: Default::default(),
             registering: Default::default(),
             members,
@@ -235,6 +238,16 @@ impl Front {
             sleep(PAUSE).await;
         }
         Ok(turn)
+    }
+
+    /// Waits until a response may be built that exceeds its `budget`. The quota leaves memory for only one, be it a
+    /// reply or events. The caller must hold no state meanwhile.
+    pub async fn await_room_beyond(&self, budget: &Budget) -> Turn<'_> {
+        let turn = self.oversized.lock().await;
+        while !budget.has_room() || self.replies.is_overdrawn() || self.events.is_overdrawn() {
+            sleep(PAUSE).await;
+        }
+        turn
     }
 
     /// As [`Front::state`], with all entries that this node has applied.

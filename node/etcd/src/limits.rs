@@ -14,7 +14,8 @@
 //! | keys and leases | a third of the rest | | "database space exceeded" |
 //!
 //! The rest counts the first six with half of their size, because they do not peak together. Besides its keys, a
-//! node may hold their old values for a snapshot or after a deletion, and a reply with all of them.
+//! node may hold their old values for a snapshot or after a deletion, and one response with all of them: a reply, or
+//! the events of their deletion.
 
 use node::internal::memory;
 use node::kv::mvcc::{HISTORY_BYTES, STEPS_MAX};

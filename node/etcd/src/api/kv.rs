@@ -5,10 +5,10 @@ use std::sync::Arc;
 use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Step, Txn};
 use prost::Message;
 
-use super::reading::{Checked, on_view};
+use super::reading::{Checked, Written, on_view};
 use super::{Client, convert};
 use crate::error::{Error, Result};
-use crate::front::{Front, State};
+use crate::front::{Front, Reserved, State};
 use crate::proto::request_op::Request;
 use crate::proto::response_op::Response;
 use crate::proto::{
@@ -74,9 +74,11 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
     {
         return Err(error);
     }
+    let mut reserved = None;
     if txn.names_revision() || !txn.has_plain_writes() && may_have_large_reply(&txn, &front.state())
     {
-        Box::pin(check_reply(client, Checked { request: &request, txn: &txn })).await?;
+        reserved =
+            Some(Box::pin(check_reply(client, Checked { request: &request, txn: &txn })).await?);
     }
     let operation = Operation::Txn(txn);
     let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
@@ -101,7 +103,9 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
     let header = front.header(&state, receipt.after);
     let response = match txn.plain_reply(&receipt) {
         Some(reply) => convert::txn_response(reply),
-        None => rebuild(front, Checked { request: &request, txn }, receipt, state).await?,
+        None => {
+            rebuild(front, Checked { request: &request, txn }, receipt, state, reserved).await?
+        }
     };
     Ok(TxnResponse { header, ..response })
 }
@@ -187,16 +191,16 @@ fn may_have_large_reply(txn: &Txn<'_>, state: &State) -> bool {
 }
 
 /// Refuses a write that reads a revision beyond the history, or whose reply is too large. It would run, and then have
-/// no reply.
-async fn check_reply(client: &Client, txn: Checked<'_>) -> Result<()> {
+/// no reply. Returns the memory for the reply: while that waited after the write, the history could lose its pairs.
+async fn check_reply(client: &Client, txn: Checked<'_>) -> Result<Reserved> {
     let lacks = |state: &State, txn: &Txn<'_>, room: Room<'_>| {
         state.view().rehearse(txn, room);
         state.view().lacks_revision_of(txn)
     };
     let state = client.confirmed(|rights| rights.txn(txn.txn)).await?;
-    match on_view(&client.front, txn, state, None, lacks).await?.0 {
-        true => Err(Refusal::Compacted.into()),
-        false => Ok(()),
+    match on_view(&client.front, txn, state, None, lacks).await? {
+        (true, _) => Err(Refusal::Compacted.into()),
+        (false, reserved) => Ok(reserved),
     }
 }
 
@@ -207,6 +211,7 @@ async fn rebuild(
     txn: Checked<'_>,
     receipt: Receipt,
     state: Arc<State>,
+    reserved: Option<Reserved>,
 ) -> Result<TxnResponse> {
     let has_changed = receipt.after > receipt.before;
     let reached = front.reach(receipt.applied, state).await;
@@ -214,7 +219,8 @@ async fn rebuild(
     let reply = move |state: &State, txn: &Txn<'_>, room: Room<'_>| {
         state.view().reply(txn, &receipt, room).map(convert::txn_response)
     };
-    let rebuilt = on_view(front, txn, state, Some(receipt.before), reply).await;
+    let written = Written { before: receipt.before, reserved };
+    let rebuilt = on_view(front, txn, state, Some(written), reply).await;
     rebuilt.ok().and_then(|(response, _)| response).ok_or(Error::TimedOut)
 }
 

@@ -27,6 +27,14 @@ pub struct Checked<'a> {
     pub txn: &'a Txn<'a>,
 }
 
+/// A transaction that has run.
+pub struct Written {
+    /// The revision on which it ran.
+    pub before: Revision,
+    /// The memory that its reply was expected to need.
+    pub reserved: Option<Reserved>,
+}
+
 /// The size of a reply that is being built.
 struct Size<'a> {
     front: &'a Front,
@@ -34,14 +42,25 @@ struct Size<'a> {
     total_bytes: usize,
     own_bytes: usize,
     own_bytes_max: usize,
-    has_turn: bool,
+    admitted: Admitted,
     is_given_up: &'a AtomicBool,
     obstacle: Option<Obstacle>,
+}
+
+/// The largest reply for which a read has waited.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Admitted {
+    /// This size, and more while there is room.
+    Bytes(usize),
+    Large,
+    /// It exceeds the budget of all replies.
+    Oversized,
 }
 
 #[derive(Clone, Copy)]
 enum Obstacle {
     NoRoom,
+    Oversized,
     /// The reply exceeds this limit.
     TooLarge(usize),
 }
@@ -50,35 +69,43 @@ enum Obstacle {
 #[derive(Default)]
 struct Interest(Arc<AtomicBool>);
 
-/// Calls `read` on `state` or a later one. `before`: the revision on which the transaction runs, unless that is
-/// the latest. The memory of the result is reserved until the caller has passed it on.
+/// Calls `read` on `state` or a later one. The memory of the result is reserved until the caller has passed it
+/// on.
 pub async fn on_view<T: Send + 'static>(
     front: &Arc<Front>,
     Checked { request, txn }: Checked<'_>,
     mut state: Arc<State>,
-    before: Option<Revision>,
+    written: Option<Written>,
     read: impl Fn(&State, &Txn<'_>, Room<'_>) -> T + Clone + Send + 'static,
 ) -> Result<(T, Reserved)> {
+    let before = written.as_ref().map(|it| it.before);
     let is_of_past = before.is_some() || txn.names_revision();
-    let mut turn = None;
+    let (mut turn, mut reserved) = (None, written.and_then(|it| it.reserved));
+    // Other writes may have added keys since the reservation.
+    let mut admitted = Admitted::Bytes(reserved.as_ref().map_or(0, |it| it.size_bytes() / 4 * 5));
     loop {
         let view = state.view();
         let built = if view.is_quick(txn, before.unwrap_or(view.revision()), QUICK_MAX) {
             let is_given_up = AtomicBool::new(false);
-            let built = Size::new(front, (&state, is_of_past), turn.is_some(), &is_given_up)
+            let built = Size::new(front, (&state, is_of_past), admitted, &is_given_up)
                 .of(|it| read(&state, txn, it));
             drop(state);
             built
         } else {
             drop(state);
-            Box::pin(in_thread(front.clone(), (request, is_of_past), turn.is_some(), read.clone()))
+            Box::pin(in_thread(front.clone(), (request, is_of_past), admitted, read.clone()))
                 .await?
         };
-        match built {
+        drop((turn, reserved.take()));
+        (turn, admitted) = match built {
             Ok(built) => return Ok(built),
             Err(Obstacle::TooLarge(limit_bytes)) => return Err(Error::LargeReply(limit_bytes)),
-            Err(Obstacle::NoRoom) => turn = Some(Box::pin(front.await_room()).await?),
-        }
+            Err(Obstacle::NoRoom) => (Some(Box::pin(front.await_room()).await?), Admitted::Large),
+            Err(Obstacle::Oversized) => {
+                let _waiting = front.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
+                (Some(Box::pin(front.await_room_beyond(&front.replies)).await), Admitted::Oversized)
+            }
+        };
         state = front.state();
     }
 }
@@ -86,7 +113,7 @@ pub async fn on_view<T: Send + 'static>(
 async fn in_thread<T: Send + 'static>(
     front: Arc<Front>,
     (request, is_of_past): (&TxnRequest, bool),
-    has_turn: bool,
+    admitted: Admitted,
     read: impl Fn(&State, &Txn<'_>, Room<'_>) -> T + Send + 'static,
 ) -> Result<std::result::Result<(T, Reserved), Obstacle>> {
     let waiting = front.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
@@ -95,7 +122,7 @@ async fn in_thread<T: Send + 'static>(
     let is_given_up = interest.0.clone();
     let work = move || {
         let (_held, state, txn) = ((waiting, permit), front.state(), convert::txn(&request)?);
-        Ok(Size::new(&front, (&state, is_of_past), has_turn, &is_given_up)
+        Ok(Size::new(&front, (&state, is_of_past), admitted, &is_given_up)
             .of(|it| read(&state, &txn, it)))
     };
     tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Stopped))
@@ -105,7 +132,7 @@ impl<'a> Size<'a> {
     fn new(
         front: &'a Front,
         (state, is_of_past): (&State, bool),
-        has_turn: bool,
+        admitted: Admitted,
         is_given_up: &'a AtomicBool,
     ) -> Size<'a> {
         // One read of all keys is possible, but not a transaction that repeats it.
@@ -119,7 +146,7 @@ impl<'a> Size<'a> {
             total_bytes: 0,
             own_bytes: 0,
             own_bytes_max,
-            has_turn,
+            admitted,
             is_given_up,
             obstacle: None,
         }
@@ -130,7 +157,19 @@ impl<'a> Size<'a> {
         read: impl FnOnce(Room<'_>) -> T,
     ) -> std::result::Result<(T, Reserved), Obstacle> {
         let result = read(&mut |pairs| self.add(pairs));
-        self.obstacle.map_or_else(|| Ok((result, self.front.replies.count(self.total_bytes))), Err)
+        self.obstacle.map_or_else(|| Ok((result, self.front.replies.count(self.held_bytes()))), Err)
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.total_bytes.max(self.own_bytes)
+    }
+
+    fn is_admitted(&self) -> bool {
+        match self.admitted {
+            Admitted::Bytes(size_bytes) => self.held_bytes() <= size_bytes,
+            Admitted::Large => self.own_bytes <= self.front.replies.limit_bytes(),
+            Admitted::Oversized => true,
+        }
     }
 
     /// Returns whether the reply may have these pairs, too.
@@ -143,11 +182,12 @@ impl<'a> Size<'a> {
             self.obstacle = Some(Obstacle::TooLarge(REPLY_BYTES_MAX));
         } else if self.own_bytes > self.own_bytes_max {
             self.obstacle = Some(Obstacle::TooLarge(self.own_bytes_max));
-        } else if self.total_bytes > Share::SMALL_BYTES_MAX
-            && !self.has_turn
-            && !self.front.replies.has_room()
-        {
-            self.obstacle = Some(Obstacle::NoRoom);
+        } else if !self.is_admitted() {
+            if self.own_bytes > self.front.replies.limit_bytes() {
+                self.obstacle = Some(Obstacle::Oversized);
+            } else if self.total_bytes > Share::SMALL_BYTES_MAX && !self.front.replies.has_room() {
+                self.obstacle = Some(Obstacle::NoRoom);
+            }
         }
         self.obstacle.is_none() && !self.is_given_up.load(Ordering::Relaxed)
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::{FutureExt, StreamExt, stream};
 use node::kv::mvcc::{self, Changes, Compacted, Pair, Revision, Span, Watch};
 use prost::Message;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::convert::KeyValues;
@@ -48,6 +49,8 @@ struct Stream {
     behind: VecDeque<i64>,
     /// Whether some of them are left after a batch. Such streams take turns.
     lags: bool,
+    /// Whether the next revision of the first has more events than the budget of all streams holds.
+    is_oversized: bool,
     outbox: VecDeque<WatchResponse>,
     /// The memory of the events in `outbox`.
     reserved: Option<Reserved>,
@@ -78,6 +81,7 @@ pub fn watch(client: Client, requests: Messages<WatchRequest>) -> Messages<Watch
         next_id: 0,
         behind: VecDeque::new(),
         lags: false,
+        is_oversized: false,
         outbox: VecDeque::new(),
         reserved: None,
         progress_requests: 0,
@@ -111,7 +115,9 @@ impl Stream {
             }
             if self.lags {
                 // In a task, because a stream is not polled while its client reads nothing, and would keep the turn.
-                self = tokio::spawn(self.take_turn()).await.map_err(|_| Error::Stopped)?;
+                // The set ends the task with the stream.
+                let taken = JoinSet::from_iter([self.take_turn()]).join_next().await;
+                self = taken.and_then(|it| it.ok()).ok_or(Error::Stopped)?;
             } else {
                 self.collect();
             }
@@ -125,6 +131,10 @@ impl Stream {
     /// wait for one batch, however many streams lag.
     async fn take_turn(mut self: Box<Stream>) -> Box<Stream> {
         let front = self.client.front.clone();
+        let _room = match self.is_oversized {
+            true => Some(front.await_room_beyond(&front.events).await),
+            false => None,
+        };
         let _turn = front.lagging.lock().await;
         tokio::task::yield_now().await;
         if front.events.has_room() {
@@ -254,11 +264,15 @@ impl Stream {
         let is_crowded =
             self.client.front.events.used_bytes() > self.client.front.events.limit_bytes() / 2;
         let bytes_max = if is_crowded { 1 } else { BATCH_BYTES };
+        let count_max = match std::mem::take(&mut self.is_oversized) {
+            true => usize::MAX,
+            false => self.client.front.events.limit_bytes() / ITEM_BYTES,
+        };
         let until = Instant::now() + BATCH_TIME;
         for _ in 0..self.behind.len() {
             let Some(id) = self.behind.pop_front() else { break };
-            size_bytes += self.collect_events(id, &state, bytes_max - size_bytes);
-            if size_bytes >= bytes_max || Instant::now() > until {
+            size_bytes += self.collect_events(id, &state, bytes_max - size_bytes, count_max);
+            if size_bytes >= bytes_max || self.is_oversized || Instant::now() > until {
                 break;
             }
         }
@@ -297,7 +311,13 @@ impl Stream {
     }
 
     /// Puts the next events of one watch into the outbox. Returns their size.
-    fn collect_events(&mut self, id: i64, state: &State, bytes_max: usize) -> usize {
+    fn collect_events(
+        &mut self,
+        id: i64,
+        state: &State,
+        bytes_max: usize,
+        count_max: usize,
+    ) -> usize {
         let Some(entry) = self.watches.get_mut(&id) else { return 0 };
         let view = state.view();
         if !self.lags && entry.watch.lags(&view) {
@@ -307,7 +327,7 @@ impl Stream {
         let has_old_from = if entry.watch.returns_old { entry.floor + 1 } else { Revision::MAX };
         let mut key_values = KeyValues::default();
         let mut events = Vec::new();
-        let visited = entry.watch.visit_events(&view, bytes_max, |found| {
+        let visited = entry.watch.visit_events(&view, bytes_max, count_max, |found| {
             let changes = || view.changes(found.revision);
             let old = (found.revision >= has_old_from).then(|| old_pair(&found, changes)).flatten();
             // A list that doubles would take up to three times the memory of a large deletion's events.
@@ -331,7 +351,10 @@ impl Stream {
             }
         };
         entry.is_behind = entry.watch.next() <= state.revision();
-        if entry.is_behind {
+        if entry.watch.next_exceeds(&view, count_max) {
+            self.is_oversized = true;
+            self.behind.push_front(id);
+        } else if entry.is_behind {
             self.behind.push_back(id);
         }
         if events.is_empty() {

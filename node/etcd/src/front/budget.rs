@@ -90,6 +90,12 @@ impl Budget {
         has_room
     }
 
+    /// Whether a response that exceeds the whole budget still has its memory. If so, closes the connections of clients
+    /// that stall.
+    pub fn is_overdrawn(&self) -> bool {
+        !self.has_room() && self.used_bytes() > 2 * self.limit_bytes()
+    }
+
     /// Reserves memory that is about to be used. Fails if there is no room.
     pub fn reserve(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
         let quarters = match share {

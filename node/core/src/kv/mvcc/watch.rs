@@ -76,15 +76,17 @@ impl Watch {
     /// more follow: call it again while `next` is not above the revision of `view`.
     pub fn events(&mut self, view: &View<'_>, bytes_max: usize) -> Result<Vec<Event>, Compacted> {
         let mut events = Vec::new();
-        self.visit_events(view, bytes_max, |event| events.push(event))?;
+        self.visit_events(view, bytes_max, usize::MAX, |event| events.push(event))?;
         Ok(events)
     }
 
-    /// As [`Watch::events`], without a list of them. Returns their size.
+    /// As [`Watch::events`], without a list of them. Returns their size. Stops before a revision that
+    /// [exceeds](Watch::next_exceeds) `count_max`.
     pub fn visit_events(
         &mut self,
         view: &View<'_>,
         bytes_max: usize,
+        count_max: usize,
         mut visit: impl FnMut(Event),
     ) -> Result<usize, Compacted> {
         if !core::mem::replace(&mut self.has_started, true) && self.next < view.floor() {
@@ -101,7 +103,8 @@ impl Watch {
         let mut size_bytes = 0;
         let mut scanned = 0;
         for (revision, changes) in view.touching(self.span(), self.next) {
-            if size_bytes >= bytes_max || scanned >= SCANNED_MAX {
+            if size_bytes >= bytes_max || scanned >= SCANNED_MAX || self.exceeds(changes, count_max)
+            {
                 next = revision;
                 break;
             }
@@ -118,6 +121,18 @@ impl Watch {
         }
         self.next = next;
         Ok(size_bytes)
+    }
+
+    /// Whether the next revision has more than `count_max` events.
+    pub fn next_exceeds(&self, view: &View<'_>, count_max: usize) -> bool {
+        view.changes(self.next).is_some_and(|changes| self.exceeds(changes, count_max))
+    }
+
+    /// Only deletions count, because the size of a request limits its puts.
+    fn exceeds(&self, changes: &Changes, count_max: usize) -> bool {
+        !self.omits_deletes
+            && changes.len() > count_max
+            && changes.within(self.span()).nth(count_max).is_some()
     }
 
     /// The size of the event for a change.

@@ -97,6 +97,33 @@ fn readers_of_an_indexed_history_agree_with_the_model() {
 }
 
 #[test]
+fn watch_stops_before_exactly_the_revisions_with_too_many_events() {
+    let mut random = Random::seeded();
+    let (client, model) = written(&mut random, HISTORY_BYTES);
+    let (view, mut stop_count) = (client.view(), 0);
+    for _ in 0..40 {
+        let (span, count_max) = (span(&mut random), 1 + random.below(300) as usize);
+        let count = |at: Revision| {
+            model.revisions[at as usize - 1].1.iter().filter(|it| span.contains(it.key())).count()
+        };
+        let (mut watch, mut stops, mut event_count) = (Watch::new(span, 1), Vec::new(), 0);
+        while !watch.has_reached(view.revision()) {
+            if watch.next_exceeds(&view, count_max) {
+                stops.push(watch.next());
+                event_count += watch.events(&view, 1).unwrap().len();
+            } else {
+                watch.visit_events(&view, usize::MAX, count_max, |_| event_count += 1).unwrap();
+            }
+        }
+        let revisions = 1..=model.revision();
+        assert_eq!(stops, Vec::from_iter(revisions.clone().filter(|at| count(*at) > count_max)));
+        assert_eq!(event_count, revisions.map(count).sum::<usize>());
+        stop_count += stops.len();
+    }
+    assert!(stop_count > 0);
+}
+
+#[test]
 fn history_is_rebuilt_although_the_image_lacks_its_large_newest_revision() {
     let mut random = Random::seeded();
     let (mut client, mut model) = written(&mut random, HISTORY_BYTES);
