@@ -199,6 +199,29 @@ fn log_without_writes_shrinks_to_its_entries_and_then_rests() {
 }
 
 #[test]
+fn copies_wait_while_they_do_not_fit() {
+    for steps_before in 0..2 {
+        let (disk, workload) = written(SMALL, 300, true);
+        let (Opened { mut wal, .. }, _) = start(&disk, SMALL).expect("a sound disk");
+        let live_bytes = wal.batcher().live_bytes();
+        wal.batcher().shrink();
+        (0..steps_before).for_each(|_| continue_shrinking(&mut wal));
+
+        let size = wal.size();
+        wal.batcher().limit_copies(live_bytes - 1);
+        (0..10).for_each(|_| continue_shrinking(&mut wal));
+        assert_eq!(wal.size(), size);
+
+        wal.batcher().limit_copies(live_bytes);
+        (0..10).for_each(|_| continue_shrinking(&mut wal));
+        assert!(!wal.batcher().is_shrinking());
+        wal.close().expect("a sound disk");
+        let (found, _) = start(&disk.after(Crash::Nothing), SMALL).expect("a sound disk");
+        assert_eq!(&found.groups, workload.states());
+    }
+}
+
+#[test]
 #[ignore = "slow"]
 fn kept_entries_are_copied_in_pieces() {
     const ENTRY_BYTES: usize = 60_000;

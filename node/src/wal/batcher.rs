@@ -79,6 +79,8 @@ pub struct Batcher {
     vacated: u64,
     /// The last segment that [`Batcher::shrink`] replaces, or has replaced.
     replaced: u64,
+    /// Whether the disk lacks the room for the rest of the copies.
+    copies_wait: bool,
     /// Snapshots that are named by records that may not be durable yet: number of the write, group,
     /// index.
     snapshots: VecDeque<(u64, GroupId, Index)>,
@@ -107,6 +109,7 @@ impl Batcher {
             tidied: progress.segment,
             vacated: 0,
             replaced: 0,
+            copies_wait: false,
             snapshots: VecDeque::new(),
             oldest_file: progress.oldest,
             dir: dir.to_owned(),
@@ -219,6 +222,9 @@ impl Batcher {
             if oldest < segment && size_bytes > 2 * live + SEGMENTS_KEPT * self.segment_bytes {
                 self.vacated = oldest;
             }
+        }
+        if self.copies_wait {
+            return;
         }
         let end = self.batch.bytes.len() + self.batch.bytes.len().max(PIECE_BYTES);
         for (id, group) in self.groups.iter_mut().filter(|(_, group)| group.needed <= self.vacated)

@@ -11,6 +11,9 @@ use crate::protocol::{Contradiction, Durable, Index, Record};
 use std::collections::VecDeque;
 use std::ops::Range;
 
+/// The bytes that a record adds to each of its entries: the length.
+const ENTRY_OVERHEAD_BYTES: u64 = 4;
+
 /// The state of a group according to its records, and the location of its entries.
 /// Invariant: `durable` is the state that results from the group's records in segment `needed` and
 /// later ones.
@@ -85,6 +88,20 @@ impl Group {
     pub fn next_copied(&self) -> Index {
         let next = self.copying.as_ref().map_or(Index::ZERO, |copying| copying.next);
         next.max(self.durable.log().first())
+    }
+
+    /// The size of the entries that [`Group::copy`] has yet to append, as records contain them.
+    pub fn uncopied_bytes(&self) -> u64 {
+        let log = self.durable.log();
+        let end = self.copying.as_ref().map_or(log.accepted(), |copying| copying.end);
+        self.recorded_bytes(self.next_copied().min(end)..end)
+    }
+
+    /// The size of these entries, as records contain them.
+    pub fn recorded_bytes(&self, Range { start, end }: Range<Index>) -> u64 {
+        let log = self.durable.log();
+        log.position_bytes(end) - log.position_bytes(start)
+            + ENTRY_OVERHEAD_BYTES * end.since(start)
     }
 
     /// Appends copies of loaded entries, up to about `bytes_max`, to a batch that will be written to

@@ -221,6 +221,7 @@ impl Groups {
             host.start(Job::Snapshots(Order::RetireHistory(Revision::MAX)));
         }
         self.upkeep.shortages.own = self.upkeep.budget.notice(allowance.shortage);
+        self.log.limit_copies(allowance.free_bytes);
 
         let lacks_disk = load.log_bytes > allowance.log_bytes_max / 2;
         let can_free = self.can_shrink() || space::can_free(usages, allowance.can_save());
@@ -267,7 +268,7 @@ impl Groups {
 
     /// Takes the cheapest step that makes the log shorter.
     fn shorten_log(&mut self, usages: &[Usage], lacks_disk: bool) {
-        if self.trim(space::to_trim_at_once(usages)) || self.log.is_shrinking() {
+        if self.trim(space::to_trim_at_once(usages)) || self.log.will_shrink() {
             return;
         }
         if lacks_disk && self.can_shrink() {

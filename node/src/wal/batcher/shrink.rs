@@ -6,18 +6,30 @@
 //! 2. It copies the needed entries of all earlier segments there, one piece in each write.
 //! 3. It starts another segment, whose header supersedes the earlier ones.
 
-use super::{Batcher, MARK_BYTES};
-
-/// The bytes that a record adds to each of its entries: the length.
-const ENTRY_OVERHEAD_BYTES: u64 = 4;
+use super::{Batcher, Group, MARK_BYTES};
 
 impl Batcher {
     /// Returns the size of the entries in the logs of all groups, as records contain them. A log that
     /// has shrunk holds little else.
     pub fn live_bytes(&self) -> u64 {
-        let logs = self.groups.values().map(|group| group.durable.log());
-        logs.map(|log| log.size_bytes() + ENTRY_OVERHEAD_BYTES * log.accepted().since(log.first()))
-            .sum()
+        let live_bytes = |group: &Group| {
+            let log = group.durable.log();
+            group.recorded_bytes(log.first()..log.accepted())
+        };
+        self.groups.values().map(live_bytes).sum()
+    }
+
+    /// Makes copies wait while the rest of them does not fit `free_bytes`. A write that finds the disk full holds up all
+    /// later ones, and another program may have taken the room since the copy began.
+    pub fn limit_copies(&mut self, free_bytes: u64) {
+        let vacating =
+            self.groups.values().filter(|group| group.needed <= self.vacated.max(self.replaced));
+        self.copies_wait = vacating.map(Group::uncopied_bytes).sum::<u64>() > free_bytes;
+    }
+
+    /// Whether the log is shrinking, and has room for that.
+    pub fn will_shrink(&self) -> bool {
+        self.is_shrinking() && !self.copies_wait
     }
 
     /// Starts to replace all present segments, unless the log is shrinking already. The caller must then
@@ -36,7 +48,7 @@ impl Batcher {
     /// Prepares the next write that shrinks the log, if one is needed and all earlier writes are durable.
     /// So other writes wait for one piece at most.
     pub fn continue_shrinking(&mut self) {
-        if !self.is_shrinking() || self.durable() < self.written() {
+        if !self.will_shrink() || self.durable() < self.written() {
             return;
         }
         let has_new_segment = self.progress.segment > self.replaced;
