@@ -10,5 +10,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .preserve_proto_field_names()
         .ignore_unknown_fields()
         .build(&[".etcdserverpb"])?;
-    Ok(prost_build::Config::new().bytes(["."]).compile_fds(files)?)
+    // The events of a large deletion then fit the gaps in the heap, which one list of all pairs would not.
+    let mut config = prost_build::Config::new();
+    config.boxed(".etcdserverpb.Event.kv").boxed(".etcdserverpb.Event.prev_kv");
+    Ok(config.bytes(["."]).compile_fds(files)?)
 }

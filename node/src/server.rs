@@ -100,7 +100,7 @@ impl Server {
         let (secret, waker) = (secret.as_ref(), Arc::new(waker));
         let memory_bytes = memory::limit_bytes();
         if memory_bytes < memory::SMALL_BYTES {
-            memory::share_heap();
+            memory::keep_heap_small();
         }
         let settings = Settings {
             history_bytes: history.and_then(|history| history.size_bytes),

@@ -77,7 +77,11 @@ fn sizes_bytes() -> Vec<u64> {
 mod glibc {
     use std::ffi::c_int;
 
+    const M_TRIM_THRESHOLD: c_int = -1;
+    const M_MMAP_THRESHOLD: c_int = -3;
     const M_ARENA_MAX: c_int = -8;
+    /// Larger than any value.
+    const LIST_BYTES: c_int = 4 << 20;
 
     // SAFETY: These are the declarations in glibc's `malloc.h`. Any thread may call them at any time, and neither
     // changes a block that is in use.
@@ -92,9 +96,12 @@ mod glibc {
         malloc_trim(0);
     }
 
-    /// Lets threads that have not allocated yet use the memory that other threads have freed.
-    pub fn share_heap() {
+    /// Lets threads that have not allocated yet use the memory that other threads have freed. A long list gets
+    /// its own mapping, because the heap would grow by each of its sizes, and `ulimit -d` counts a heap that is free.
+    pub fn keep_heap_small() {
         mallopt(M_ARENA_MAX, 1);
+        mallopt(M_MMAP_THRESHOLD, LIST_BYTES);
+        mallopt(M_TRIM_THRESHOLD, 2 * LIST_BYTES);
     }
 }
 
@@ -102,10 +109,10 @@ mod glibc {
 mod glibc {
     pub fn release_free() {}
 
-    pub fn share_heap() {}
+    pub fn keep_heap_small() {}
 }
 
-pub(super) use glibc::{release_free, share_heap};
+pub(super) use glibc::{keep_heap_small, release_free};
 
 /// Returns the lowest limit of the groups in `own`, which has the lines of `/proc/self/cgroup`, and of their
 /// parents. A container may see its own group as `root`, whatever the path says.

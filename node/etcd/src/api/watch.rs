@@ -24,8 +24,6 @@ use crate::users::Right;
 const BATCH_BYTES: usize = 1 << 20;
 /// The time after which a stream lets other calls run.
 const BATCH_TIME: Duration = Duration::from_millis(5);
-/// More events than these are those of a large deletion.
-const MANY_EVENTS: usize = 8 << 10;
 /// The size of the fragments of a response, unless one event is larger. gRPC libraries accept 4 MiB by default.
 const FRAGMENT_BYTES: usize = 1536 << 10;
 /// The time between notifications of a quiet watch. With them, its client can resume within the history.
@@ -330,10 +328,6 @@ impl Stream {
         let visited = entry.watch.visit_events(&view, bytes_max, count_max, |found| {
             let changes = || view.changes(found.revision);
             let old = (found.revision >= has_old_from).then(|| old_pair(&found, changes)).flatten();
-            // A list that doubles would take up to three times the memory of a large deletion's events.
-            if events.len() == events.capacity() && events.len() >= MANY_EVENTS {
-                events.reserve_exact(changes().map_or(0, Changes::len).max(events.len() / 4));
-            }
             events.push(event(found, old, &mut key_values));
         });
         let size_bytes = match visited {
@@ -361,9 +355,6 @@ impl Stream {
             return 0;
         }
         entry.is_quiet = false;
-        if events.len() > MANY_EVENTS {
-            events.shrink_to_fit();
-        }
         // Some clients resume after the revision in the header, so it must not overtake the events.
         let revision = entry.watch.next() - 1;
         let mut fragments =
@@ -458,7 +449,8 @@ fn event(found: mvcc::Event, old: Option<Pair>, key_values: &mut KeyValues) -> E
             (EventType::Delete, KeyValue { key, mod_revision: revision, ..KeyValue::default() })
         }
     };
-    Event { r#type: kind.into(), kv: Some(kv), prev_kv: old.map(|old| key_values.of(old)) }
+    let prev_kv = old.map(|old| Box::new(key_values.of(old)));
+    Event { r#type: kind.into(), kv: Some(Box::new(kv)), prev_kv }
 }
 
 /// Returns the pair that a change has replaced, as it was before its revision: a transaction can put a key

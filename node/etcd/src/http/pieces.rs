@@ -197,7 +197,7 @@ mod tests {
         let outer = txn(vec![put, Response::ResponseTxn(inner), Response::ResponseRange(range)]);
         assert_eq!(outer.item_count(), 10);
         assert_pieces_decode(outer);
-        let events = vec![Event { kv: Some(kv), ..Default::default() }; 2];
+        let events = vec![Event { kv: Some(Box::new(kv)), ..Default::default() }; 2];
         assert_pieces_decode(WatchResponse { events, fragment: true, ..Default::default() });
     }
 }

@@ -26,7 +26,10 @@ async fn single_node_keeps_its_keys_and_its_newest_revision() {
     let client = node.ready().await;
     let mut watch = client.watch(3).await;
     let event = watch.next::<WatchResponse>().await.unwrap().events.remove(0);
-    assert_eq!((event.kv, event.prev_kv.unwrap().value), (client.get("k").await, bytes("1")));
+    assert_eq!(
+        (event.kv.map(|kv| *kv), event.prev_kv.unwrap().value),
+        (client.get("k").await, bytes("1"))
+    );
     let members: MemberListResponse = client.call("Cluster/MemberList", Empty {}).await.unwrap();
     assert_eq!(members.members[0].client_ur_ls, [format!("http://127.0.0.1:{}", node.port)]);
     assert_eq!(

@@ -72,6 +72,9 @@ pub(super) fn collect(mut pairs: impl Iterator<Item = Pair>, room: Room<'_>) -> 
             return None;
         }
         if all.len() - reported < UNREPORTED_MAX {
+            if reported > 0 {
+                all.shrink_to_fit();
+            }
             return Some(all);
         }
     }
