@@ -208,11 +208,11 @@ fn copies_wait_while_they_do_not_fit() {
         (0..steps_before).for_each(|_| continue_shrinking(&mut wal));
 
         let size = wal.size();
-        wal.batcher().limit_copies(live_bytes - 1);
+        wal.batcher().limit_copies(|| live_bytes - 1);
         (0..10).for_each(|_| continue_shrinking(&mut wal));
         assert_eq!(wal.size(), size);
 
-        wal.batcher().limit_copies(live_bytes);
+        wal.batcher().limit_copies(|| live_bytes);
         (0..10).for_each(|_| continue_shrinking(&mut wal));
         assert!(!wal.batcher().is_shrinking());
         wal.close().expect("a sound disk");

@@ -17,6 +17,8 @@ use crate::protocol::Config;
 pub const RESERVE_BYTES: u64 = 8 << 20;
 /// What must stay free beside a new snapshot, for the records that put it into effect.
 pub const MARGIN_BYTES: u64 = 1 << 20;
+/// With less free space, a node gives up its reserve, and its log copies no entries.
+pub const LOW_BYTES: u64 = 2 * MARGIN_BYTES;
 /// The least room for the log: this size, and a fraction of the snapshots. With less, a node would mainly save those.
 const LOG_ROOM_BYTES_MIN: u64 = 8 << 20;
 const LOG_ROOM_FRACTION: u64 = 8;
@@ -97,6 +99,18 @@ impl Allowance {
     /// Whether there is room for new snapshots of all groups.
     pub fn can_save(&self) -> bool {
         self.spare_bytes.is_some()
+    }
+
+    /// The room for copies of the log. `present_bytes`: the free space now. Copies can fill the disk between two
+    /// measurements.
+    pub fn for_copies(&self, present_bytes: Option<u64>) -> u64 {
+        match present_bytes {
+            None => self.free_bytes,
+            Some(..LOW_BYTES) => 0,
+            Some(present_bytes) => {
+                self.free_bytes.min(present_bytes + RESERVE_BYTES - MARGIN_BYTES)
+            }
+        }
     }
 }
 
@@ -244,6 +258,13 @@ mod tests {
         let needs_reserve =
             |log_mib| on_disk(100, 100).assess(&load(36, 32, log_mib)).needs_reserve;
         assert_eq!([20, 25, 33].map(needs_reserve), [false, true, false]);
+    }
+
+    #[test]
+    fn copies_get_no_room_that_was_taken_after_the_measurement() {
+        let allowance = on_disk(200, 200).assess(&load(30, 30, 69));
+        let for_copies = |present_mib: u64| allowance.for_copies(Some(present_mib * MIB)) / MIB;
+        assert_eq!([500, 93, 8, 2, 1].map(for_copies), [allowance.free_bytes / MIB, 100, 15, 9, 0]);
     }
 
     #[test]

@@ -432,7 +432,7 @@ impl Groups {
         self.keep_up(host);
         self.unload_if_due(host);
         self.log.set_progress(host.log_progress()?);
-        self.log.continue_shrinking();
+        self.continue_copies(host);
         self.load_for_copies(host)?;
         // Without a background thread, a write is durable when it returns, and the messages that
         // depend on it are sent in this turn. The loop ends because a replica does not write

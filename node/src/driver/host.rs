@@ -36,6 +36,11 @@ pub trait Host {
     /// Reads a part of a file of the log.
     fn read_part(&mut self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>>;
 
+    /// The free space of the disk at this moment, without the reserve; none if it is unknown.
+    fn free_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Returns a random number that a clone of the machine would not get.
     fn random(&mut self) -> u32;
 

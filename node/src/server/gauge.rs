@@ -5,7 +5,7 @@
 
 use super::memory;
 use super::worker::Worker;
-use crate::driver::budget::{MARGIN_BYTES, RESERVE_BYTES, Volume};
+use crate::driver::budget::{LOW_BYTES, RESERVE_BYTES, Volume};
 use crate::driver::host::{Measured, Measurement};
 use crate::history;
 use crate::storage::{is_lack_of_room, is_removing};
@@ -41,7 +41,7 @@ pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
         was_full = is_full || was_full && is_still_full();
         match free_bytes(&dir) {
             _ if was_full || needs_reserve => reserve = None,
-            Some(..MARGIN_BYTES) => reserve = None,
+            Some(..LOW_BYTES) => reserve = None,
             Some(free_bytes) if free_bytes > 2 * RESERVE_BYTES && reserve.is_none() => {
                 reserve = allocate(&dir, RESERVE_BYTES).ok()
             }

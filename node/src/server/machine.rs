@@ -150,6 +150,10 @@ impl Host for Machine {
         Disk.read_part(path, part)
     }
 
+    fn free_bytes(&self) -> Option<u64> {
+        gauge::free_bytes(&self.data)
+    }
+
     fn random(&mut self) -> u32 {
         getrandom::u32().expect("the start has drawn random numbers, too")
     }

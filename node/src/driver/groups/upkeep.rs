@@ -221,7 +221,6 @@ impl Groups {
             host.start(Job::Snapshots(Order::RetireHistory(Revision::MAX)));
         }
         self.upkeep.shortages.own = self.upkeep.budget.notice(allowance.shortage);
-        self.log.limit_copies(allowance.free_bytes);
 
         let lacks_disk = load.log_bytes > allowance.log_bytes_max / 2;
         let can_free = self.can_shrink() || space::can_free(usages, allowance.can_save());
@@ -264,11 +263,20 @@ impl Groups {
         let live_bytes = self.log.live_bytes();
         space::shrinking_pays(self.log.size().size_bytes, live_bytes)
             && live_bytes <= self.upkeep.allowance.free_bytes
+            && !self.log.copies_wait()
+    }
+
+    /// Prepares the next copies of the log, if the disk has room for all of them.
+    pub(super) fn continue_copies(&mut self, host: &dyn Host) {
+        self.log.limit_copies(|| self.upkeep.allowance.for_copies(host.free_bytes()));
+        self.log.continue_shrinking();
     }
 
     /// Takes the cheapest step that makes the log shorter.
     fn shorten_log(&mut self, usages: &[Usage], lacks_disk: bool) {
-        if self.trim(space::to_trim_at_once(usages)) || self.log.will_shrink() {
+        if self.trim(space::to_trim_at_once(usages))
+            || self.log.is_shrinking() && !self.log.copies_wait()
+        {
             return;
         }
         if lacks_disk && self.can_shrink() {

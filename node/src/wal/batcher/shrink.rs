@@ -21,15 +21,16 @@ impl Batcher {
 
     /// Makes copies wait while the rest of them does not fit `free_bytes`. A write that finds the disk full holds up all
     /// later ones, and another program may have taken the room since the copy began.
-    pub fn limit_copies(&mut self, free_bytes: u64) {
-        let vacating =
-            self.groups.values().filter(|group| group.needed <= self.vacated.max(self.replaced));
-        self.copies_wait = vacating.map(Group::uncopied_bytes).sum::<u64>() > free_bytes;
+    pub fn limit_copies(&mut self, free_bytes: impl FnOnce() -> u64) {
+        let last = self.vacated.max(self.replaced);
+        let vacating = self.groups.values().filter(|group| group.needed <= last);
+        self.copies_wait = self.progress.oldest <= last
+            && vacating.map(Group::uncopied_bytes).sum::<u64>() > free_bytes();
     }
 
-    /// Whether the log is shrinking, and has room for that.
-    pub fn will_shrink(&self) -> bool {
-        self.is_shrinking() && !self.copies_wait
+    /// Whether copies wait for room.
+    pub fn copies_wait(&self) -> bool {
+        self.copies_wait
     }
 
     /// Starts to replace all present segments, unless the log is shrinking already. The caller must then
@@ -48,7 +49,7 @@ impl Batcher {
     /// Prepares the next write that shrinks the log, if one is needed and all earlier writes are durable.
     /// So other writes wait for one piece at most.
     pub fn continue_shrinking(&mut self) {
-        if !self.will_shrink() || self.durable() < self.written() {
+        if !self.is_shrinking() || self.copies_wait || self.durable() < self.written() {
             return;
         }
         let has_new_segment = self.progress.segment > self.replaced;
