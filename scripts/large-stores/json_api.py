@@ -14,8 +14,10 @@ Json = dict[str, Any]
 
 NO_SPACE = "database space exceeded"
 COMPACTED = "required revision has been compacted"
+NO_LEASE = "requested lease not found"
+TIMED_OUT = "request timed out"
 # The errors after which a client repeats its call.
-PASSING = ("too many requests", "no leader", "request timed out", "no connection", "use another node")
+PASSING = ("too many requests", "no leader", TIMED_OUT, "no connection", "use another node")
 PAIR_MARK = b'"create_revision"'
 
 
@@ -56,10 +58,14 @@ def call_once(port: int, path: str, request: Json) -> Json:
 def call(cluster: LimitedCluster, port: int, path: str, request: Json) -> Json:
     """Repeats a call while the cluster is busy or has no leader."""
     deadline = time.monotonic() + TIMEOUT_S / 2
+    may_have_run = False
     while True:
         try:
             return call_once(port, path, request)
         except RefusedError as error:
+            if may_have_run and path == "lease/revoke" and error.has(NO_LEASE):
+                return {}
+            may_have_run |= error.has(TIMED_OUT)
             if not error.has(*PASSING) or time.monotonic() > deadline:
                 raise
         cluster.require_running()
