@@ -31,6 +31,9 @@ const RELAYED_TICKS: u64 = 20;
 /// The number of ticks without progress after which a copy is given up. One tick is added for each
 /// pull of its snapshot: by default, the peer must save 2.6 MB a second.
 const PATIENCE_TICKS: u64 = 400;
+/// The election timeouts for which a peer waits for a snapshot that is taken for it, beside one tick for each pull of
+/// that snapshot. They are few, because the save may hang while the group needs the peer for a quorum.
+const DEFERRED_TIMEOUTS: u32 = 4;
 /// The largest number of times that [`PATIENCE_TICKS`] is doubled.
 const DOUBLINGS_MAX: u32 = 6;
 /// The number of ticks for which a copy has no effect while the log is short. Most end earlier: each
@@ -213,10 +216,10 @@ impl Copies {
         needed.peek().is_some() && needed.all(|from| from != index)
     }
 
-    /// Whether a peer may still wait for a snapshot of about this size. It gets the time that it has for its own.
-    pub fn may_defer(&mut self, image_bytes: u64) -> bool {
-        *self.deferred_ticks.get_or_insert(0)
-            <= PATIENCE_TICKS + image_bytes / PULL_BYTES_MAX as u64
+    /// Whether a peer may still wait for a snapshot of at most `image_bytes`.
+    pub fn may_defer(&mut self, config: &Config, image_bytes: u64) -> bool {
+        let fixed_ticks = u64::from(DEFERRED_TIMEOUTS * config.election_ticks);
+        *self.deferred_ticks.get_or_insert(0) <= fixed_ticks + image_bytes / PULL_BYTES_MAX as u64
     }
 
     /// The entry that each peer has last pulled.
@@ -301,6 +304,20 @@ mod tests {
             assert_eq!(copies.starts(&config, &log).count(), usize::from(lags));
             copies.snapshot_pulled(NodeId(2), (Index::ZERO, 1), 2);
             assert_eq!(copies.starts(&config, &log).count(), usize::from(lags));
+        }
+    }
+
+    #[test]
+    fn peer_waits_long_only_for_a_large_snapshot() {
+        let config = Config::new(GroupId(0), NodeId(1), Members::new([1, 2].map(NodeId)));
+        let config = Config { election_ticks: 5, ..config };
+        for (image_bytes, expected_ticks) in [(1_000, 21), (64 << 20, 1_045)] {
+            let (mut copies, mut ticks) = (Copies::default(), 0);
+            while copies.may_defer(&config, image_bytes) {
+                copies.tick(&config, &Log::default());
+                ticks += 1;
+            }
+            assert_eq!(ticks, expected_ticks);
         }
     }
 

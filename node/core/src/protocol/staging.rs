@@ -12,6 +12,7 @@
 use super::Replica;
 use super::acceptor::Acceptor;
 use super::ballot::{Ballot, Index};
+use super::footprint::Footprint;
 use super::interface::{Output, StateMachine};
 use super::roster::Roster;
 use super::sequence_paxos::Role;
@@ -101,7 +102,8 @@ impl<M: StateMachine> Replica<M> {
             return false;
         }
         self.take_snapshot(out);
-        let image_bytes = self.snapshots.image_bytes();
-        self.snapshots.is_writing() && self.snapshots.copies.may_defer(image_bytes)
+        let Footprint { image_bytes, uncovered_bytes, .. } = self.footprint();
+        self.snapshots.is_writing()
+            && self.snapshots.copies.may_defer(&self.config, image_bytes + uncovered_bytes)
     }
 }
