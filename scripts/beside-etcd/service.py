@@ -13,7 +13,10 @@ WRITES = {"write", "cas", "delete", "change", "acquire", "release"}
 
 @dataclass(frozen=True)
 class Call:
+    process: int
+    node: int
     function: str
+    value: object
     start_s: float
     end_s: float
     outcome: str
@@ -42,13 +45,34 @@ def read_calls(history: Path) -> Iterator[Call]:
             started[event["process"]] = event["time"] / 1e9
         elif event["process"] in started:
             start_s = started.pop(event["process"])
-            yield Call(event["f"], start_s, event["time"] / 1e9, event["type"], event.get("error") or [])
+            yield Call(
+                event["process"], event.get("node", 0), event["f"], event.get("value"),
+                start_s, event["time"] / 1e9, event["type"], event.get("error") or [],
+            )
+
+
+def is_refused(call: Call) -> bool:
+    """A node that is down refuses connections, as often as its clients try. That says nothing about the store."""
+    return "Connection refused" in str(call.error)
 
 
 def has_failed(call: Call) -> bool:
-    """A node that is down refuses connections, as often as its clients try. That says nothing about the store."""
     is_answer = call.error[:1] == ["mismatch"] or "the lock is taken" in call.error
-    return call.outcome != "ok" and not is_answer and "Connection refused" not in str(call.error)
+    return call.outcome != "ok" and not is_answer and not is_refused(call)
+
+
+def lock_name(call: Call) -> object:
+    return call.value[0] if isinstance(call.value, list) else None
+
+
+def has_lost_lock(release: Call, calls: list[Call]) -> bool:
+    """Whether a holder lost its lock while its node ran. If that node is down by now, only the next holder shows it."""
+    if not is_refused(release):
+        return "lease" in str(release.error)
+    grants = [it for it in calls if (it.function, it.outcome, lock_name(it)) == ("acquire", "ok", lock_name(release))]
+    held_s = max((it.end_s for it in grants if it.process == release.process and it.end_s <= release.start_s), default=0)
+    down_s = min(it.end_s for it in calls if it.node == release.node and it.end_s >= held_s and is_refused(it))
+    return any(held_s < it.end_s < down_s for it in grants)
 
 
 def late_writes(case: Case, calls: list[Call]) -> list[Call]:
@@ -71,7 +95,7 @@ def measure(case: Case, run: Path) -> Service:
         failed_calls=len(failures),
         failure_s=max((call.end_s - call.start_s for call in failures), default=0),
         ended_watches=sum(log.count("ended-watch") for log in logs),
-        lost_locks=sum(call.function == "release" and "lease" in str(call.error) for call in failures),
+        lost_locks=sum(call.function == "release" and has_lost_lock(call, calls) for call in calls),
     )
 
 
