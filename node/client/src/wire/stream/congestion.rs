@@ -37,6 +37,11 @@ const LOSS_WEIGHT: f64 = 1.0 / 64.0;
 const BURST_TIME: Duration = Duration::from_millis(2);
 /// The most by which late timers lengthen a burst.
 const WAKE_DELAY_MAX: Duration = Duration::from_millis(100);
+/// After this many round trips with an empty queue, the window starts again (RFC 5681, section 4.1). The time follows
+/// the path, because each slow start costs a large message several round trips.
+const IDLE_ROUND_TRIPS: u32 = 50;
+const IDLE_MIN: Duration = Duration::from_secs(1);
+const IDLE_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
 pub struct Congestion {
@@ -178,6 +183,12 @@ impl Congestion {
     pub fn collapse(&mut self) {
         self.window_bytes = self.minimum_bytes();
         self.undo = None;
+    }
+
+    /// Returns the idle time after which the sender must call [`Congestion::restart`].
+    pub fn idle_max(&self) -> Duration {
+        let round_trip = self.queueing.shared_delay().unwrap_or_default();
+        (round_trip * IDLE_ROUND_TRIPS).clamp(IDLE_MIN, IDLE_MAX)
     }
 
     /// Forgets the window and the delay of a path that has been idle, and may have changed.

@@ -142,6 +142,11 @@ impl Queueing {
         self.base_delay
     }
 
+    /// Returns the round-trip time without this stream's part of the queues; none before the first sample.
+    pub fn shared_delay(&self) -> Option<Duration> {
+        (self.shared_delay < Duration::MAX).then_some(self.shared_delay)
+    }
+
     /// Returns the latest sample; zero before the first.
     pub fn latest_delay(&self) -> Duration {
         self.latest_delay

@@ -30,8 +30,6 @@ const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(1);
 const EARLY_PROBE_DELAY: Duration = Duration::from_millis(50);
 /// After this time without progress, the queue is dropped.
 const GIVE_UP: Duration = Duration::from_secs(10);
-/// After this time with an empty queue, the window starts again (RFC 5681, section 4.1).
-const IDLE_MAX: Duration = Duration::from_secs(1);
 /// The smallest segment for which a partly filled packet is used.
 const SEGMENT_BYTES_MIN: usize = 64;
 
@@ -235,7 +233,8 @@ impl<Label> Sender<Label> {
         if now >= progressed + GIVE_UP {
             return self.reset();
         }
-        if self.segments.is_empty() && self.last_sent.is_some_and(|sent| now > sent + IDLE_MAX) {
+        let idle_max = self.congestion.idle_max();
+        if self.segments.is_empty() && self.last_sent.is_some_and(|sent| now > sent + idle_max) {
             self.congestion.restart();
             self.return_path = ReturnPath::default();
             self.offload = Offload::Untested;

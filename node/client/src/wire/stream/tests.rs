@@ -219,6 +219,21 @@ fn stream_fills_a_route_that_has_become_longer() {
 }
 
 #[test]
+fn idle_stream_keeps_its_window_for_longer_on_a_long_path() {
+    for (added_delay_ms, idle_s, is_kept) in [(5, 2, false), (100, 2, true), (500, 12, false)] {
+        let path = Path { added_delay_ms, ..Path::default() };
+        let mut pair = Pair::new();
+        let initial_bytes = pair.ends[0].stream.sender.window_bytes();
+        pair.send(0..20);
+        pair.run(path, Duration::from_secs(60));
+        pair.now += Duration::from_secs(idle_s);
+        pair.send_small(path, Duration::from_millis(1));
+        let window_bytes = pair.ends[0].stream.sender.window_bytes();
+        assert_eq!(window_bytes > initial_bytes, is_kept, "{added_delay_ms} ms");
+    }
+}
+
+#[test]
 fn client_keeps_the_interval_of_acknowledgements_only_within_a_message() {
     let Pair { ends: [mut client, mut node], now, .. } = Pair::new();
     // An empty message, one byte at a time.
