@@ -86,10 +86,10 @@ impl Node {
         Node::spawn(dir, command(dir, flags)).await
     }
 
-    /// Starts a node that may open only this many files.
-    pub async fn start_with_files(dir: &Path, flags: &[&str], count: u32) -> Node {
+    /// Starts a node under `ulimit` with these arguments.
+    pub async fn start_limited(dir: &Path, flags: &[&str], limit: &str) -> Node {
         let mut shell = Command::new("sh");
-        shell.current_dir(dir).arg("-c").arg(format!(r#"ulimit -n {count} && exec "$0" "$@""#));
+        shell.current_dir(dir).arg("-c").arg(format!(r#"ulimit {limit} && exec "$0" "$@""#));
         shell.arg(program(dir).get_program()).args(flags);
         Node::spawn(dir, shell).await
     }

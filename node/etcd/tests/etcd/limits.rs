@@ -2,11 +2,14 @@
 
 use std::net::TcpStream;
 
+use tokio::task::JoinSet;
 use tonic::Code;
 
-use crate::client::{Client, bytes, http, put};
+use crate::client::{Client, bytes, http, put, txn};
 use crate::cluster::{ANY_PORT, Node, eventually};
+use crate::export::all;
 use crate::proto::alarm_request::AlarmAction;
+use crate::proto::request_op::Request;
 use crate::proto::watch_request::RequestUnion;
 use crate::proto::*;
 
@@ -62,7 +65,7 @@ async fn raised_alarm_is_in_the_status_and_refuses_puts_until_it_is_cleared() {
 #[tokio::test]
 async fn silent_connections_leave_files_to_the_log_and_make_way() {
     let dir = tempfile::tempdir().unwrap();
-    let node = Node::start_with_files(dir.path(), &ANY_PORT, 160).await;
+    let node = Node::start_limited(dir.path(), &ANY_PORT, "-n 160").await;
     node.ready().await;
     let _silent = [(); 300].map(|()| TcpStream::connect(("127.0.0.1", node.port)).unwrap());
     eventually("a new client is served", async || {
@@ -100,4 +103,32 @@ async fn large_revision_comes_in_fragments_on_request() {
         let WatchResponse { events, fragment, .. } = watch.next().await.unwrap();
         assert_eq!((events.len(), fragment), (1, left > 0));
     }
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+#[ignore = "slow"]
+async fn concurrent_responses_larger_than_their_budget_arrive_whole() {
+    const KEY_COUNT: usize = 150_000;
+    let dir = tempfile::tempdir().unwrap();
+    // Each budget holds 65,536 pairs or events.
+    let flags = [&ANY_PORT[..], &["--history-bytes", "30000000"]].concat();
+    let node = Node::start_limited(dir.path(), &flags, "-d 262144").await;
+    let client = node.ready().await;
+    for first in (0..KEY_COUNT).step_by(125) {
+        let puts = (first..first + 125).map(|key| Request::RequestPut(put(&key.to_string(), "v")));
+        client.call::<TxnResponse>("KV/Txn", txn(puts)).await.unwrap();
+    }
+
+    let mut reads = JoinSet::new();
+    let mut watches = JoinSet::new();
+    for _ in 0..8 {
+        let client = Client::connect(node.port).await;
+        let mut watch = client.watch(0).await;
+        reads.spawn(async move { all(&client, 0).await.map(|it| it.len()) });
+        watches.spawn(async move { watch.next::<WatchResponse>().await.map(|it| it.events.len()) });
+    }
+    assert_eq!(reads.join_all().await, vec![Ok(KEY_COUNT); 8], "{}", node.log());
+    assert_eq!(delete_all(&client).await, KEY_COUNT as i64);
+    assert_eq!(watches.join_all().await, vec![Ok(KEY_COUNT); 8], "{}", node.log());
 }
