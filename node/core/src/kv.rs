@@ -85,8 +85,12 @@ impl Store {
     /// Creates an empty map with the given session limits. Tests and simulations use low limits, to
     /// reach them soon. All replicas of a group need the same limits. Panics on a limit of zero.
     pub fn with_limits(limits: Limits) -> Store {
-        let (map, sessions) = (Map::default(), Sessions::new(limits));
-        Store { map, sessions, mvcc: None, history_bounds: HistoryBounds::NONE }
+        Store {
+            map: Map::default(),
+            sessions: Sessions::new(limits),
+            mvcc: None,
+            history_bounds: HistoryBounds::NONE,
+        }
     }
 
     /// The number of keys.

@@ -70,6 +70,14 @@ const WAITING_BYTES: usize = 512;
 /// The pause of a call that waits for what no event reports.
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// The replies that may have to wait for memory.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ReplyClass {
+    Large,
+    /// Larger than the budget of all replies.
+    Oversized,
+}
+
 pub struct Front {
     pub node: NodeId,
     /// See [`State::member_id`].
@@ -230,9 +238,12 @@ impl Front {
         !state.is_removed && (state.lacks_room || state.store.memory_bytes() >= self.quota_bytes())
     }
 
-    /// Waits until a large reply may be built. The caller must hold no state meanwhile.
-    pub async fn await_room(&self) -> Result<Turn<'_>> {
+    /// Waits until a reply of this class may be built. The caller must hold no state meanwhile.
+    pub async fn await_room(&self, class: ReplyClass) -> Result<Turn<'_>> {
         let _waiting = self.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
+        if class == ReplyClass::Oversized {
+            return Ok(self.await_oversized(&self.replies).await);
+        }
         let turn = self.turns.lock().await;
         while !self.replies.has_room() {
             sleep(PAUSE).await;
@@ -240,9 +251,9 @@ impl Front {
         Ok(turn)
     }
 
-    /// Waits until a response may be built that exceeds its `budget`. The quota leaves memory for only one, be it a
-    /// reply or events. The caller must hold no state meanwhile.
-    pub async fn await_room_beyond(&self, budget: &Budget) -> Turn<'_> {
+    /// Waits for the turn of a response that is larger than its whole `budget`. The quota leaves memory for one such
+    /// response, so replies and events take turns. The caller must hold no state meanwhile.
+    pub async fn await_oversized(&self, budget: &Budget) -> Turn<'_> {
         let turn = self.oversized.lock().await;
         while !budget.has_room() || self.replies.is_overdrawn() || self.events.is_overdrawn() {
             sleep(PAUSE).await;

@@ -17,7 +17,7 @@ use crate::protocol::Config;
 pub const RESERVE_BYTES: u64 = 8 << 20;
 /// What must stay free beside a new snapshot, for the records that put it into effect.
 pub const MARGIN_BYTES: u64 = 1 << 20;
-/// With less free space, a node gives up its reserve, and its log copies no entries.
+/// With less free space than this, a node deletes its reserve, and its log stops copying entries out of old segments.
 pub const LOW_BYTES: u64 = 2 * MARGIN_BYTES;
 /// The least room for the log: this size, and a fraction of the snapshots. With less, a node would mainly save those.
 const LOG_ROOM_BYTES_MIN: u64 = 8 << 20;

@@ -96,8 +96,9 @@ mod glibc {
         malloc_trim(0);
     }
 
-    /// Lets threads that have not allocated yet use the memory that other threads have freed. A long list gets
-    /// its own mapping, because the heap would grow by each of its sizes, and `ulimit -d` counts a heap that is free.
+    /// Makes threads that have not allocated yet share one heap, so that each can use what another has freed.
+    /// Large blocks get their own mappings: a growing list would leave a gap in the heap at each reallocation, and
+    /// `ulimit -d` counts those gaps.
     pub fn keep_heap_small() {
         mallopt(M_ARENA_MAX, 1);
         mallopt(M_MMAP_THRESHOLD, LIST_BYTES);

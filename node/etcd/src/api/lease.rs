@@ -12,7 +12,7 @@ use node::protocol::Index;
 
 use super::{Client, Messages};
 use crate::error::{Error, Result};
-use crate::front::{Budget, Front, Share, State};
+use crate::front::{Budget, Front, ReplyClass, Share, State};
 use crate::proto::{
     self, Empty, HeaderResponse, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
@@ -157,7 +157,7 @@ async fn state_with_users(front: &Front) -> Result<Arc<State>> {
 /// Returns the latest state, once there is memory for a reply with the items that `count` finds in it.
 async fn with_room(front: &Front, count: impl Fn(&State) -> usize) -> Result<Arc<State>> {
     if count(&front.state()) > FEW_ITEMS_MAX && !front.replies.has_room() {
-        drop(front.await_room().await?);
+        drop(front.await_room(ReplyClass::Large).await?);
     }
     Ok(front.state())
 }

@@ -10,7 +10,7 @@ use node::kv::mvcc::{Pair, Revision, Room, Txn};
 
 use super::convert;
 use crate::error::{Error, Result};
-use crate::front::{Front, Reserved, Share, State};
+use crate::front::{Front, ReplyClass, Reserved, Share, State};
 use crate::proto::TxnRequest;
 
 /// The memory of a pair or an event in a response, besides its bytes.
@@ -52,15 +52,12 @@ struct Size<'a> {
 enum Admitted {
     /// This size, and more while there is room.
     Bytes(usize),
-    Large,
-    /// It exceeds the budget of all replies.
-    Oversized,
+    Class(ReplyClass),
 }
 
 #[derive(Clone, Copy)]
 enum Obstacle {
-    NoRoom,
-    Oversized,
+    MustWait(ReplyClass),
     /// The reply exceeds this limit.
     TooLarge(usize),
 }
@@ -80,7 +77,8 @@ pub async fn on_view<T: Send + 'static>(
 ) -> Result<(T, Reserved)> {
     let before = written.as_ref().map(|it| it.before);
     let is_of_past = before.is_some() || txn.names_revision();
-    let (mut turn, mut reserved) = (None, written.and_then(|it| it.reserved));
+    let mut turn = None;
+    let mut reserved = written.and_then(|it| it.reserved);
     // Other writes may have added keys since the reservation.
     let mut admitted = Admitted::Bytes(reserved.as_ref().map_or(0, |it| it.size_bytes() / 4 * 5));
     loop {
@@ -100,10 +98,8 @@ pub async fn on_view<T: Send + 'static>(
         (turn, admitted) = match built {
             Ok(built) => return Ok(built),
             Err(Obstacle::TooLarge(limit_bytes)) => return Err(Error::LargeReply(limit_bytes)),
-            Err(Obstacle::NoRoom) => (Some(Box::pin(front.await_room()).await?), Admitted::Large),
-            Err(Obstacle::Oversized) => {
-                let _waiting = front.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
-                (Some(Box::pin(front.await_room_beyond(&front.replies)).await), Admitted::Oversized)
+            Err(Obstacle::MustWait(class)) => {
+                (Some(Box::pin(front.await_room(class)).await?), Admitted::Class(class))
             }
         };
         state = front.state();
@@ -118,10 +114,13 @@ async fn in_thread<T: Send + 'static>(
 ) -> Result<std::result::Result<(T, Reserved), Obstacle>> {
     let waiting = front.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
     let permit = front.readers.clone().acquire_owned().await;
-    let (interest, request) = (Interest::default(), request.clone());
+    let request = request.clone();
+    let interest = Interest::default();
     let is_given_up = interest.0.clone();
     let work = move || {
-        let (_held, state, txn) = ((waiting, permit), front.state(), convert::txn(&request)?);
+        let _held = (waiting, permit);
+        let state = front.state();
+        let txn = convert::txn(&request)?;
         Ok(Size::new(&front, (&state, is_of_past), admitted, &is_given_up)
             .of(|it| read(&state, &txn, it)))
     };
@@ -167,8 +166,10 @@ impl<'a> Size<'a> {
     fn is_admitted(&self) -> bool {
         match self.admitted {
             Admitted::Bytes(size_bytes) => self.held_bytes() <= size_bytes,
-            Admitted::Large => self.own_bytes <= self.front.replies.limit_bytes(),
-            Admitted::Oversized => true,
+            Admitted::Class(ReplyClass::Large) => {
+                self.own_bytes <= self.front.replies.limit_bytes()
+            }
+            Admitted::Class(ReplyClass::Oversized) => true,
         }
     }
 
@@ -184,9 +185,9 @@ impl<'a> Size<'a> {
             self.obstacle = Some(Obstacle::TooLarge(self.own_bytes_max));
         } else if !self.is_admitted() {
             if self.own_bytes > self.front.replies.limit_bytes() {
-                self.obstacle = Some(Obstacle::Oversized);
+                self.obstacle = Some(Obstacle::MustWait(ReplyClass::Oversized));
             } else if self.total_bytes > Share::SMALL_BYTES_MAX && !self.front.replies.has_room() {
-                self.obstacle = Some(Obstacle::NoRoom);
+                self.obstacle = Some(Obstacle::MustWait(ReplyClass::Large));
             }
         }
         self.obstacle.is_none() && !self.is_given_up.load(Ordering::Relaxed)

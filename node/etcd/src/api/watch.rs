@@ -47,7 +47,7 @@ struct Stream {
     behind: VecDeque<i64>,
     /// Whether some of them are left after a batch. Such streams take turns.
     lags: bool,
-    /// Whether the next revision of the first has more events than the budget of all streams holds.
+    /// Whether the first watch in `behind` has more events in its next revision than fit the budget of all streams.
     is_oversized: bool,
     outbox: VecDeque<WatchResponse>,
     /// The memory of the events in `outbox`.
@@ -130,7 +130,7 @@ impl Stream {
     async fn take_turn(mut self: Box<Stream>) -> Box<Stream> {
         let front = self.client.front.clone();
         let _room = match self.is_oversized {
-            true => Some(front.await_room_beyond(&front.events).await),
+            true => Some(front.await_oversized(&front.events).await),
             false => None,
         };
         let _turn = front.lagging.lock().await;

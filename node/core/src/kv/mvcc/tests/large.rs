@@ -100,13 +100,17 @@ fn readers_of_an_indexed_history_agree_with_the_model() {
 fn watch_stops_before_exactly_the_revisions_with_too_many_events() {
     let mut random = Random::seeded();
     let (client, model) = written(&mut random, HISTORY_BYTES);
-    let (view, mut stop_count) = (client.view(), 0);
+    let view = client.view();
+    let mut stop_count = 0;
     for _ in 0..40 {
-        let (span, count_max) = (span(&mut random), 1 + random.below(300) as usize);
+        let span = span(&mut random);
+        let count_max = 1 + random.below(300) as usize;
         let count = |at: Revision| {
             model.revisions[at as usize - 1].1.iter().filter(|it| span.contains(it.key())).count()
         };
-        let (mut watch, mut stops, mut event_count) = (Watch::new(span, 1), Vec::new(), 0);
+        let mut watch = Watch::new(span, 1);
+        let mut stops = Vec::new();
+        let mut event_count = 0;
         while !watch.has_reached(view.revision()) {
             if watch.next_exceeds(&view, count_max) {
                 stops.push(watch.next());
