@@ -14,8 +14,13 @@
 #define SYS_openat2 437
 #endif
 
-/* The clock that stamps files is this much behind at most. */
-#define LAG_MS 15
+/* Returns a time after all earlier stamps, once the clock that stamps files has reached it. On a busy host, that clock
+ * can lag by any amount. */
+static long await_next_stamp_ms(void) {
+    long next = now_ms(CLOCK_REALTIME) + 1;
+    while (now_ms(CLOCK_REALTIME_COARSE) < next) pause_ms(1);
+    return next;
+}
 
 static long stamp_ms(struct timespec time) {
     return time.tv_sec * 1000 + time.tv_nsec / 1000000;
@@ -31,8 +36,7 @@ static struct stat status_of(const char *path) {
 /* Prints the result of a call, and whether it has given `path` the present time. */
 #define CHANGES(path, call)                                                               \
     do {                                                                                  \
-        pause_ms(2 * LAG_MS);                                                             \
-        long before = now_ms(CLOCK_REALTIME) - LAG_MS;                                    \
+        long before = await_next_stamp_ms();                                              \
         SHOW((call) >= 0);                                                                \
         long stamp = stamp_ms(status_of(path).st_mtim);                                   \
         show("  changes " path, stamp >= before && stamp <= now_ms(CLOCK_REALTIME));      \
