@@ -312,7 +312,8 @@ mod tests {
         let config = Config::new(GroupId(0), NodeId(1), Members::new([1, 2].map(NodeId)));
         let config = Config { election_ticks: 5, ..config };
         for (image_bytes, expected_ticks) in [(1_000, 21), (64 << 20, 1_045)] {
-            let (mut copies, mut ticks) = (Copies::default(), 0);
+            let mut copies = Copies::default();
+            let mut ticks = 0;
             while copies.may_defer(&config, image_bytes) {
                 copies.tick(&config, &Log::default());
                 ticks += 1;
