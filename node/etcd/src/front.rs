@@ -251,8 +251,8 @@ impl Front {
         Ok(turn)
     }
 
-    /// Waits for the turn of a response that is larger than its whole `budget`. The quota leaves memory for one such
-    /// response, so replies and events take turns. The caller must hold no state meanwhile.
+    /// Waits for the turn of a response that is larger than its whole `budget`. The quota leaves memory for one
+    /// oversized response, so replies and events take turns. The caller must hold no state meanwhile.
     pub async fn await_oversized(&self, budget: &Budget) -> Turn<'_> {
         let turn = self.oversized.lock().await;
         while !budget.has_room() || self.replies.is_overdrawn() || self.events.is_overdrawn() {

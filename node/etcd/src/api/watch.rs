@@ -129,10 +129,8 @@ impl Stream {
     /// wait for one batch, however many streams lag.
     async fn take_turn(mut self: Box<Stream>) -> Box<Stream> {
         let front = self.client.front.clone();
-        let _room = match self.is_oversized {
-            true => Some(front.await_oversized(&front.events).await),
-            false => None,
-        };
+        let _room =
+            if self.is_oversized { Some(front.await_oversized(&front.events).await) } else { None };
         let _turn = front.lagging.lock().await;
         tokio::task::yield_now().await;
         if front.events.has_room() {
