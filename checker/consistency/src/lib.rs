@@ -11,6 +11,7 @@ pub mod object;
 pub mod objects;
 mod smallest;
 mod specification;
+mod trail;
 pub mod transactions;
 
 pub use linearizability::Bounds;

@@ -39,7 +39,7 @@ impl Checkpoints {
     }
 
     /// The trail of each saved configuration, as the number of its last
-    /// [`Step`](super::trail::Step).
+    /// [`Step`](crate::trail::Step).
     pub(super) fn trails(&mut self) -> impl Iterator<Item = &mut u32> {
         self.0.iter_mut().flat_map(|one| one.frontier.trails())
     }

@@ -45,16 +45,15 @@ use std::time::Instant;
 use super::spec::{Effect, Spec, State};
 use super::verdict::{Bounds, Limit, Undecided};
 use crate::history::{Operation, Rank};
+use crate::trail::{self, Trail};
 
 mod checkpoints;
 mod frontier;
-mod trail;
 mod window;
 mod witness;
 
 use checkpoints::{Checkpoint, Checkpoints, SPACING};
 use frontier::{Configuration, Frontier};
-use trail::Trail;
 use window::{Kind, Live, Open, Position, Window};
 
 /// The result of a search.

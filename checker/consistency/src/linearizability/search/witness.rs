@@ -2,13 +2,14 @@
 //! needed a branch; this module places the others by the same rules.
 
 use super::super::spec::{Effect, Spec, State};
-use super::trail::Step;
 use super::window::Window;
 use crate::history::{Operation, Rank};
+use crate::trail::Step;
 
 /// Returns the indexes of all completed `operations`, and of the indeterminate ones that took
 /// effect, in a legal order.
-/// `until`: from [`Spec::prepare`]. `path`: the steps of a successful search with the same `until`.
+/// `until`: from [`Spec::prepare`]. `path`: the steps of a successful search with the same `until`;
+/// the tag of each is the number of operations that had completed before it.
 pub(super) fn order<S: Spec>(
     spec: &mut S,
     operations: &[Operation<S::Action>],
@@ -35,7 +36,7 @@ pub(super) fn order<S: Spec>(
         replay.window.admit(replay.spec, now);
         replay.state = replay.spec.canonical(replay.state, now);
         replay.observe(now);
-        while let Some(step) = path.next_if(|step| step.turn as usize == turn) {
+        while let Some(step) = path.next_if(|step| step.tag as usize == turn) {
             replay.step(step.operation, now);
         }
         replay.window.close();

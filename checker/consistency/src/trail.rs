@@ -1,21 +1,21 @@
 //! Records the steps that led to each configuration. A witness is built from them.
 
 /// The trail without any step.
-pub(super) const START: u32 = u32::MAX;
+pub(crate) const START: u32 = u32::MAX;
 
 /// One operation that took effect.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Step {
+pub(crate) struct Step {
     before: u32,
     /// The index of the operation.
-    pub(super) operation: u32,
-    /// The number of operations that had completed before this step.
-    pub(super) turn: u32,
+    pub(crate) operation: u32,
+    /// A number that the search needs to repeat the step.
+    pub(crate) tag: u32,
 }
 
 /// The steps of all configurations, as a tree in which each step links to the one before.
 #[derive(Default)]
-pub(super) struct Trail {
+pub(crate) struct Trail {
     steps: Vec<Step>,
     /// Number of steps at which [`Self::sweep`] is due.
     sweep_at: usize,
@@ -26,30 +26,30 @@ const SWEEP_MIN: usize = 1 << 16;
 
 impl Trail {
     /// Adds a step after the step `before`, or after [`START`].
-    pub(super) fn push(&mut self, before: u32, operation: u32, turn: u32) {
-        self.steps.push(Step { before, operation, turn });
+    pub(crate) fn push(&mut self, before: u32, operation: u32, tag: u32) {
+        self.steps.push(Step { before, operation, tag });
     }
 
     /// The number of the next step to be pushed. Valid until the next sweep.
-    pub(super) fn next(&self) -> u32 {
+    pub(crate) fn next(&self) -> u32 {
         self.steps.len() as u32
     }
 
     /// Whether there are too many steps to number them.
-    pub(super) fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.steps.len() > (u32::MAX / 2) as usize
     }
 
-    pub(super) fn memory_bytes(&self) -> u64 {
+    pub(crate) fn memory_bytes(&self) -> u64 {
         (self.steps.capacity() * size_of::<Step>()) as u64
     }
 
-    pub(super) fn is_due(&self) -> bool {
+    pub(crate) fn is_due(&self) -> bool {
         self.steps.len() >= self.sweep_at.max(SWEEP_MIN)
     }
 
     /// Removes all steps that lead to none of the steps `ends`, and renumbers `ends`.
-    pub(super) fn sweep<'a>(&mut self, ends: impl Iterator<Item = &'a mut u32>) {
+    pub(crate) fn sweep<'a>(&mut self, ends: impl Iterator<Item = &'a mut u32>) {
         let ends: Vec<&mut u32> = ends.collect();
         let mut numbers = vec![START; self.steps.len()];
         for end in ends.iter().filter(|end| ***end != START) {
@@ -83,7 +83,7 @@ impl Trail {
     }
 
     /// The steps that led to `end`, in order.
-    pub(super) fn path(&self, mut end: u32) -> Vec<Step> {
+    pub(crate) fn path(&self, mut end: u32) -> Vec<Step> {
         let mut path = Vec::new();
         while end != START {
             let step = self.steps[end as usize];
