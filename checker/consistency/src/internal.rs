@@ -22,6 +22,10 @@ pub use crate::objects::causes::{Cause, Causes};
 pub use crate::objects::check::{Classified, ClassifiedVerdict, check_with_causes};
 pub use crate::objects::weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads};
 
+pub mod engine {
+    pub use crate::engine::*;
+}
+
 pub mod kafka {
     pub use crate::history::kafka::*;
 }

@@ -2,6 +2,7 @@
 
 pub mod check;
 mod compat;
+mod engine;
 pub mod explain;
 pub mod history;
 #[doc(hidden)]

@@ -82,6 +82,11 @@ impl Trail {
         self.sweep_at = 2 * kept;
     }
 
+    /// Frees the memory of the steps that were removed.
+    pub(crate) fn shrink(&mut self) {
+        self.steps.shrink_to_fit();
+    }
+
     /// The steps that led to `end`, in order.
     pub(crate) fn path(&self, mut end: u32) -> Vec<Step> {
         let mut path = Vec::new();

@@ -231,6 +231,12 @@ impl Events {
         Some(name.to_string())
     }
 
+    /// Events without lines, at these times of a clock whose unit is unknown.
+    pub(crate) fn of_ticks(ticks: Vec<u64>) -> Events {
+        let times = ticks.into_iter().map(|tick| tick.try_into().unwrap_or(Events::UNTIMED));
+        Events { times: times.collect(), decimals: Some(0), ..Events::default() }
+    }
+
     fn line_of(&self, rank: Rank) -> u32 {
         self.line(rank).expect("every event has a line")
     }

@@ -134,7 +134,8 @@ pub struct Bounds {
 pub struct Undecided {
     /// The bound that was exceeded.
     pub limit: Limit,
-    /// Number of configurations searched.
+    /// Number of configurations searched. 0 with [`Limit::Configurations`] means that no bound was
+    /// exceeded; see [`object::Verdict::Unknown`](crate::object::Verdict::Unknown).
     pub configurations: u64,
     /// The rank of the completion at which the search stopped. The history before it is
     /// linearizable.
@@ -202,8 +203,24 @@ impl Default for Bounds {
     }
 }
 
+impl Undecided {
+    /// The verdict if a specification cannot list the outcomes of an indeterminate call. [`Limit`] is
+    /// released, and cannot get a variant for that; no search exceeds a limit with 0 configurations.
+    pub(crate) fn of_several_results(reached: Rank) -> Undecided {
+        Undecided { limit: Limit::Configurations, configurations: 0, reached }
+    }
+}
+
 impl fmt::Display for Undecided {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Undecided::of_several_results(self.reached) {
+            return write!(
+                f,
+                "no order was found, but an indeterminate call may have had another effect than `invoke` \
+                 shows, because `is_valid_step` may allow several results: implement \
+                 `object::ObjectModel` in place of `SequentialSpec`, and list all outcomes"
+            );
+        }
         let (what, more) = match self.limit {
             Limit::Configurations => ("configurations", "more of them"),
             Limit::Memory => ("configurations, out of memory", "more memory"),

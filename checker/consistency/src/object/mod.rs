@@ -1,23 +1,28 @@
 //! Checks histories of any object against its specification.
 //!
-//! Implement [`SequentialSpec`] for the state of the object, record each operation as a [`Call`],
-//! and pass them to [`check`]. The front page of `quorate-consistency` has an example.
+//! Implement [`SequentialSpec`] for the state of the object, or [`ObjectModel`] if an operation has
+//! several possible outcomes. Record each operation as a [`Call`], and pass them to [`check`], or to
+//! [`explain`] for the reasons and a picture. The front page of `quorate-consistency` has an example.
 //!
 //! With the feature `stateright`, the specification in a stateright model of a system also checks
 //! histories that were recorded from the real system.
 
-use std::collections::HashMap;
+mod explained;
+pub(crate) mod model;
+mod several_results;
+
 use std::fmt::{self, Debug};
 use std::hash::Hash;
-use std::time::Instant;
 
+pub use explained::{Explained, Impasse, explain};
+pub use model::ObjectModel;
+use model::{Doubt, Modelled};
 use quorate_terminal::counted;
 
+use crate::engine::{self, ActionId, Budget, Decision, Violation};
 use crate::history::{self, Operation};
 use crate::linearizability::proof::{check_witness, has_order};
-use crate::linearizability::search::{Outcome, search};
-use crate::linearizability::spec::{Spec, State};
-use crate::linearizability::{Bounds, Undecided, Unproven};
+use crate::linearizability::{Bounds, Limit, Undecided, Unproven};
 pub use crate::specification::SequentialSpec;
 
 /// A specification whose states, operations and results can be compared. All such types
@@ -57,9 +62,12 @@ pub enum Verdict<O, R> {
     /// The object is linearizable: this order of the calls explains all results. It lacks
     /// indeterminate calls that never took effect.
     Valid(Vec<Call<O, R>>),
-    /// The object is not linearizable: no legal order explains these calls.
+    /// The object is not linearizable: no legal order explains these calls. They are the call that
+    /// cannot be placed, and the few that decide what it could have returned; or all calls up to it, if
+    /// those few have an order, or a bound was exceeded before they were found.
     Invalid(Vec<Call<O, R>>),
-    /// The search exceeded a bound.
+    /// The search exceeded a bound, or a [`SequentialSpec`] with several results cannot list what an
+    /// indeterminate call may have done.
     Unknown(Undecided),
 }
 
@@ -68,47 +76,60 @@ pub enum Verdict<O, R> {
 /// `initial`: the object before the first call.
 /// Fails if the proof of the verdict is wrong, which is a bug of the checker.
 /// Panics if a call completes before its invocation.
-pub fn check<S: Specification>(
+pub fn check<S: ObjectModel>(
     calls: impl IntoIterator<Item = Call<S::Op, S::Ret>>,
     initial: S,
     bounds: &Bounds,
 ) -> Result<Verdict<S::Op, S::Ret>, Unproven> {
-    let started = Instant::now();
-    let rest = || {
-        let time = bounds.time.map(|time| time.saturating_sub(started.elapsed()));
-        Bounds { time, ..*bounds }
-    };
-    let mut calls: Vec<_> = calls.into_iter().collect();
+    let mut budget = Budget::new(bounds);
+    let calls = sorted(calls);
+    let machine = &mut Modelled(&calls);
+    let operations = machine.operations();
+    let (verdict, _) = decide(machine, &initial, &operations, &mut budget)?;
+    Ok(verdict)
+}
+
+fn sorted<O, R>(calls: impl IntoIterator<Item = Call<O, R>>) -> Vec<Call<O, R>> {
+    let mut calls = Vec::from_iter(calls);
     calls.sort_by_key(|call| call.invoked);
-    let mut states = States::new(initial.clone());
-    let stuck = match states.search(&calls, bounds) {
-        Outcome::Linearizable(order) => {
-            check_order(initial, &calls, &order).map_err(|wrong| Unproven {
-                claim: format!("valid, but in the witness {wrong}"),
-            })?;
-            let order = order.iter().map(|&at| calls[at as usize].clone());
-            return Ok(Verdict::Valid(order.collect()));
-        }
-        Outcome::Undecided(undecided) => return Ok(Verdict::Unknown(undecided)),
-        Outcome::Impossible(stuck) => stuck as usize,
+    calls
+}
+
+/// A verdict, and the violation if it is invalid.
+type Decided<'a, M> = (
+    Verdict<<M as ObjectModel>::Op, <M as ObjectModel>::Ret>,
+    Option<Box<Violation<Modelled<'a, M>>>>,
+);
+
+fn decide<'a, M: ObjectModel>(
+    machine: &mut Modelled<'a, M>,
+    initial: &M,
+    operations: &[Operation<ActionId>],
+    budget: &mut Budget,
+) -> Result<Decided<'a, M>, Unproven> {
+    let calls = machine.0;
+    let at = |indexes: &[u32]| indexes.iter().map(|&at| calls[at as usize].clone()).collect();
+    let violation = match engine::decide(machine, initial, operations, budget)? {
+        Decision::Valid(order) => return Ok((Verdict::Valid(at(&order)), None)),
+        Decision::Unknown(undecided) => return Ok((Verdict::Unknown(undecided), None)),
+        Decision::Invalid(violation) => violation,
     };
-    // The history up to this completion is already impossible, unless the search used results that
-    // were returned later.
-    let (end, _) = *calls[stuck].completed.as_ref().expect("an indeterminate call always fits");
-    let mut known = prefix(&calls, end);
-    if !states.are_impossible(&known, &rest()) {
-        let used = calls.iter().filter(|call| call.invoked <= end);
-        let last = used.filter_map(|call| call.completed.as_ref().map(|(at, _)| *at)).max();
-        known = prefix(&calls, last.expect("the search was stuck at a completion"));
+
+    let end = operations[violation.offending as usize].complete;
+    let invoked_count = operations.partition_point(|operation| operation.invoke < end);
+    let order = violation.order.iter().map(|placed| &calls[placed.call as usize]).collect();
+    Ok(match initial.may_lack_outcomes(Doubt { calls, order, invoked_count, budget }) {
+        Some(false) => (Verdict::Invalid(at(&violation.counterexample)), Some(violation)),
+        Some(true) => (Verdict::Unknown(Undecided::of_several_results(end)), None),
+        None => (Verdict::Unknown(budget.undecided(Limit::Time)), None),
+    })
+}
+
+impl<O, R> Call<O, R> {
+    /// The recorded result. `None` if the call is indeterminate.
+    pub(crate) fn ret(&self) -> Option<&R> {
+        self.completed.as_ref().map(|(_, ret)| ret)
     }
-    let mut calls = known;
-    drop_observers(&mut calls, &mut states, rest);
-    if is_refuted(initial, &calls) {
-        return Err(Unproven {
-            claim: format!("impossible, but there is a legal order of {calls:?}"),
-        });
-    }
-    Ok(Verdict::Invalid(calls))
 }
 
 impl<O, R> Verdict<O, R> {
@@ -162,25 +183,6 @@ pub(crate) fn prefix<O: Clone, R: Clone>(calls: &[Call<O, R>], end: u64) -> Vec<
     known
 }
 
-/// Removes calls that never change the object, as long as the others are impossible without them.
-/// This is sound: a legal order of all calls would also be one of the remaining calls.
-/// `rest`: returns the bounds that are left for another search.
-fn drop_observers<S: Specification>(
-    calls: &mut Vec<Call<S::Op, S::Ret>>,
-    states: &mut States<S>,
-    rest: impl Fn() -> Bounds,
-) {
-    const CALLS_MAX: usize = 1_000;
-    for at in (0..calls.len()).rev().take(CALLS_MAX) {
-        if states.are_kept_by(&calls[at].op) {
-            let call = calls.remove(at);
-            if !states.are_impossible(calls, &rest()) {
-                calls.insert(at, call);
-            }
-        }
-    }
-}
-
 /// Checks that `order`, which contains indexes of `calls`, is legal and respects real time.
 /// `object`: its initial state. `calls`: sorted by invocation.
 /// Fails with a description of the first error.
@@ -189,7 +191,7 @@ pub(crate) fn check_order<S: SequentialSpec>(
     calls: &[Call<S::Op, S::Ret>],
     order: &[u32],
 ) -> Result<(), String> {
-    check_witness(&ranked(calls, |call| call), order, |call| match &call.completed {
+    check_witness(&ranked(calls, |_, call| call), order, |call| match &call.completed {
         Some((_, ret)) => object.is_valid_step(&call.op, ret),
         None => {
             object.invoke(&call.op);
@@ -202,99 +204,32 @@ pub(crate) fn check_order<S: SequentialSpec>(
 /// calls is tried. For more calls, only a short search tries to find an order.
 /// `calls`: sorted by invocation.
 pub(crate) fn is_refuted<S: Specification>(initial: S, calls: &[Call<S::Op, S::Ret>]) -> bool {
-    let recorded = ranked(calls, |call| {
-        let ret = call.completed.as_ref().map(|(_, ret)| ret.clone());
+    let recorded = ranked(calls, |_, call| {
+        let ret = call.ret().cloned();
         // The result of an indeterminate call is ignored.
         (call.op.clone(), ret.unwrap_or_else(|| initial.clone().invoke(&call.op)))
     });
     has_order(initial.clone(), &recorded).unwrap_or_else(|| {
-        let bounds = Bounds { configurations: 100_000, ..Bounds::default() };
-        matches!(States::new(initial).search(calls, &bounds), Outcome::Linearizable(_))
+        let budget = &mut Budget::new(&Bounds { configurations: 100_000, ..Bounds::default() });
+        let machine = &mut Modelled(calls);
+        let operations = machine.operations();
+        engine::has_order(machine, &initial, &operations, budget).unwrap_or(false)
     })
 }
 
 /// Converts `calls`, which are sorted by invocation, to operations, with ranks in place of times.
+/// `action`: gets each call with its index.
 fn ranked<'a, O, R, A>(
     calls: &'a [Call<O, R>],
-    action: impl Fn(&'a Call<O, R>) -> A,
+    mut action: impl FnMut(u32, &'a Call<O, R>) -> A,
 ) -> Vec<Operation<A>> {
     let completed = |call: &Call<O, R>| call.completed.as_ref().map(|(completed, _)| *completed);
     let ranks = history::ranks(calls.iter().map(|call| (call.invoked, completed(call))));
-    let ranked = calls.iter().zip(ranks).map(|(call, (invoke, complete))| Operation {
+    let ranked = (0..).zip(calls).zip(ranks).map(|((index, call), (invoke, complete))| Operation {
         process: call.process,
         invoke,
         complete,
-        action: action(call),
+        action: action(index, call),
     });
     ranked.collect()
-}
-
-/// The states of an object, numbered in the order in which the search finds them.
-struct States<S> {
-    all: Vec<S>,
-    numbers: HashMap<Total<S>, u32>,
-}
-
-/// A value with `Eq`, which the search needs. Many specifications implement only `PartialEq`.
-#[derive(Clone, PartialEq, Hash)]
-struct Total<T>(T);
-
-impl<T: PartialEq> Eq for Total<T> {}
-
-impl<S: Specification> States<S> {
-    fn new(initial: S) -> States<S> {
-        States { numbers: HashMap::from([(Total(initial.clone()), 0)]), all: vec![initial] }
-    }
-
-    fn search(&mut self, calls: &[Call<S::Op, S::Ret>], bounds: &Bounds) -> Outcome {
-        let operations = ranked(calls, |call| {
-            let ret = call.completed.as_ref().map(|(_, ret)| ret.clone());
-            Total((call.op.clone(), ret))
-        });
-        search(self, &operations, bounds)
-    }
-
-    /// Whether the search proves within `bounds` that `calls` have no legal order.
-    fn are_impossible(&mut self, calls: &[Call<S::Op, S::Ret>], bounds: &Bounds) -> bool {
-        matches!(self.search(calls, bounds), Outcome::Impossible(_))
-    }
-
-    /// Whether `op` changes none of the states found so far.
-    fn are_kept_by(&self, op: &S::Op) -> bool {
-        self.all.iter().all(|state| {
-            let mut after = state.clone();
-            after.invoke(op);
-            after == *state
-        })
-    }
-}
-
-impl<S: Specification> Spec for States<S> {
-    /// An operation with its result, or without one if it is indeterminate.
-    type Action = Total<(S::Op, Option<S::Ret>)>;
-
-    fn initial(&mut self) -> State {
-        State(0)
-    }
-
-    fn step(&mut self, state: State, Total((op, ret)): &Self::Action) -> Option<State> {
-        let before = &self.all[state.0 as usize];
-        let mut after = before.clone();
-        match ret {
-            Some(ret) if !after.is_valid_step(op, ret) => return None,
-            Some(_) => {}
-            None => {
-                after.invoke(op);
-                if after == *before {
-                    return None;
-                }
-            }
-        }
-        let next = u32::try_from(self.all.len()).expect("the search is bounded below that");
-        let number = *self.numbers.entry(Total(after.clone())).or_insert(next);
-        if number == next {
-            self.all.push(after);
-        }
-        Some(State(number))
-    }
 }

@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use super::causes::{Cause, Causes};
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MAX};
-use super::{bank, counter, fenced, mutex, queue, set};
+use super::{bank, counter, fenced, mutex, queue, search, set};
+use crate::engine::Explanation;
 use crate::history::objects::{Done, Function, ObjectHistory};
 use crate::history::{Operation, Rank, Values};
 use crate::linearizability::{self, Bounds, Unproven};
@@ -48,7 +49,8 @@ impl Kind {
 /// There is none for [`Kind::SetByElement`].
 pub type Verdict = linearizability::Verdict<Option<Vec<Rank>>, Violation>;
 
-/// Operations that contradict each other, whatever else happened.
+/// Operations that contradict each other, whatever else happened. If only a search finds that there is no
+/// order, they are the call that cannot be placed, and those that decide what it could have returned.
 #[derive(Clone, Debug)]
 pub struct Violation {
     /// The violation in one sentence.
@@ -69,8 +71,24 @@ pub struct Classified {
     pub violation: Violation,
     /// The invocation of the write that the offending operation lacks, if that is the violation.
     pub missed_write: Option<Rank>,
+    /// The longest legal order, if no rule names the violation.
+    pub explanation: Option<Explanation>,
     /// The element that was returned although its insertion has failed.
     pub(crate) failed_element: Option<crate::history::Value>,
+}
+
+impl Classified {
+    /// The violation of a history for which a search has found no order.
+    pub fn without_order(explanation: Explanation) -> Classified {
+        let Explanation { sentence, rows, offending, .. } = explanation.clone();
+        Classified {
+            cause: Cause::NoOrder,
+            violation: Violation { sentence, operations: rows, offending },
+            missed_write: None,
+            explanation: Some(explanation),
+            failed_element: None,
+        }
+    }
 }
 
 /// A [`Verdict`] with the kind of each violation.
@@ -193,7 +211,12 @@ fn verify<S: Object>(
     let is_by_rules = matches!(decision, Decision::Impossible(_));
     let contradictions = match decision {
         Decision::Impossible(contradictions) => contradictions,
-        Decision::WithoutOrder(calls) => vec![Contradiction::without_order(calls)],
+        Decision::WithoutOrder(part) => match search::explain_part(calls, &part)? {
+            Some(found) => {
+                return Ok(ClassifiedVerdict::Invalid { violations: vec![found], omitted: 0 });
+            }
+            None => vec![Contradiction::without_order(part)],
+        },
         Decision::Unknown(undecided) => return Ok(ClassifiedVerdict::Unknown(undecided)),
         Decision::Legal(None) => return Ok(ClassifiedVerdict::Valid { witness: None }),
         Decision::Legal(Some(order))
@@ -202,20 +225,7 @@ fn verify<S: Object>(
             let order = order.iter().map(|&at| invoked(&calls.all[at as usize]));
             return Ok(ClassifiedVerdict::Valid { witness: Some(order.collect()) });
         }
-        Decision::Legal(_) | Decision::Open => {
-            let time = calls.deadline.map(|end| end.saturating_duration_since(Instant::now()));
-            let bounds = Bounds { time, ..*calls.bounds };
-            match object::check(calls.all.iter().cloned(), initial(), &bounds)? {
-                object::Verdict::Valid(order) => {
-                    let witness = Some(order.iter().map(invoked).collect());
-                    return Ok(ClassifiedVerdict::Valid { witness });
-                }
-                object::Verdict::Unknown(undecided) => {
-                    return Ok(ClassifiedVerdict::Unknown(undecided));
-                }
-                object::Verdict::Invalid(calls) => vec![Contradiction::without_order(calls)],
-            }
-        }
+        Decision::Legal(_) | Decision::Open => return search::decide(calls),
     };
     let mut size = 0;
     let listed = contradictions.iter().take(VIOLATIONS_MAX).take_while(|one| {
@@ -248,6 +258,7 @@ fn verify<S: Object>(
             cause: one.cause,
             violation,
             missed_write: one.missed_write.map(rank),
+            explanation: None,
             failed_element: one.failed_element,
         })
     });
@@ -255,7 +266,7 @@ fn verify<S: Object>(
 }
 
 /// Converts a time of a call back to a rank.
-fn rank(moment: u64) -> Rank {
+pub(super) fn rank(moment: u64) -> Rank {
     Rank(moment.try_into().expect("it was a rank"))
 }
 

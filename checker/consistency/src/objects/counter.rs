@@ -88,6 +88,10 @@ impl Object for Counter {
         }
     }
 
+    fn describe_state(&self, _: &Values) -> Option<String> {
+        Some(self.0.to_string())
+    }
+
     fn describe(op: &Op, number: &i128, _: &Values) -> [String; 2] {
         match op {
             Op::Add(number) => [format!("add {number}"), String::from("ok")],

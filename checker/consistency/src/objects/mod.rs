@@ -17,6 +17,7 @@ mod fenced;
 mod mutex;
 mod queue;
 mod rules;
+mod search;
 mod set;
 pub(crate) mod weak;
 

@@ -146,6 +146,18 @@ impl Object for Queue {
         }
     }
 
+    fn order(calls: &[CallOf<Self>]) -> Option<Vec<u32>> {
+        match order::find(calls) {
+            Order::Legal(order) => Some(order),
+            Order::Impossible | Order::Unknown => None,
+        }
+    }
+
+    fn describe_state(&self, values: &Values) -> Option<String> {
+        let elements = self.elements.iter().map(|&element| values.shown(element).to_string());
+        Some(format!("[{}]", Vec::from_iter(elements).join(" ")))
+    }
+
     fn describe(op: &Op, element: &Value, values: &Values) -> [String; 2] {
         match op {
             Op::Enqueue(element) => {

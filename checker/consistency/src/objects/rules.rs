@@ -91,6 +91,16 @@ pub(super) trait Object: Specification + Default {
         None
     }
 
+    /// A legal order of `calls`, as their indexes, by the same search. `None` if it finds none.
+    fn order(_calls: &[CallOf<Self>]) -> Option<Vec<u32>> {
+        None
+    }
+
+    /// Formats this state. `None` if it has no short text.
+    fn describe_state(&self, _values: &Values) -> Option<String> {
+        None
+    }
+
     /// Formats an operation and its result.
     fn describe(op: &Self::Op, ret: &Self::Ret, values: &Values) -> [String; 2];
 

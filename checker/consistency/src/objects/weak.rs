@@ -217,7 +217,13 @@ impl Found<'_> {
         operations.dedup_by_key(|row| row.invoke);
         let offending = operations.iter().position(|row| Some(row.invoke) == last).unwrap_or(0);
         let violation = Violation { sentence, operations, offending };
-        self.violations.push(Classified { cause, violation, missed_write, failed_element: None });
+        self.violations.push(Classified {
+            cause,
+            violation,
+            missed_write,
+            explanation: None,
+            failed_element: None,
+        });
     }
 }
 

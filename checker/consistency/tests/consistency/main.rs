@@ -13,6 +13,7 @@ mod promises;
 mod random;
 mod repeated;
 mod small;
+mod tables;
 mod verify_awkward;
 mod verify_causes;
 mod verify_formats;

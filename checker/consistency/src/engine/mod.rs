@@ -1,0 +1,129 @@
+//! Checks the calls of one object against any model, and explains a violation.
+//!
+//! ```text
+//!   calls ─► search ─┬─► an order of all calls ─► replay ─► valid
+//!                    └─► the longest legal order ─► replay ─► diagnosis ─► invalid
+//! ```
+//! The model is a [`Machine`]: a specification of the library, a built-in object, transactions, or
+//! another program. One [`Budget`] covers all stages.
+
+mod budget;
+mod diagnosis;
+mod levels;
+mod replay;
+mod search;
+mod states;
+mod words;
+
+use std::convert::Infallible;
+use std::hash::Hash;
+
+pub use budget::{Budget, Stop};
+pub(crate) use diagnosis::diagnose;
+pub use diagnosis::{Diagnosis, Violation};
+pub use replay::Placed;
+use search::Found;
+pub(crate) use words::debugged;
+pub use words::{Describe, Explanation, Step, explain};
+
+use crate::history::Operation;
+use crate::linearizability::{Undecided, Unproven};
+
+/// The number of an operation with its recorded result, or without one if it is indeterminate.
+/// Equal calls should have equal numbers.
+pub type ActionId = u32;
+
+/// A model whose steps may have several successors. It must always answer a step in the same way.
+pub trait Machine {
+    /// A state of the object.
+    type State: Clone + PartialEq + Hash;
+    /// A result of an operation.
+    type Output: PartialEq;
+    /// The reason why a step has no answer.
+    type Error;
+
+    /// Whether a request costs more than a step, so that it should have all steps that may be needed.
+    const IS_REMOTE: bool = false;
+
+    /// Calls `found` with each state to which one of `actions` can lead from `state`, and with the
+    /// index of that action. The state may be `None` if it is unchanged. `spare`: `None`, or a copy of
+    /// `state` to work on; the machine may leave one there for the next step.
+    fn successors(
+        &mut self,
+        state: &Self::State,
+        actions: &[ActionId],
+        spare: &mut Option<Self::State>,
+        found: impl FnMut(usize, Option<Self::State>),
+    ) -> Result<(), Stop<Self::Error>>;
+
+    /// The results that the operation of `action` can return in `state`. Empty if they are not known.
+    fn outputs(
+        &mut self,
+        state: &Self::State,
+        action: ActionId,
+    ) -> Result<Vec<Self::Output>, Stop<Self::Error>>;
+
+    /// Whether `action` changes no state. False is always correct.
+    fn is_observer(&self, _action: ActionId) -> bool {
+        false
+    }
+}
+
+/// The verdict on the calls of one object.
+pub enum Decision<M: Machine> {
+    /// A legal order, as indexes of calls.
+    Valid(Vec<u32>),
+    /// There is no legal order.
+    Invalid(Box<Violation<M>>),
+    /// A bound was exceeded.
+    Unknown(Undecided),
+}
+
+/// The reason why there is no verdict.
+#[derive(Debug)]
+pub enum Failure<E> {
+    /// The model failed.
+    Model(E),
+    /// An order that the search found is not legal. Contains the error in words.
+    Unproven(String),
+}
+
+impl From<Failure<Infallible>> for Unproven {
+    fn from(Failure::Unproven(error): Failure<Infallible>) -> Unproven {
+        Unproven { claim: format!("{error}, unless the model answers one step in two ways") }
+    }
+}
+
+/// Checks whether `calls`, which are ordered by invocation, have a legal order from `initial`.
+pub fn decide<M: Machine>(
+    machine: &mut M,
+    initial: &M::State,
+    calls: &[Operation<ActionId>],
+    budget: &mut Budget,
+) -> Result<Decision<M>, Failure<M::Error>> {
+    let decided = search::search(machine, initial, calls, budget).and_then(|found| match found {
+        Found::Complete(order) => {
+            replay::check_witness(machine, initial, calls, &order, budget)?;
+            Ok(Decision::Valid(order.iter().map(|placed| placed.call).collect()))
+        }
+        Found::Stuck { offending, order } => {
+            let violation = diagnosis::diagnose(machine, initial, calls, offending, order, budget);
+            Ok(Decision::Invalid(Box::new(violation?)))
+        }
+    });
+    match decided {
+        Ok(decision) => Ok(decision),
+        Err(Stop::Limit(limit)) => Ok(Decision::Unknown(budget.undecided(limit))),
+        Err(Stop::Failed(failure)) => Err(failure),
+    }
+}
+
+/// As [`decide`], without a proof or an explanation.
+pub(crate) fn has_order<M: Machine>(
+    machine: &mut M,
+    initial: &M::State,
+    calls: &[Operation<ActionId>],
+    budget: &mut Budget,
+) -> Result<bool, Stop<M::Error>> {
+    Ok(matches!(search::search(machine, initial, calls, budget)?, Found::Complete(_)))
+}

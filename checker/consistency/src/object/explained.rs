@@ -1,0 +1,126 @@
+//! Verdicts with the reasons for a violation, as data, as text and as a page.
+
+use std::fmt::{self, Debug};
+
+use super::model::Modelled;
+use super::{Call, ObjectModel, Verdict, decide, sorted};
+use crate::engine::{self, Budget, Describe, Explanation, Violation, debugged};
+use crate::explain::timeline::timeline;
+use crate::history::{Events, Operation};
+use crate::linearizability::{Bounds, Unproven};
+
+/// The result of [`explain`]. Print it to see the reasons.
+#[non_exhaustive]
+pub struct Explained<M: ObjectModel> {
+    /// The verdict that [`check`](super::check) returns.
+    pub verdict: Verdict<M::Op, M::Ret>,
+    /// `None` unless the verdict is invalid, or if a bound was exceeded after the verdict was known.
+    pub impasse: Option<Impasse<M>>,
+    words: Option<(Explanation, Events)>,
+}
+
+/// The end of the longest legal order, after which a call cannot be placed.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Impasse<M: ObjectModel> {
+    /// No legal order has this call and all calls that completed before it.
+    pub call: Call<M::Op, M::Ret>,
+    /// A legal order with all calls that completed before it, and some that overlap it.
+    pub order: Vec<Call<M::Op, M::Ret>>,
+    /// The state at the end of `order`.
+    pub state: M,
+    /// What the call could have returned in that state.
+    pub possible: Vec<M::Ret>,
+    /// The index in `order` of the call that last changed `possible`, if one did.
+    pub changed_by: Option<usize>,
+    /// The index in `order` of the last call before which the recorded result was possible, if it ever was.
+    pub ended_by: Option<usize>,
+}
+
+/// As [`check`](super::check), and explains a violation with the states of the object.
+pub fn explain<M: ObjectModel + Debug>(
+    calls: impl IntoIterator<Item = Call<M::Op, M::Ret>>,
+    initial: M,
+    bounds: &Bounds,
+) -> Result<Explained<M>, Unproven> {
+    let mut budget = Budget::new(bounds);
+    let calls = sorted(calls);
+    let machine = &mut Modelled(&calls);
+    let operations = machine.operations();
+    let (verdict, violation) = decide(machine, &initial, &operations, &mut budget)?;
+    let Some(violation) = violation else {
+        return Ok(Explained { verdict, impasse: None, words: None });
+    };
+
+    let texts = Modelled(&calls);
+    let words = engine::explain(machine, &texts, &initial, &operations, &violation, &mut budget)?;
+    let words = Some((words, events(&calls, &operations)));
+    Ok(Explained { verdict, impasse: impasse(&calls, *violation), words })
+}
+
+impl<M: ObjectModel> Explained<M> {
+    /// Whether the object is linearizable. False if the verdict is unknown.
+    pub fn is_valid(&self) -> bool {
+        self.verdict.is_valid()
+    }
+}
+
+impl<M: ObjectModel> fmt::Display for Explained<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const COLUMNS: usize = 100;
+        let Some((words, events)) = &self.words else { return write!(f, "{}", self.verdict) };
+        writeln!(f, "invalid: {}\n", words.sentence)?;
+        for row in timeline(events, &words.rows, Some(words.offending), COLUMNS).lines() {
+            writeln!(f, "  {row}")?;
+        }
+        words.reasons.iter().try_for_each(|reason| write!(f, "\n  {reason}"))
+    }
+}
+
+impl<M: ObjectModel> Debug for Explained<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+impl<'a, M: ObjectModel + Debug> Describe<Modelled<'a, M>> for Modelled<'a, M> {
+    fn call(&self, index: u32) -> [String; 2] {
+        let call = &self.0[index as usize];
+        [debugged(&call.op), call.ret().map(debugged).unwrap_or_default()]
+    }
+
+    fn output(&self, _: u32, ret: &M::Ret) -> String {
+        debugged(ret)
+    }
+
+    fn state(&self, state: &M) -> Option<String> {
+        Some(debugged(state))
+    }
+}
+
+fn impasse<M: ObjectModel>(
+    calls: &[Call<M::Op, M::Ret>],
+    violation: Violation<Modelled<'_, M>>,
+) -> Option<Impasse<M>> {
+    let diagnosis = violation.diagnosis?;
+    Some(Impasse {
+        call: calls[violation.offending as usize].clone(),
+        order: violation.order.iter().map(|placed| calls[placed.call as usize].clone()).collect(),
+        state: diagnosis.state,
+        possible: diagnosis.outputs,
+        changed_by: diagnosis.changed_by,
+        ended_by: diagnosis.ended_by,
+    })
+}
+
+/// The times of `calls`, by the ranks that they have in `operations`.
+fn events<O, R>(calls: &[Call<O, R>], operations: &[Operation<u32>]) -> Events {
+    let mut times = vec![0; 2 * calls.len()];
+    for (call, operation) in calls.iter().zip(operations) {
+        times[operation.invoke.0 as usize] = call.invoked;
+        if let Some((completed, _)) = call.completed {
+            times[operation.complete.0 as usize] = completed;
+        }
+    }
+    Events::of_ticks(times)
+}

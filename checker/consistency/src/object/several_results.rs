@@ -1,0 +1,166 @@
+//! Finds out whether a [`SequentialSpec`](super::SequentialSpec) allows several results.
+//!
+//! For an indeterminate call, such a specification shows only the one outcome that `invoke` picks. If
+//! `is_valid_step` allows others, a search that finds no order proves nothing. The trait does not say
+//! whether that is so, so the specification is probed with results that are likely to be legal.
+
+use std::mem::discriminant;
+
+use hashbrown::HashMap;
+
+use super::Specification;
+use super::model::Doubt;
+use crate::engine::Budget;
+
+/// Maximum number of indeterminate operations of one variant to probe, and of operations that lead to
+/// further states and results.
+const OPS_MAX: usize = 8;
+
+/// Maximum number of recorded results to try, and of results that `invoke` gives.
+const RESULTS_MAX: usize = 16;
+
+/// Number of states at the end of the order in which to try them, and maximum number of all states.
+const LAST_STATES: usize = 4;
+const STATES_MAX: usize = 12;
+
+/// Number of times to repeat an operation, to learn its results in other states.
+const REPETITIONS: usize = 4;
+
+/// `is_valid_step` is often written only to save a copy. A variant of operations counts as having one
+/// result in spite of that if so many of its calls returned what `invoke` returns.
+const AGREEING_CALLS_MIN: usize = 20;
+
+/// What is known about the operations of one variant of an enum, or about all of another type.
+struct Variant<'a, S: Specification> {
+    /// The last indeterminate operations, each once.
+    ops: Vec<&'a S::Op>,
+    /// Results that they may have had.
+    results: Vec<S::Ret>,
+    agreeing_calls: usize,
+    /// Whether `is_valid_step` is not the default, which calls `invoke`.
+    has_own_test: bool,
+}
+
+/// Whether an indeterminate call may have had another effect than `invoke` shows. `None` if the time has
+/// expired.
+pub(super) fn are_suspected<S: Specification>(
+    initial: &S,
+    doubt: Doubt<'_, S::Op, S::Ret>,
+) -> Option<bool> {
+    // These have one result, and their own `is_valid_step`.
+    if std::any::type_name::<S>().starts_with("stateright::") {
+        return Some(false);
+    }
+
+    let Doubt { calls, invoked_count, order, budget } = doubt;
+    let mut variants: HashMap<_, Variant<'_, S>> = HashMap::new();
+    for call in calls[..invoked_count].iter().rev().filter(|call| call.completed.is_none()) {
+        let new = Variant { ops: vec![], results: vec![], agreeing_calls: 0, has_own_test: false };
+        let ops = &mut variants.entry(discriminant(&call.op)).or_insert(new).ops;
+        if ops.len() < OPS_MAX && !ops.contains(&&call.op) {
+            ops.push(&call.op);
+        }
+    }
+
+    if variants.is_empty() {
+        return Some(false);
+    }
+
+    let mut states = vec![initial.clone()];
+    let mut state = initial.clone();
+    for (position, call) in order.iter().enumerate() {
+        budget.tick::<()>().ok()?;
+        if position + LAST_STATES > order.len() && !states.contains(&state) {
+            states.push(state.clone());
+        }
+        let Some(ret) = call.ret() else {
+            state.invoke(&call.op);
+            continue;
+        };
+        let variant = variants.get_mut(&discriminant(&call.op));
+        let picked = variant.is_some().then(|| invoked(&state, &call.op));
+        state.is_valid_step(&call.op, ret);
+        if let Some((variant, (picked, after))) = variant.zip(picked) {
+            if picked != *ret || after != state {
+                return Some(true);
+            }
+            variant.agreeing_calls += 1;
+        }
+    }
+    states.push(state);
+    // Other orders pass through other states.
+    let recent = || calls[..invoked_count].iter().rev().take(OPS_MAX).map(|call| &call.op);
+    let mut index = 0;
+    while index < states.len() && states.len() < STATES_MAX {
+        for op in recent() {
+            let (_, after) = invoked(&states[index], op);
+            if states.len() < STATES_MAX && !states.contains(&after) {
+                states.push(after);
+            }
+        }
+        index += 1;
+    }
+
+    let (earlier, later) = calls.split_at(invoked_count);
+    for variant in variants.values_mut() {
+        let (usual, _) = invoked(initial, variant.ops[0]);
+        let recorded = earlier.iter().rev().chain(later);
+        variant
+            .add_results(&usual, recorded.filter_map(|call| Some((&call.op, call.ret()?.clone()))));
+        let steps =
+            recent().flat_map(|op| states.iter().map(move |state| (op, invoked(state, op).0)));
+        variant.add_results(&usual, steps);
+        for state in &states {
+            if variant.has_choice(state, budget)? {
+                return Some(true);
+            }
+        }
+    }
+    let is_unclear = |variant: &Variant<'_, S>| {
+        variant.has_own_test && variant.agreeing_calls < AGREEING_CALLS_MIN
+    };
+    Some(variants.values().any(is_unclear))
+}
+
+impl<'a, S: Specification> Variant<'a, S> {
+    /// Adds some results of `steps`: those of operations of this variant, and those of the same variant
+    /// as its `usual` result. A specification may panic at others, which no client would record.
+    fn add_results(&mut self, usual: &S::Ret, steps: impl Iterator<Item = (&'a S::Op, S::Ret)>) {
+        let count = self.results.len() + RESULTS_MAX;
+        for (op, ret) in steps {
+            let is_alike = discriminant(op) == discriminant(self.ops[0])
+                || discriminant(&ret) == discriminant(usual);
+            if is_alike && !self.results.contains(&ret) {
+                self.results.push(ret);
+            }
+            if self.results.len() == count {
+                break;
+            }
+        }
+    }
+
+    /// Whether one of the operations has several results in `state`, and may change it.
+    fn has_choice(&mut self, state: &S, budget: &mut Budget) -> Option<bool> {
+        for op in &self.ops {
+            let (usual, picked) = invoked(state, op);
+            let mut later = state.clone();
+            let repeated: Vec<S::Ret> = (0..REPETITIONS).map(|_| later.invoke(op)).collect();
+            for ret in self.results.iter().chain(&repeated) {
+                budget.tick::<()>().ok()?;
+                let mut after = state.clone();
+                let fits = after.is_valid_step(op, ret);
+                if fits && *ret != usual && (after != *state || picked != *state) {
+                    return Some(true);
+                }
+                self.has_own_test |= after != picked;
+            }
+        }
+        Some(false)
+    }
+}
+
+/// The result of `op` in `state`, and the state after it.
+fn invoked<S: Specification>(state: &S, op: &S::Op) -> (S::Ret, S) {
+    let mut after = state.clone();
+    (after.invoke(op), after)
+}

@@ -1,0 +1,129 @@
+//! Decides and explains by the general search what the rules of an object leave open.
+
+use std::time::Instant;
+
+use super::check::{Classified, ClassifiedVerdict, rank};
+use super::rules::{CallOf, Calls, Object};
+use crate::engine::{self, ActionId, Budget, Decision, Describe, Placed, Stop, Violation};
+use crate::history::{Operation, Values};
+use crate::linearizability::{Bounds, Unproven};
+use crate::object::model::Modelled;
+use crate::object::prefix;
+
+/// Number of calls up to which a part without an order is its own explanation.
+const LISTED_CALLS_MAX: usize = 10;
+
+pub(super) fn decide<S: Object>(calls: &Calls<'_, S>) -> Result<ClassifiedVerdict, Unproven> {
+    let budget = &mut budget(calls);
+    let machine = &mut Modelled(&calls.all);
+    let operations = machine.operations();
+    Ok(match engine::decide(machine, &calls.initial, &operations, budget)? {
+        Decision::Unknown(undecided) => ClassifiedVerdict::Unknown(undecided),
+        Decision::Valid(order) => {
+            let invocations = order.iter().map(|&at| rank(calls.all[at as usize].invoked));
+            ClassifiedVerdict::Valid { witness: Some(invocations.collect()) }
+        }
+        Decision::Invalid(violation) => {
+            let found = classified(calls, machine, &operations, &violation, budget)?;
+            ClassifiedVerdict::Invalid { violations: vec![found], omitted: 0 }
+        }
+    })
+}
+
+/// Explains a long `part` of `calls` that has no order, by the longest order of all calls. `None` if the
+/// part is short, or if [`Object::order`] finds no such order.
+pub(super) fn explain_part<S: Object>(
+    calls: &Calls<'_, S>,
+    part: &[CallOf<S>],
+) -> Result<Option<Classified>, Unproven> {
+    if part.len() <= LISTED_CALLS_MAX {
+        return Ok(None);
+    }
+    let Some((known, offending, order)) = longest_order::<S>(&calls.all) else { return Ok(None) };
+
+    let budget = &mut budget(calls);
+    let machine = &mut Modelled(&known);
+    let operations = machine.operations();
+    let order = order.into_iter().map(|call| Placed { call, tag: None }).collect();
+    match engine::diagnose(machine, &calls.initial, &operations, offending, order, budget) {
+        Ok(violation) => classified(calls, machine, &operations, &violation, budget).map(Some),
+        Err(Stop::Limit(_)) => Ok(None),
+        Err(Stop::Failed(failure)) => Err(failure.into()),
+    }
+}
+
+/// The shortest prefix of `calls` that has no order, the index there of a call that completes last, and
+/// an order without that call.
+fn longest_order<S: Object>(calls: &[CallOf<S>]) -> Option<(Vec<CallOf<S>>, u32, Vec<u32>)> {
+    let completed = |call: &CallOf<S>| call.completed.as_ref().map(|(end, _)| *end);
+    let mut ends: Vec<u64> = calls.iter().filter_map(completed).collect();
+    ends.sort_unstable();
+    let first = ends.partition_point(|&end| S::has_order(&prefix(calls, end)) != Some(false));
+    let end = *ends.get(first)?;
+
+    // The parts of a drain complete together. The first of them that does not fit ends the order.
+    let mut known = prefix(calls, end);
+    while let Some(offending) = known.iter().rposition(|call| completed(call) == Some(end)) {
+        let call = known.remove(offending);
+        if let Some(order) = S::order(&known) {
+            known.insert(offending, call);
+            let order = order.into_iter().map(|at| at + u32::from(at as usize >= offending));
+            let is_certain = S::has_order(&known) == Some(false);
+            return is_certain.then(|| (known, offending as u32, order.collect()));
+        }
+        if known.iter().filter(|call| completed(call) == Some(end)).count() > LISTED_CALLS_MAX {
+            break;
+        }
+    }
+    None
+}
+
+fn budget<S: Object>(calls: &Calls<'_, S>) -> Budget {
+    let time = calls.deadline.map(|end| end.saturating_duration_since(Instant::now()));
+    Budget::new(&Bounds { time, ..*calls.bounds })
+}
+
+fn classified<'a, S: Object>(
+    calls: &Calls<'_, S>,
+    machine: &mut Modelled<'a, S>,
+    operations: &[Operation<ActionId>],
+    violation: &Violation<Modelled<'a, S>>,
+    budget: &mut Budget,
+) -> Result<Classified, Unproven> {
+    let texts = Texts::<S> { calls: machine.0, values: calls.values };
+    // The search has ranked the events of this object alone.
+    let recorded = operations.iter().zip(machine.0).map(|(operation, call)| Operation {
+        invoke: rank(call.invoked),
+        complete: call.completed.as_ref().map_or(operation.complete, |(end, _)| rank(*end)),
+        ..*operation
+    });
+    let recorded = Vec::from_iter(recorded);
+    let words = engine::explain(machine, &texts, &calls.initial, &recorded, violation, budget)?;
+    Ok(Classified::without_order(words))
+}
+
+struct Texts<'a, S: Object> {
+    calls: &'a [CallOf<S>],
+    values: &'a Values,
+}
+
+impl<S: Object> Describe<Modelled<'_, S>> for Texts<'_, S> {
+    fn call(&self, index: u32) -> [String; 2] {
+        let call = &self.calls[index as usize];
+        let ret = call.ret().cloned().unwrap_or_else(|| S::default().invoke(&call.op));
+        S::describe(&call.op, &ret, self.values)
+    }
+
+    fn output(&self, index: u32, ret: &S::Ret) -> String {
+        let [_, result] = S::describe(&self.calls[index as usize].op, ret, self.values);
+        result
+    }
+
+    fn state(&self, state: &S) -> Option<String> {
+        state.describe_state(self.values)
+    }
+
+    fn who(&self, process: u64) -> String {
+        self.values.who(process).to_string()
+    }
+}
