@@ -30,6 +30,10 @@ pub mod kafka {
     pub use crate::history::kafka::*;
 }
 
+pub mod page {
+    pub use crate::page::*;
+}
+
 pub mod watches {
     pub use crate::history::watches::*;
 }

@@ -10,6 +10,7 @@ pub mod internal;
 pub mod linearizability;
 pub mod object;
 pub mod objects;
+mod page;
 mod smallest;
 mod specification;
 mod trail;

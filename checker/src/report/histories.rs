@@ -3,10 +3,10 @@
 
 use minijinja::value::Serde;
 use minijinja::{Value as Safe, context};
+use quorate_consistency::internal::page::{Lanes, SCRIPT, STYLE};
 use quorate_terminal::counted;
 use serde::Serialize;
 
-use super::lanes::Lanes;
 use super::violations::{self, ViolationView};
 use super::{neighbours, operation_list, template};
 use crate::checking::CheckedFile;
@@ -79,8 +79,8 @@ impl Histories {
         let groups = self.0.chunk_by(|one, other| one.verdict == other.verdict);
         let counts = groups.map(|group| format!("{} {}", group.len(), group[0].verdict.name()));
         let variables = context! {
-            style => Safe::from_safe_string(template::STYLE.into()),
-            script => Safe::from_safe_string(include_str!("page/lanes.js").into()),
+            style => Safe::from_safe_string(STYLE.into()),
+            script => Safe::from_safe_string(SCRIPT.into()),
             counts => counts.collect::<Vec<String>>().join(", "),
             files => Serde(&self.0),
             drawn_max => DRAWN_MAX,

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
+use quorate_consistency::internal::page::cut;
 use serde::Serialize;
 
-use super::text::cut;
 use crate::storage::{Error, dated};
 
 /// Number of lines shown from the end of each log.

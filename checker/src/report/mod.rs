@@ -29,7 +29,6 @@ mod contents;
 mod embedded;
 mod graph;
 mod histories;
-mod lanes;
 mod leaders;
 mod logs;
 mod neighbours;
@@ -41,7 +40,6 @@ mod runs;
 mod selection;
 mod stops;
 mod template;
-mod text;
 mod timeline;
 mod violations;
 

@@ -1,9 +1,9 @@
 //! Selects the operations and faults that the lanes of a history show.
 
 use quorate_consistency::history::{Fault, History, Rank};
+use quorate_consistency::internal::page::{Entry, Lanes, Role};
 use quorate_consistency::objects::Row;
 
-use super::lanes::{Entry, Lanes, Role};
 use super::operation_list::{self, Recorded};
 use super::violations::ROWS_MAX;
 use crate::checking::Violation;
@@ -29,7 +29,7 @@ pub(super) fn start(history: &History, all: &[Recorded<'_>]) -> Option<Lanes> {
     let end = all.get(WIDE_OPERATIONS_MAX).map_or(Rank::NEVER, |next| next.invoke);
     let faults = history.faults.iter().take_while(|fault| fault.before <= end);
     let faults: Vec<&Fault> = faults.take(WIDE_FAULTS_MAX).collect();
-    (!entries.is_empty()).then(|| Lanes::of(&entries, &faults, all, &history.events))
+    (!entries.is_empty()).then(|| Lanes::of(&entries, &faults, &invocations(all), &history.events))
 }
 
 /// Two pictures of a violation: one with as many neighbours on its keys as fit a screen, and a wide
@@ -55,14 +55,15 @@ pub(super) fn around(
     marked.retain(|&rank| rank != Rank::NEVER);
 
     let related = operation_list::on_keys_of(rows, all, history);
-    let draw = |entries: &[Entry], among: &[Recorded<'_>], faults_max: usize| {
+    let draw = |entries: &[Entry], among: &[Rank], faults_max: usize| {
         Lanes::of(entries, &faults(history, entries, &marked, faults_max), among, &history.events)
     };
-    let mut close = draw(&entries, &related, CLOSE_FAULTS_MAX);
+    let among = invocations(&related);
+    let mut close = draw(&entries, &among, CLOSE_FAULTS_MAX);
     let lanes_max = close.lanes.len() + CLOSE_LANES_MAX;
     for one in nearest(&related, &marked, CLOSE_OPERATIONS_MAX) {
         entries.push(neighbour(one, history));
-        let larger = draw(&entries, &related, CLOSE_FAULTS_MAX);
+        let larger = draw(&entries, &among, CLOSE_FAULTS_MAX);
         if larger.width > CLOSE_PX_MAX || larger.lanes.len() > lanes_max {
             entries.pop();
             break;
@@ -76,7 +77,8 @@ pub(super) fn around(
     let mut seen = hashbrown::HashSet::new();
     near.retain(|one| seen.insert(one.invoke));
     entries.extend(near.iter().take(WIDE_OPERATIONS_MAX).map(|one| neighbour(one, history)));
-    let wide = (entries.len() > close.operations).then(|| draw(&entries, all, WIDE_FAULTS_MAX));
+    let wide = (entries.len() > close.operations)
+        .then(|| draw(&entries, &invocations(all), WIDE_FAULTS_MAX));
     (close, wide)
 }
 
@@ -105,6 +107,10 @@ fn distance(rank: Rank, marked: &[Rank]) -> u32 {
     let next = marked.partition_point(|&one| one < rank);
     let around = marked.iter().skip(next.saturating_sub(1)).take(2);
     around.map(|one| one.0.abs_diff(rank.0)).min().unwrap_or(u32::MAX)
+}
+
+fn invocations(operations: &[Recorded<'_>]) -> Vec<Rank> {
+    operations.iter().map(|one| one.invoke).collect()
 }
 
 fn neighbour(one: &Recorded<'_>, history: &History) -> Entry {

@@ -22,8 +22,11 @@ use crate::verdict::disks::Disks;
 const FAULTS_MAX: usize = 500;
 const NARRATED_MAX: usize = 2_000;
 
-const STYLE: [&str; 3] =
-    [include_str!("vendor/uPlot.min.css"), template::STYLE, include_str!("page/timeline.css")];
+const STYLE: [&str; 3] = [
+    include_str!("vendor/uPlot.min.css"),
+    quorate_consistency::internal::page::STYLE,
+    include_str!("page/timeline.css"),
+];
 
 /// The scripts of the page, in the order of their dependencies. Each page contains a copy of uPlot,
 /// so it must contain the licence, too.

@@ -7,11 +7,11 @@ use std::{fs, io};
 use minijinja::context;
 use minijinja::value::Serde;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate_consistency::internal::page::cut;
 use serde::Serialize;
 use serde_json::Value as Json;
 
 use super::template;
-use super::text::cut;
 use crate::plan::Plan;
 use crate::storage::{Found, Label, REPORT, RESULTS, Results, SUMMARY, replace_file};
 

@@ -3,20 +3,12 @@
 //! Values, keys and logs may contain markup. The templates escape everything that they print,
 //! scripts get inert JSON (see `embedded.rs`), and scripts set only text, never HTML.
 
-use minijinja::{Environment, HtmlEscape, UndefinedBehavior, Value, escape_formatter};
-use quorate_consistency::explain::Duration;
-
-use super::text::cut;
-
-/// The style of all pages.
-pub(super) const STYLE: &str =
-    concat!(include_str!("page/page.css"), include_str!("page/pictures.css"));
+use minijinja::Value;
+use quorate_consistency::internal::page;
 
 /// The names end in `html`, which turns on escaping.
-const TEMPLATES: [(&str, &str); 8] = [
-    ("head.html", include_str!("page/head.html")),
+const TEMPLATES: &[(&str, &str)] = &[
     ("counterexample.html", include_str!("page/counterexample.html")),
-    ("lanes.html", include_str!("page/lanes.html")),
     ("timeline.html", include_str!("page/timeline.html")),
     ("runs.html", include_str!("page/runs.html")),
     ("summary.html", include_str!("page/summary.html")),
@@ -24,60 +16,13 @@ const TEMPLATES: [(&str, &str); 8] = [
     ("histories.html", include_str!("page/histories.html")),
 ];
 
-/// Maximum length of any text in a page.
-const CHARS_MAX: usize = 4_000;
-
-/// Returns the template `name` as HTML, with these `variables`. A template includes another one
-/// with `part(name, variables)`.
+/// Returns the template `name` as HTML, with these `variables`.
 pub(super) fn render(name: &str, variables: Value) -> String {
-    let mut environment = Environment::new();
-    environment.set_undefined_behavior(UndefinedBehavior::Strict);
-    environment.set_formatter(|out, state, value| match value.as_str() {
-        Some(text) if !value.is_safe() => {
-            escape_formatter(out, state, &cut(text, CHARS_MAX).into())
-        }
-        _ => escape_formatter(out, state, value),
-    });
-    environment.add_filter("seconds", |ns: i64| format!("{:.3}", ns as f64 / 1e9));
-    environment.add_filter("micros", |ns: i64| format!("{:.6}", ns as f64 / 1e9));
-    environment.add_filter("duration", |ns: i64| Duration(ns.into()).to_string());
-    environment.add_filter("latency", |us: Option<i64>| {
-        us.map_or(String::from("–"), |us| Duration(i128::from(us) * 1_000).to_string())
-    });
-    environment.add_filter("code", |text: &str| Value::from_safe_string(with_code(text)));
-    environment.add_function("part", |name: &str, variables: Value| {
-        Value::from_safe_string(render(name, variables))
-    });
-    let (_, source) = TEMPLATES.iter().find(|one| one.0 == name).expect("it is a template");
-    environment.render_named_str(name, source, variables).expect("the template is valid")
+    page::render(TEMPLATES, name, variables)
 }
 
 /// As [`render`], for a page without scripts.
 pub(crate) fn render_page(name: &str, variables: Value) -> String {
-    let style = Value::from_safe_string(STYLE.to_string());
+    let style = Value::from_safe_string(page::STYLE.to_string());
     render(name, minijinja::context! { style, ..variables })
-}
-
-/// Escapes a sentence, and shows each part between two backticks as code.
-fn with_code(sentence: &str) -> String {
-    let sentence = cut(sentence, CHARS_MAX);
-    let mut html = String::new();
-    let mut rest = sentence.as_str();
-    while let Some((before, after)) = rest.split_once('`')
-        && let Some((code, after)) = after.split_once('`')
-    {
-        html += &format!("{}<code>{}</code>", HtmlEscape(before), HtmlEscape(code));
-        rest = after;
-    }
-    html + &HtmlEscape(rest).to_string()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn backticks_mark_code_and_markup_stays_text() {
-        assert_eq!(with_code("<a> `<b>` `c"), "&lt;a&gt; <code>&lt;b&gt;</code> `c");
-    }
 }

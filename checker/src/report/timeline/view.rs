@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_client::internal::Importance;
+use quorate_consistency::internal::page::cut;
 use serde::Serialize;
 
 use super::last_trace::TRACE_CHARS_MAX;
@@ -10,7 +11,6 @@ use super::text::PAYLOAD_CHARS_MAX;
 use super::{CLIENTS, Kind, Payloads, Row, Timeline};
 use crate::capture::Fate;
 use crate::report::contents::Contents;
-use crate::report::text::cut;
 
 /// The room in the page for the rows that it shows at first, and that for routine ones.
 const NOTABLE_BYTES_MAX: usize = 800_000;

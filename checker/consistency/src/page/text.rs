@@ -4,7 +4,7 @@ use quorate_terminal::printable::is_unprintable;
 
 /// Returns `text` with at most `chars_max` characters and an ellipsis. Spells out the characters that
 /// are invisible or would reorder the text around them, except for line breaks and tabs.
-pub(super) fn cut(text: &str, chars_max: usize) -> String {
+pub fn cut(text: &str, chars_max: usize) -> String {
     let mut shown = String::new();
     for (count, c) in text.chars().enumerate() {
         match c {

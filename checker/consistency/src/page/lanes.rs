@@ -8,12 +8,11 @@
 //! The axis keeps the order of the events, but not their times: each event is as far left as the
 //! labels allow. So the picture needs no times, and the shortest operation is legible.
 
-use quorate_consistency::explain::Duration;
-use quorate_consistency::history::{Events, Fault, Rank};
-use quorate_consistency::objects::Row;
+use crate::explain::Duration;
+use crate::history::{Events, Fault, Rank};
+use crate::objects::Row;
 use serde::Serialize;
 
-use super::operation_list::Recorded;
 use super::text::cut;
 
 /// The width of a character of a label, and the space around a label.
@@ -33,7 +32,7 @@ const LABEL_CHARS_MAX: usize = 40;
 const TOOLTIP_CHARS_MAX: usize = 400;
 
 /// An operation to draw.
-pub(super) struct Entry {
+pub struct Entry {
     pub row: Row,
     pub role: Role,
     pub has_failed: bool,
@@ -42,7 +41,7 @@ pub(super) struct Entry {
 /// The part of an operation in a counterexample.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Role {
+pub enum Role {
     Neighbour,
     #[serde(rename = "marked")]
     Core,
@@ -51,7 +50,7 @@ pub(super) enum Role {
 
 /// A picture. Positions are in pixels from its left edge.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct Lanes {
+pub struct Lanes {
     pub width: u32,
     /// Number of bars of operations.
     pub operations: usize,
@@ -64,7 +63,7 @@ pub(super) struct Lanes {
 }
 
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Lane {
+pub struct Lane {
     /// The name or the number of the process.
     name: String,
     #[serde(skip)]
@@ -121,14 +120,9 @@ enum Point {
 }
 
 impl Lanes {
-    /// `among`: the operations that count as left out if they are not in `entries`, sorted by
-    /// invocation.
-    pub fn of(
-        entries: &[Entry],
-        faults: &[&Fault],
-        among: &[Recorded<'_>],
-        events: &Events,
-    ) -> Lanes {
+    /// `among`: the invocations of the operations that count as left out if they are not in `entries`,
+    /// ascending.
+    pub fn of(entries: &[Entry], faults: &[&Fault], among: &[Rank], events: &Events) -> Lanes {
         let mut picture = Lanes { operations: entries.len(), ..Lanes::default() };
         // The lane of each entry, and its index there.
         let mut places = vec![(0, 0); entries.len()];
@@ -137,14 +131,14 @@ impl Lanes {
         for (rank, point) in points(entries, faults) {
             // One gap stands for all that is left out while the neighbours before it complete.
             if !matches!(point, Point::Completion(at) if entries[at].role == Role::Neighbour) {
-                let before = among.partition_point(|one| one.invoke < rank);
+                let before = among.partition_point(|&invoke| invoke < rank);
                 if let Some(operations @ 1..) = unseen.map(|seen| before.saturating_sub(seen)) {
                     picture.gaps.push(Gap { left: x - STEP_PX / 2, operations });
                     x += GAP_PX;
                 }
                 unseen = Some(match point {
                     Point::Fault(_) => before,
-                    _ => among.partition_point(|one| one.invoke <= rank),
+                    _ => among.partition_point(|&invoke| invoke <= rank),
                 });
             }
             let index = match point {
@@ -238,7 +232,7 @@ fn bar(Entry { row, role, has_failed }: &Entry, left: u32, events: &Events) -> B
         "ok" | "committed" => call,
         result => format!("{call} → {}", cut(result, chars_max)),
     };
-    let [process, node, ..] = quorate_consistency::internal::cells(events, row);
+    let [process, node, ..] = crate::explain::timeline::cells(events, row);
     let mut tooltip = [&row.call, result].map(|text| cut(text, TOOLTIP_CHARS_MAX)).join(" → ");
     let node = if node.is_empty() { node } else { format!(" on {node}") };
     tooltip += &format!("\nprocess {process}{node}");
