@@ -7,8 +7,8 @@ use quorate_consistency::history::{History, ReadError};
 
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{
-    Settings, counting, input, interpretations, models, objects, register_levels, registers,
-    transactions,
+    Settings, counting, input, interpretations, models, objects, program, register_levels,
+    registers, transactions,
 };
 use crate::exit_code::Verdict;
 
@@ -104,6 +104,9 @@ pub fn check_history<'a>(
 
 /// Checks `history` as transactions, as objects or as registers.
 fn verdicts(settings: &Settings, history: &mut History) -> Result<Box<dyn Verdicts>, ReadError> {
+    if let Some(program) = &settings.program {
+        return Ok(Box::new(program::check(settings, program, history)?));
+    }
     settings.model.map_or(Ok(()), |model| models::check_fit(model, history))?;
     if history.transactions.is_some() {
         return Ok(Box::new(transactions::check(settings, history)?));

@@ -70,8 +70,12 @@ fn read_file(
 ) -> Result<History, ReadError> {
     let skew = settings.clock_skew;
     let read = |input: &mut dyn Read| {
+        let input = Abandonable { input, is_abandoned };
+        if settings.program.is_some() {
+            return quorate_consistency::internal::read_calls(input, settings.format, skew);
+        }
         quorate_consistency::internal::read_any(
-            Abandonable { input, is_abandoned },
+            input,
             settings.format,
             &settings.pairing,
             skew,

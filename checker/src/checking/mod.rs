@@ -12,6 +12,7 @@ mod models;
 pub mod notes;
 mod objects;
 pub mod output;
+mod program;
 mod register_levels;
 mod registers;
 

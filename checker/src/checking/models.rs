@@ -22,6 +22,8 @@ pub enum Model {
     ListAppend,
     RwRegister,
     LongFork,
+    /// A model of the user; see [`Settings::program`](super::Settings::program).
+    Program,
     /// A model of elle-cli that has no check here.
     Lacking(&'static str),
 }
@@ -68,6 +70,7 @@ impl Model {
             Model::ListAppend => "list-append",
             Model::RwRegister => "rw-register",
             Model::LongFork => "long-fork",
+            Model::Program => "program",
             Model::Lacking(name) => name,
         }
     }

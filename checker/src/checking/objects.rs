@@ -115,16 +115,22 @@ impl KeyType for Object {
         let words =
             verdicts::Violation::new(found.cause.name(), sentence, rows, Some(violation.offending));
         verdicts::Violation { missed_write, conflicting: missed_write, ..words }
+            .explained(found.explanation.as_ref())
     }
 
     fn violation_json(history: &History, _: usize, found: &Classified) -> Json {
         let violation = &found.violation;
         let operations = violation.operations.iter().map(|row| operation(history, row));
-        json!({
+        let mut json = json!({
             "cause": found.cause.name(),
             "sentence": violation.sentence,
             "operations": operations.collect::<Vec<Json>>(),
-        })
+        });
+        if let Some(explanation) = &found.explanation {
+            json["accused"] = json!(explanation.offending);
+            json["reasons"] = json!(explanation.reasons);
+        }
+        json
     }
 
     /// The witness consists of the lines of the invocations, in a legal order.

@@ -158,10 +158,14 @@ fn write_paragraph(out: &mut impl Write, text: &str) -> io::Result<()> {
 fn write_timeline(
     out: &mut impl Write,
     history: &History,
-    Violation { sentence, operations, offending, .. }: &Violation,
+    Violation { sentence, operations, offending, reasons, .. }: &Violation,
     columns: usize,
 ) -> io::Result<()> {
     writeln!(out, "  {sentence}\n")?;
     let rows = timeline(&history.events, operations, *offending, columns - 4);
-    rows.lines().try_for_each(|row| writeln!(out, "    {row}"))
+    rows.lines().try_for_each(|row| writeln!(out, "    {row}"))?;
+    if !reasons.is_empty() {
+        writeln!(out)?;
+    }
+    reasons.iter().try_for_each(|reason| writeln!(out, "    {reason}"))
 }

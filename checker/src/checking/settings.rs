@@ -19,6 +19,8 @@ pub struct Settings {
     pub format: Option<Syntax>,
     /// The operations of the histories. `None`: detected from their names and results.
     pub model: Option<Model>,
+    /// The file or the command of a model of the user. It replaces `model`.
+    pub program: Option<String>,
     /// The initial value of each key; `Some(None)` is missing. `None`: the empty string for
     /// [`Model::KvAppend`] if no operation found a missing key, otherwise missing.
     pub initial: Option<Option<Vec<u8>>>,

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use quorate_consistency::history::{History, Rank};
 use quorate_consistency::internal::CycleInWords;
+use quorate_consistency::internal::engine::Explanation;
 use quorate_consistency::objects::Row;
 use quorate_terminal::counted;
 use serde_json::Value as Json;
@@ -107,6 +108,8 @@ pub struct Violation {
     pub reasons: Vec<String>,
     /// The cycles that the operations form, if they are transactions. May be empty.
     pub cycles: Vec<CycleInWords>,
+    /// The longest legal order, if only a search has found the violation.
+    pub explanation: Option<Explanation>,
     /// The whole explanation for a terminal. `None` if a timeline of the operations explains it.
     pub text: Option<String>,
     /// Number of violations with this cause, including this one.
@@ -146,9 +149,20 @@ impl Violation {
             shows_at,
             reasons,
             cycles: Vec::new(),
+            explanation: None,
             text,
             count,
             others,
+        }
+    }
+
+    /// Adds the reasons and the order of `explanation`, if there is one.
+    pub fn explained(self, explanation: Option<&Explanation>) -> Self {
+        let Some(explanation) = explanation else { return self };
+        Violation {
+            reasons: explanation.reasons.clone(),
+            explanation: Some(explanation.clone()),
+            ..self
         }
     }
 

@@ -98,6 +98,7 @@ impl Plan {
             proof,
             switches,
         };
+        let is_whole = is_whole && settings.program.is_none();
         (is_whole && settings.clock_skew.is_none() && settings.report.is_none()).then_some(plan)
     }
 }

@@ -1,7 +1,7 @@
 //! Selects the operations and faults that the lanes of a history show.
 
 use quorate_consistency::history::{Fault, History, Rank};
-use quorate_consistency::internal::page::{Entry, Lanes, Role};
+use quorate_consistency::internal::page::{self, Entry, Lanes, Role};
 use quorate_consistency::objects::Row;
 
 use super::operation_list::{self, Recorded};
@@ -72,6 +72,11 @@ pub(super) fn around(
     }
 
     entries.truncate(rows.len());
+    if let Some(explanation) = &violation.explanation {
+        let faults = faults(history, &entries, &marked, CLOSE_FAULTS_MAX);
+        close = page::lanes(explanation, &faults, &invocations(all), &history.events);
+    }
+
     let mut near = nearest(&related, &marked, WIDE_OPERATIONS_MAX / 2);
     near.extend(nearest(all, &marked, WIDE_OPERATIONS_MAX));
     let mut seen = hashbrown::HashSet::new();

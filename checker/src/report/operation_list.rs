@@ -7,7 +7,7 @@ use quorate_consistency::explain::Explainer;
 use quorate_consistency::history::objects::{Data, Done, Function};
 use quorate_consistency::history::transactions::Outcome;
 use quorate_consistency::history::{History, Operation, Rank, Shown, Value};
-use quorate_consistency::internal::{Workload, kafka, watches};
+use quorate_consistency::internal::{RecordedCall, Workload, kafka, watches};
 use quorate_consistency::objects::Row;
 
 /// Number of elements of a large collection to print.
@@ -29,6 +29,8 @@ enum Source<'a> {
     Register(u32, &'a Operation),
     Object(u32, &'a Operation<Done>),
     Transaction(u32),
+    /// An operation for a model of the user, who alone knows its key.
+    Call(&'a Operation<RecordedCall>),
 }
 
 /// Returns the operations, sorted by invocation. A history lacks those on registers that constrain
@@ -43,6 +45,9 @@ pub(super) fn all(history: &History) -> Vec<Recorded<'_>> {
             add(one.invoke, one.complete, one.outcome == Outcome::Aborted, Source::Transaction(at));
         }
     } else if history.keys.is_empty() {
+        for one in history.events.calls() {
+            add(one.invoke, one.complete, false, Source::Call(one));
+        }
         for (at, object) in (0..).zip(&history.objects) {
             for (operations, has_failed) in [(&object.operations, false), (&object.failed, true)] {
                 for one in operations {
@@ -76,6 +81,7 @@ impl Recorded<'_> {
     fn keys<'a>(&self, history: &'a History) -> impl Iterator<Item = u32> + use<'a> {
         let (key, steps) = match self.source {
             Source::Register(key, _) | Source::Object(key, _) => (Some(key), None),
+            Source::Call(_) => (None, None),
             Source::Transaction(at) => {
                 (None, history.transactions.as_ref().map(|all| all.steps_of(at)))
             }
@@ -102,6 +108,10 @@ impl Recorded<'_> {
             Source::Object(_, one) => {
                 let (call, result) = describe(&one.action, history);
                 (one.process, self.prefix(history) + &call, result)
+            }
+            Source::Call(one) => {
+                let [call, result] = one.action.describe(&history.values);
+                (one.process, call, Some(result))
             }
             Source::Transaction(at) => {
                 let transactions = history.transactions.as_ref().expect("it is one of them");

@@ -1,6 +1,7 @@
 //! Converts counterexamples to the form in which the page shows them.
 
 use quorate_consistency::history::{History, Rank};
+use quorate_consistency::internal::page::Order;
 use quorate_consistency::objects;
 use quorate_terminal::counted;
 use serde::Serialize;
@@ -29,6 +30,8 @@ pub(super) struct ViolationView {
     /// The steps from the rows to the contradiction, and the number of steps that are left out.
     pub reasons: Vec<String>,
     pub reasons_more: usize,
+    /// The longest legal order, if only a search has found the violation.
+    pub order: Option<Order>,
     /// The faults around the violation, one line each.
     pub faults: Vec<String>,
     /// The time of the last operation that showed data which the offending one lacks, and a sentence about it.
@@ -89,6 +92,7 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
     let last_sign = checking::last_sign_of_data(history, &violation);
     let last_sign =
         last_sign.and_then(|(rank, sentence)| Some((history.events.time(rank)?, sentence)));
+    let order = violation.explanation.as_ref().map(|words| Order::of(words, &history.events));
     let graph = |cycle| Graph::of(cycle, &violation.operations, &history.events);
     let graphs = violation.cycles.iter().map(graph).collect();
     let Violation {
@@ -131,6 +135,7 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
         sentence,
         has_unit: history.events.has_unit(),
         graphs,
+        order,
         faults,
         last_sign,
         others,

@@ -11,7 +11,7 @@ use super::objects::{Data, Function};
 use super::order::{Order, Own};
 use super::pairing::Pairs;
 use super::time::Skew;
-use super::{Action, History, Pairing, ReadError, Value};
+use super::{Action, History, Pairing, ReadError, Value, calls};
 
 /// Builds a history from events and records.
 pub(super) struct Intake<'o> {
@@ -34,6 +34,15 @@ impl Intake<'_> {
         Intake { pairs: Pairs::new(pairing), order, maps, arena, counts: [0; 2] }
     }
 
+    /// Keeps all operations as they are recorded, for a model of the user.
+    pub fn keep_calls(&mut self) {
+        self.pairs.calls = Some(calls::Builder::default());
+    }
+
+    pub fn keeps_calls(&self) -> bool {
+        self.pairs.calls.is_some()
+    }
+
     /// Adds the next event, recorded in `line`.
     #[inline]
     pub fn take(&mut self, line: u64, event: &Event<'_>) -> Result<(), ReadError> {
@@ -44,6 +53,9 @@ impl Intake<'_> {
                 Err(ReadError::malformed(line, why))
             }
             _ if event.function == RUN_COMMAND => Ok(()),
+            (Process::Client(_) | Process::Only, _) if self.keeps_calls() => {
+                self.pair(line, &calls::of_jepsen(&Arena::new(), event))
+            }
             _ => self.pair(line, event),
         }
     }
@@ -52,7 +64,11 @@ impl Intake<'_> {
     pub fn take_map(&mut self, line: u64, fields: Fields<'_>) -> Result<(), ReadError> {
         let mut arena = std::mem::take(&mut self.arena);
         let are_records = (self.counts[0] > 0).then_some(self.order.own != Own::Lines);
-        let converted = self.maps.convert(&arena, line, fields, are_records);
+        let converted = if self.keeps_calls() {
+            self.maps.convert_for_model(&arena, line, fields, are_records)
+        } else {
+            self.maps.convert(&arena, line, fields, are_records)
+        };
         match converted.map_err(|why| ReadError::malformed(line, why))? {
             Converted::Event(event) => {
                 let has_time = fields.iter().any(|[name, _]| name.name() == Some("time"));

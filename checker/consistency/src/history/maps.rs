@@ -17,6 +17,7 @@ use super::roles::{self, Meaning, Role};
 use super::time::Time;
 use super::{Clients, ReadError, edn};
 
+mod for_model;
 mod unchecked;
 
 /// An event with its exact time.
@@ -62,6 +63,10 @@ pub(super) struct Maps {
 /// The field with which Maelstrom marks the reads after the final wait.
 const FINAL: &str = "final?";
 
+/// The error for a map that is neither an event nor a record.
+const NO_EVENT: &str = "expected an event with the type invoke, ok, fail or info, or an operation with the \
+                        times `call` and `return`";
+
 /// Maximum number of unknown names to remember.
 const NAMES_MAX: usize = 1_000;
 
@@ -88,14 +93,8 @@ impl Maps {
         self.line = line;
         let mut found = Found::default();
         self.add(&mut found, fields, Role::Value)?;
-        let kind = roles::kind(found.get(Role::Type));
-        let is_fault = found.get(Role::Process).name() == Some("nemesis");
-        let looks_like_record = match kind {
-            Some(Kind::Invoke) => false,
-            Some(_) => found.has(Role::Call) && !found.has(Role::Time),
-            None => found.has(Role::Call) || found.has(Role::Return),
-        };
-        let is_record = !is_fault && are_records.unwrap_or(looks_like_record);
+        let is_fault = found.is_fault();
+        let is_record = !is_fault && are_records.unwrap_or(found.looks_like_record());
         if is_record || !found.has(Role::Value) {
             self.flatten(arena, &mut found)?;
         }
@@ -214,10 +213,7 @@ impl Maps {
             Some(kind) => kind,
             None if is_fault => Kind::Info,
             None if word == Datum::Nil || !found.has(Role::Function) => {
-                return Err(String::from(
-                    "expected an event with the type invoke, ok, fail or info, or an operation \
-                     with the times `call` and `return`",
-                ));
+                return Err(String::from(NO_EVENT));
             }
             None => Kind::of(word)?,
         };
@@ -244,11 +240,7 @@ impl Maps {
         let time = if is_fault && !found.has(Role::Time) { Role::Call } else { Role::Time };
         let own = if kind == Kind::Invoke { Role::Call } else { Role::Return };
         let time = found.time(if found.has(time) { time } else { own })?;
-        event.index = match found.get(Role::Index) {
-            Datum::Nil => None,
-            Datum::Int(index) => Some(index).filter(|index| *index >= 0),
-            other => return Err(format!("index is {}; expected a number", shown(other))),
-        };
+        event.index = found.index()?;
         Ok((event, time))
     }
 
@@ -257,14 +249,7 @@ impl Maps {
         arena: &'a Arena,
         found: &mut Found<'a>,
     ) -> Result<[Timed<'a>; 2], String> {
-        // A table may have an empty column of clients.
-        let is_empty = found.get(Role::Process) == Datum::Nil;
-        let process = if is_empty { None } else { self.process(found)? };
-        if *self.has_clients.get_or_insert(process.is_some()) != process.is_some() {
-            return Err(String::from("only some of the operations have a client"));
-        }
-        let process = process.unwrap_or(Process::Client(self.records));
-        self.records += 1;
+        let process = self.record_process(found)?;
         let word = found.known[Role::Type as usize];
         let role = match roles::kind(found.get(Role::Type)) {
             Some(_) => Role::Status,
@@ -274,12 +259,7 @@ impl Maps {
             true => found.unknown.extend(word.map(|word| word.0)),
             false => found.known[role as usize] = word,
         }
-        let call = found.time(if found.has(Role::Call) { Role::Call } else { Role::Time })?;
-        let call = call.ok_or("this operation has no time in a field `call` or `start`")?;
-        let end = found.get(Role::Return);
-        let is_never = Time::is_never(end) || end == Datum::Int(-1) && call.whole >= 0;
-        let returned = if is_never { None } else { found.time(Role::Return)? };
-        self.has_returns |= returned.is_some();
+        let (call, returned) = self.record_times(found)?;
         let mut invocation = found.event(arena, process, Kind::Invoke)?;
         if let ("cas", Datum::List(&[Datum::String(""), new])) =
             (invocation.function, invocation.value)
@@ -297,16 +277,32 @@ impl Maps {
         if returned.is_none() && found.outcome(invocation.function)? == Kind::Ok {
             completion = Event { kind: Kind::Info, ..invocation };
         }
-        let kind = completion.kind;
-        let returned = returned.filter(|_| kind != Kind::Info).unwrap_or(call);
-        if returned.unit_ns == call.unit_ns && returned < call {
-            let [returned, call] = [Role::Return, Role::Call].map(|role| shown(found.get(role)));
-            return Err(format!(
-                "this operation returns at {returned}, before its call at {call}; if it never \
-                 returned, leave the time out"
-            ));
-        }
+        let returned = found.end(call, returned, completion.kind)?;
         Ok([(invocation, Some(call)), (completion, Some(returned))])
+    }
+
+    /// The client of the next record, or a new one if records have none.
+    fn record_process(&mut self, found: &Found<'_>) -> Result<Process, String> {
+        // A table may have an empty column of clients.
+        let is_empty = found.get(Role::Process) == Datum::Nil;
+        let process = if is_empty { None } else { self.process(found)? };
+        if *self.has_clients.get_or_insert(process.is_some()) != process.is_some() {
+            return Err(String::from("only some of the operations have a client"));
+        }
+        let process = process.unwrap_or(Process::Client(self.records));
+        self.records += 1;
+        Ok(process)
+    }
+
+    /// The time of the call of a record, and that of its return if it has one.
+    fn record_times(&mut self, found: &Found<'_>) -> Result<(Time, Option<Time>), String> {
+        let call = found.time(if found.has(Role::Call) { Role::Call } else { Role::Time })?;
+        let call = call.ok_or("this operation has no time in a field `call` or `start`")?;
+        let end = found.get(Role::Return);
+        let is_never = Time::is_never(end) || end == Datum::Int(-1) && call.whole >= 0;
+        let returned = if is_never { None } else { found.time(Role::Return)? };
+        self.has_returns |= returned.is_some();
+        Ok((call, returned))
     }
 
     /// Gives a completion that does not name its operation the name and the key of its invocation.
@@ -435,6 +431,39 @@ impl<'a> Found<'a> {
 
     fn get(&self, role: Role) -> Datum<'a> {
         self.known[role as usize].map_or(Datum::Nil, |(_, _, datum)| datum)
+    }
+
+    fn is_fault(&self) -> bool {
+        self.get(Role::Process).name() == Some("nemesis")
+    }
+
+    fn looks_like_record(&self) -> bool {
+        match roles::kind(self.get(Role::Type)) {
+            Some(Kind::Invoke) => false,
+            Some(_) => self.has(Role::Call) && !self.has(Role::Time),
+            None => self.has(Role::Call) || self.has(Role::Return),
+        }
+    }
+
+    fn index(&self) -> Result<Option<i64>, String> {
+        match self.get(Role::Index) {
+            Datum::Nil => Ok(None),
+            Datum::Int(index) => Ok(Some(index).filter(|index| *index >= 0)),
+            other => Err(format!("index is {}; expected a number", shown(other))),
+        }
+    }
+
+    /// The time of the completion of a record with the outcome `kind`.
+    fn end(&self, call: Time, returned: Option<Time>, kind: Kind) -> Result<Time, String> {
+        let returned = returned.filter(|_| kind != Kind::Info).unwrap_or(call);
+        if returned.unit_ns == call.unit_ns && returned < call {
+            let [returned, call] = [Role::Return, Role::Call].map(|role| shown(self.get(role)));
+            return Err(format!(
+                "this operation returns at {returned}, before its call at {call}; if it never \
+                 returned, leave the time out"
+            ));
+        }
+        Ok(returned)
     }
 
     fn time(&self, role: Role) -> Result<Option<Time>, String> {

@@ -9,6 +9,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+pub(crate) mod calls;
 mod clients;
 mod edn;
 mod error;
@@ -99,6 +100,8 @@ pub struct Events {
     /// The role of each event in [`History::faults`].
     nemesis_roles: Vec<nemesis::Role>,
     pub(crate) failures: failures::Failures,
+    /// See [`Events::calls`]. [`History`] is released, and cannot get a field for them.
+    calls: Vec<Operation<calls::RecordedCall>>,
 }
 
 /// An event that is not an operation of a client: usually the start or the end of a fault.
@@ -287,6 +290,11 @@ impl Events {
     /// The workload that the names of the functions show, if [`objects::Function`] lacks them.
     pub fn workload(&self) -> Option<Workload> {
         self.workload
+    }
+
+    /// The operations for a model of the user, ordered by invocation. Empty for other histories.
+    pub fn calls(&self) -> &[Operation<calls::RecordedCall>] {
+        &self.calls
     }
 
     /// The decisions of the reader.

@@ -382,6 +382,8 @@ fn rerank(history: &mut History, order: &[u32]) {
         rerank!(operations);
         operations.sort_unstable_by_key(|operation| operation.invoke);
     }
+    rerank!(events.calls);
+    events.calls.sort_unstable_by_key(|call| call.invoke);
     if let Some(transactions) = transactions {
         rerank!(transactions.all);
         let mut members: Vec<u32> = (0..transactions.all.len() as u32).collect();

@@ -18,7 +18,9 @@ use super::options::{FailedCas, Nil, Pairing};
 use super::processes::{At, Processes};
 use super::recent::Recent;
 use super::transactions::Builder;
-use super::{Action, Fault, History, KeyHistory, Operation, Rank, Seen, Value, Values, objects};
+use super::{
+    Action, Fault, History, KeyHistory, Operation, Rank, Seen, Value, Values, calls, objects,
+};
 
 /// Maximum length of the description of a fault that is kept. A nemesis may return whole logs.
 const FAULT_CHARS_MAX: usize = 4096;
@@ -38,6 +40,8 @@ pub(super) struct Pairs<'o> {
     processes: Processes<Invoked>,
     /// Replaces `processes` if the first event of a client belongs to a transaction.
     transactions: Option<Builder>,
+    /// Replaces all others if the operations are for a model of the user.
+    pub calls: Option<calls::Builder>,
     /// Operations on sets, queues and other objects. While there are only reads, events are added
     /// both here and as operations on registers. `None` after an event that does not fit here.
     objects: Option<objects::Builder>,
@@ -97,6 +101,7 @@ impl Pairs<'_> {
             recent_values: Recent::new(),
             processes: Processes::default(),
             transactions: None,
+            calls: None,
             objects: Some(objects::Builder::default()),
             no_register: None,
             history: History::default(),
@@ -155,6 +160,12 @@ impl Pairs<'_> {
             self.history.events.nodes.set(rank, event.node);
         }
         let at = At { process, rank, clients };
+        if let Some(calls) = &mut self.calls {
+            let History { values, events, counts, .. } = &mut self.history;
+            return calls
+                .take(at, event, self.may_continue, (values, events, counts))
+                .map_err(malformed);
+        }
         let has_objects = self.objects.as_ref().is_some_and(|objects| objects.are_certain());
         if self.processes.is_empty() && !has_objects && event.is_transaction() {
             self.transactions.get_or_insert_default();
@@ -198,6 +209,11 @@ impl Pairs<'_> {
 
     /// Returns the history. Operations without a completion are indeterminate.
     pub fn into_history(mut self) -> Result<History, ReadError> {
+        if let Some(calls) = self.calls.take() {
+            let History { values, events, counts, .. } = &mut self.history;
+            events.calls = calls.finish(values, counts);
+            return Ok(self.history);
+        }
         if let Some(transactions) = self.transactions.take() {
             let transactions = transactions.into_transactions(&self.history.events)?;
             transactions.count(&mut self.history.counts);

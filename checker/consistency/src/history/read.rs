@@ -45,6 +45,20 @@ pub fn read_any(
     })
 }
 
+/// As [`read_any`], but keeps the operations as they are recorded, in [`Events::calls`](super::Events::calls).
+pub fn read_calls(
+    input: impl Read,
+    format: Option<Syntax>,
+    skew: Option<Skew>,
+) -> Result<History, ReadError> {
+    let pairing = Pairing::default();
+    gzip::with_contents(input, |contents| {
+        let mut intake = Intake::new(&pairing, skew);
+        intake.keep_calls();
+        read_contents(contents, format, intake)
+    })
+}
+
 fn read_contents(
     input: &mut dyn Read,
     format: Option<Syntax>,
@@ -58,9 +72,15 @@ fn read_contents(
         None => detect(&mut window, comment)?,
     };
     intake.order.is_jepsen = format == Some(Syntax::Edn);
+    let keeps_calls = intake.keeps_calls();
     let take = |line: u64, event: &Event<'_>| intake.take(line, event);
     let taken = match format {
         Some(Syntax::Csv) => table::read(&mut window, &mut intake),
+        Some(Syntax::Etcd) if keeps_calls => jsonl::read(&mut window, take),
+        Some(Syntax::Sessions) if keeps_calls => {
+            let why = "this format has no times, which a model needs; omit --model";
+            Err(ReadError::malformed(1, why))
+        }
         Some(Syntax::Etcd) => etcd::read(&mut window, &mut intake),
         Some(Syntax::Edn) => edn::read(&mut window, take),
         Some(Syntax::Jsonl) => jsonl::read(&mut window, take),

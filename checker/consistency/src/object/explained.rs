@@ -6,8 +6,9 @@ use super::model::Modelled;
 use super::{Call, ObjectModel, Verdict, decide, sorted};
 use crate::engine::{self, Budget, Describe, Explanation, Violation, debugged};
 use crate::explain::timeline::timeline;
-use crate::history::{Events, Operation};
+use crate::history::{Events, Operation, Rank};
 use crate::linearizability::{Bounds, Unproven};
+use crate::page::page;
 
 /// The result of [`explain`]. Print it to see the reasons.
 #[non_exhaustive]
@@ -16,7 +17,14 @@ pub struct Explained<M: ObjectModel> {
     pub verdict: Verdict<M::Op, M::Ret>,
     /// `None` unless the verdict is invalid, or if a bound was exceeded after the verdict was known.
     pub impasse: Option<Impasse<M>>,
-    words: Option<(Explanation, Events)>,
+    words: Option<Words>,
+}
+
+/// A violation in words, with the times of all events, and the ranks of all invocations.
+struct Words {
+    explanation: Explanation,
+    events: Events,
+    invocations: Vec<Rank>,
 }
 
 /// The end of the longest legal order, after which a call cannot be placed.
@@ -53,8 +61,10 @@ pub fn explain<M: ObjectModel + Debug>(
     };
 
     let texts = Modelled(&calls);
-    let words = engine::explain(machine, &texts, &initial, &operations, &violation, &mut budget)?;
-    let words = Some((words, events(&calls, &operations)));
+    let explanation =
+        engine::explain(machine, &texts, &initial, &operations, &violation, &mut budget)?;
+    let invocations = operations.iter().map(|operation| operation.invoke).collect();
+    let words = Some(Words { explanation, events: events(&calls, &operations), invocations });
     Ok(Explained { verdict, impasse: impasse(&calls, *violation), words })
 }
 
@@ -63,12 +73,28 @@ impl<M: ObjectModel> Explained<M> {
     pub fn is_valid(&self) -> bool {
         self.verdict.is_valid()
     }
+
+    /// The verdict as an HTML page that works without a network. It draws a violation as
+    /// `checker verify --report` does, with the states on the longest legal order.
+    pub fn page(&self) -> String {
+        match (&self.words, &self.verdict) {
+            (Some(Words { explanation, events, invocations }), _) => {
+                page("invalid", &explanation.sentence, Some((explanation, invocations, events)))
+            }
+            (None, Verdict::Unknown(undecided)) => page("unknown", &undecided.to_string(), None),
+            (None, _) => {
+                page("valid", "the calls have a legal order that respects real time", None)
+            }
+        }
+    }
 }
 
 impl<M: ObjectModel> fmt::Display for Explained<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const COLUMNS: usize = 100;
-        let Some((words, events)) = &self.words else { return write!(f, "{}", self.verdict) };
+        let Some(Words { explanation: words, events, .. }) = &self.words else {
+            return write!(f, "{}", self.verdict);
+        };
         writeln!(f, "invalid: {}\n", words.sentence)?;
         for row in timeline(events, &words.rows, Some(words.offending), COLUMNS).lines() {
             writeln!(f, "  {row}")?;

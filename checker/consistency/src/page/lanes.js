@@ -15,3 +15,9 @@ for (const details of document.querySelectorAll("details")) {
     details.querySelectorAll(".picture").forEach(showCounterexample),
   );
 }
+
+// An order ends with the call that cannot be placed.
+for (const order of document.querySelectorAll(".order")) {
+  const steps = order.querySelector(".steps");
+  order.addEventListener("toggle", () => (steps.scrollTop = steps.scrollHeight));
+}

@@ -38,6 +38,14 @@ pub struct Entry {
     pub has_failed: bool,
 }
 
+/// A state of the object, or the results that an operation could have had.
+pub(super) struct Note {
+    /// The event after which it is drawn.
+    pub after: Rank,
+    pub text: String,
+    pub is_offending: bool,
+}
+
 /// The part of an operation in a counterexample.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -57,6 +65,8 @@ pub struct Lanes {
     pub lanes: Vec<Lane>,
     /// The events of the nemesis, in rows in which their labels do not overlap.
     faults: Vec<Vec<Mark>>,
+    /// The same for states.
+    states: Vec<Vec<Mark>>,
     ticks: Vec<Tick>,
     /// The places at which operations are left out.
     gaps: Vec<Gap>,
@@ -93,6 +103,7 @@ struct Mark {
     width: u32,
     label: String,
     tooltip: String,
+    is_offending: bool,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -111,24 +122,39 @@ struct Gap {
     operations: usize,
 }
 
-/// An event, with the index of its fault or entry. At the same rank, they occur in this order.
+/// An event, with the index of its fault, entry or note. At the same rank, they occur in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Point {
     Fault(usize),
     Invocation(usize),
     Completion(usize),
+    State(usize),
 }
 
 impl Lanes {
     /// `among`: the invocations of the operations that count as left out if they are not in `entries`,
     /// ascending.
     pub fn of(entries: &[Entry], faults: &[&Fault], among: &[Rank], events: &Events) -> Lanes {
+        Lanes::with_states(entries, faults, &[], among, events)
+    }
+
+    pub(super) fn with_states(
+        entries: &[Entry],
+        faults: &[&Fault],
+        states: &[Note],
+        among: &[Rank],
+        events: &Events,
+    ) -> Lanes {
         let mut picture = Lanes { operations: entries.len(), ..Lanes::default() };
         // The lane of each entry, and its index there.
         let mut places = vec![(0, 0); entries.len()];
         let mut ticks: Vec<(u32, Rank, bool)> = Vec::new();
         let (mut x, mut next_tick, mut unseen) = (TICK_PX / 2, 0, None);
-        for (rank, point) in points(entries, faults) {
+        for (rank, point) in points(entries, faults, states) {
+            if let Point::State(index) = point {
+                picture.add_state(&states[index], x - STEP_PX);
+                continue;
+            }
             // One gap stands for all that is left out while the neighbours before it complete.
             if !matches!(point, Point::Completion(at) if entries[at].role == Role::Neighbour) {
                 let before = among.partition_point(|&invoke| invoke < rank);
@@ -147,7 +173,7 @@ impl Lanes {
                     x += STEP_PX;
                     continue;
                 }
-                Point::Invocation(index) | Point::Completion(index) => index,
+                Point::Invocation(index) | Point::Completion(index) | Point::State(index) => index,
             };
             let entry = &entries[index];
             let is_marked = entry.role != Role::Neighbour;
@@ -199,20 +225,35 @@ impl Lanes {
         let label = cut(&fault.what, CORE_CHARS_MAX);
         let time = fault.time.map_or(String::new(), |time| format!("\n{}", moment(time, events)));
         let tooltip = cut(&fault.what, TOOLTIP_CHARS_MAX) + &time;
-        let mark = Mark { left, width: width_of(&label), label, tooltip };
+        let mark = Mark { left, width: width_of(&label), label, tooltip, is_offending: false };
         self.width = self.width.max(left + mark.width);
-        let has_room = |row: &&mut Vec<Mark>| row.iter().all(|one| one.left + one.width < left);
-        match self.faults.iter_mut().find(has_room) {
-            Some(row) => row.push(mark),
-            None => self.faults.push(vec![mark]),
-        }
+        add_mark(&mut self.faults, mark);
+    }
+
+    fn add_state(&mut self, note: &Note, left: u32) {
+        let label = cut(&note.text, LABEL_CHARS_MAX);
+        let tooltip = cut(&note.text, TOOLTIP_CHARS_MAX);
+        let is_offending = note.is_offending;
+        let mark = Mark { left, width: width_of(&label), label, tooltip, is_offending };
+        self.width = self.width.max(left + mark.width);
+        add_mark(&mut self.states, mark);
+    }
+}
+
+/// Adds `mark` to the first of `rows` that has room for it.
+fn add_mark(rows: &mut Vec<Vec<Mark>>, mark: Mark) {
+    let has_room = |row: &&mut Vec<Mark>| row.iter().all(|one| one.left + one.width < mark.left);
+    match rows.iter_mut().find(has_room) {
+        Some(row) => row.push(mark),
+        None => rows.push(vec![mark]),
     }
 }
 
 /// All events, in their order.
-fn points(entries: &[Entry], faults: &[&Fault]) -> Vec<(Rank, Point)> {
+fn points(entries: &[Entry], faults: &[&Fault], states: &[Note]) -> Vec<(Rank, Point)> {
     let faults = faults.iter().enumerate().map(|(at, fault)| (fault.before, Point::Fault(at)));
     let mut points: Vec<(Rank, Point)> = faults.collect();
+    points.extend(states.iter().enumerate().map(|(at, note)| (note.after, Point::State(at))));
     for (at, Entry { row, .. }) in entries.iter().enumerate() {
         points.push((row.invoke, Point::Invocation(at)));
         if row.complete != Rank::NEVER {
@@ -237,11 +278,12 @@ fn bar(Entry { row, role, has_failed }: &Entry, left: u32, events: &Events) -> B
     let node = if node.is_empty() { node } else { format!(" on {node}") };
     tooltip += &format!("\nprocess {process}{node}");
     for (what, rank) in [("invoked", row.invoke), ("completed", row.complete)] {
-        let Some(line) = events.line(rank) else { continue };
-        let time = events
-            .time(rank)
-            .map_or(String::new(), |time| format!(", at {}", moment(time, events)));
-        tooltip += &format!("\n{what} in line {line}{time}");
+        let line = events.line(rank).map(|line| format!("in line {line}"));
+        let time = events.time(rank).map(|time| format!("at {}", moment(time, events)));
+        let places = Vec::from_iter(line.into_iter().chain(time));
+        if !places.is_empty() {
+            tooltip += &format!("\n{what} {}", places.join(", "));
+        }
     }
     let outcome = match row.complete {
         _ if *has_failed => "failed",

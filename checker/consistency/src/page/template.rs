@@ -12,8 +12,12 @@ pub const STYLE: &str = concat!(include_str!("page.css"), include_str!("pictures
 pub const SCRIPT: &str = include_str!("lanes.js");
 
 /// The names end in `html`, which turns on escaping.
-const TEMPLATES: &[(&str, &str)] =
-    &[("head.html", include_str!("head.html")), ("lanes.html", include_str!("lanes.html"))];
+const TEMPLATES: &[(&str, &str)] = &[
+    ("head.html", include_str!("head.html")),
+    ("lanes.html", include_str!("lanes.html")),
+    ("order.html", include_str!("order.html")),
+    ("object.html", include_str!("object.html")),
+];
 
 /// Maximum length of any text in a page.
 const CHARS_MAX: usize = 4_000;

@@ -1,15 +1,18 @@
 //! The command line of `checker verify`.
 
-use std::path::PathBuf;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::Args;
+use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::{Args, ValueEnum};
 use quorate_consistency::history;
 use quorate_consistency::history::{FailedCas, Keyed, Nil, Pairing};
 use quorate_consistency::internal::{Skew, Syntax};
 use quorate_consistency::linearizability::Bounds;
 use quorate_consistency::transactions::Level;
 use quorate_terminal::duration::{self, Unit};
+use quorate_terminal::printable::printable;
 
 use super::{Given, manual, usage};
 use crate::checking::{Model, Settings};
@@ -32,9 +35,10 @@ pub struct VerifyLine {
     #[arg(long, value_name = "FORMAT")]
     format: Option<Syntax>,
 
-    /// The operations of the histories [default: detected from their names and results]
-    #[arg(long, value_name = "MODEL", help_heading = VERDICTS)]
-    model: Option<Model>,
+    /// The operations of the histories: a built-in model, or the file or the command of your own, such
+    /// as ./model.py [default: detected from their names and results]
+    #[arg(long, value_name = "MODEL", help_heading = VERDICTS, value_parser = ModelParser)]
+    model: Option<ModelChoice>,
 
     /// The consistency level that transactions must satisfy [default: the strictest that the file
     /// can be checked for]
@@ -101,6 +105,43 @@ pub struct VerifyLine {
     max_time_s: Option<u64>,
 }
 
+#[derive(Clone)]
+enum ModelChoice {
+    BuiltIn(Model),
+    Program(String),
+}
+
+/// Takes a value for a program if it is not the name of a built-in model, and is a file, a path or has
+/// several words. So a misspelled name gets the list of names.
+#[derive(Clone)]
+struct ModelParser;
+
+impl TypedValueParser for ModelParser {
+    type Value = ModelChoice;
+
+    fn parse_ref(
+        &self,
+        command: &clap::Command,
+        argument: Option<&clap::Arg>,
+        value: &OsStr,
+    ) -> Result<ModelChoice, clap::Error> {
+        let built_in = EnumValueParser::<Model>::new().parse_ref(command, argument, value);
+        let is_program =
+            |text: &&str| text.trim().contains(['/', '.', ' ']) || Path::new(text).is_file();
+        match (built_in, value.to_str().filter(is_program)) {
+            (Err(_), Some(program)) => Ok(ModelChoice::Program(program.to_string())),
+            (built_in, _) => built_in.map(ModelChoice::BuiltIn),
+        }
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(Model::value_variants().iter().filter_map(Model::to_possible_value)))
+    }
+}
+
+/// The options that interpret operations, as a program does itself.
+const FOR_BUILT_IN_MODELS: [&str; 5] = ["consistency", "keyed", "initial", "nil", "failed-cas"];
+
 const VERDICTS: &str = "Interpretation of histories";
 const BOUNDS: &str = "Bounds (if one is exceeded, the verdict is unknown)";
 
@@ -116,7 +157,15 @@ impl VerifyLine {
         }
         let initial = self.initial.as_deref().map(history::value).transpose();
         let initial = initial.map_err(|why| usage(&format!("--initial: {why}")))?;
-        if let Some(Model::Lacking(name)) = self.model {
+        let (model, program) = match self.model {
+            Some(ModelChoice::BuiltIn(model)) => (Some(model), None),
+            Some(ModelChoice::Program(program)) => (None, Some(program)),
+            None => (None, None),
+        };
+        if let Some(program) = &program {
+            check_program(program, given)?;
+        }
+        if let Some(Model::Lacking(name)) = model {
             return Err(usage(&format!(
                 "--model {name}: this check of elle-cli is not implemented; record the operations as \
                  transactions, and choose a level with --consistency"
@@ -125,10 +174,11 @@ impl VerifyLine {
         let file_time = self.max_time_s.filter(|&seconds| seconds > 0).map(Duration::from_secs);
         Ok(Settings {
             switches: given.without(&["report", "json", "proof"]),
-            model: self.model,
+            model,
+            program,
             format: self.format,
             initial,
-            consistency: self.consistency.or(self.model.and_then(Model::level)),
+            consistency: self.consistency.or(model.and_then(Model::level)),
             pairing: Pairing { keyed: self.keyed, nil: self.nil, failed_cas: self.failed_cas },
             bounds: Bounds {
                 configurations: self.max_configurations,
@@ -145,5 +195,21 @@ impl VerifyLine {
             clock_skew: self.clock_skew,
             report: self.report,
         })
+    }
+}
+
+/// Fails if `program` is one word but not a file, or if an option would have no effect with it.
+fn check_program(program: &str, given: &Given) -> Result<(), clap::Error> {
+    if !program.contains(' ') && !Path::new(program).is_file() {
+        let program = printable(program);
+        return Err(usage(&format!(
+            "--model {program}: there is no such file; give the path of your model, or a command in quotes"
+        )));
+    }
+    match FOR_BUILT_IN_MODELS.iter().find(|name| given.has(name)) {
+        Some(name) => Err(usage(&format!(
+            "--{name} is for built-in models, and your model decides that itself; omit --{name}"
+        ))),
+        None => Ok(()),
     }
 }

@@ -19,6 +19,9 @@ const HEAD_BYTES: u64 = 256 << 10;
 /// Returns the settings for the test in `dir`, if it has a workload of Maelstrom or allows late writes, and the user has chosen no
 /// other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
 pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, ReadError> {
+    if settings.program.is_some() {
+        return Ok(None);
+    }
     // Another tool may have a file of the same name.
     let is_run =
         || dir.join(TEST).exists() && (dir.join(LEADERS).exists() || Results::read(dir).is_ok());

@@ -1,0 +1,326 @@
+//! The requests to a model, and its answers.
+//!
+//! ```text
+//! {"type":"key","call":{"op":"get","key":"k"}}                    "k"
+//! {"type":"init","key":"k"}                                       0
+//! {"type":"step","state":0,"call":{"op":"get",…},"output":0}      [{"output":0,"state":0}]
+//! ```
+
+use std::collections::VecDeque;
+use std::hash::BuildHasher;
+use std::io::ErrorKind;
+use std::os::unix::process::ExitStatusExt;
+use std::rc::Rc;
+
+use hashbrown::{DefaultHashBuilder, HashMap};
+use quorate_terminal::printable::printable;
+use serde::{Deserialize, Deserializer};
+use serde_json::value::RawValue;
+
+use super::canonical::{Numbers, canonical};
+use super::process::{Process, Silence};
+use crate::checking::Settings;
+use crate::terminal::typed;
+
+/// A model, with what it has answered.
+pub(super) struct Dialogue {
+    process: Process,
+    program: String,
+    hasher: DefaultHashBuilder,
+    /// The hash of the answer for the hash of each step, to notice a step that is answered in two ways.
+    answers: HashMap<u64, u64>,
+    /// The latest steps, and the sum of their lengths.
+    recent: VecDeque<Request>,
+    recent_bytes: usize,
+    /// Maximum memory of `answers`, of `recent`, and of the answers to one batch.
+    bytes_max: usize,
+}
+
+/// A request, with the line of the history that it is about.
+#[derive(Clone)]
+pub(super) struct Request {
+    pub text: String,
+    pub line: u32,
+}
+
+/// One way in which a step can end, as canonical JSON.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Outcome {
+    /// `None` if any recorded result fits.
+    pub output: Option<String>,
+    /// `None` if it is unchanged.
+    pub state: Option<Rc<str>>,
+}
+
+/// The reason why a model gave no usable answer.
+#[derive(Debug)]
+pub(super) enum ModelError {
+    /// The time for the file has expired.
+    Late,
+    /// The model is wrong. Contains the line of the history, and one line of text.
+    Wrong(u32, String),
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RawOutcome<'a> {
+    #[serde(default, borrow, deserialize_with = "present")]
+    output: Option<&'a RawValue>,
+    #[serde(default, borrow, deserialize_with = "present")]
+    state: Option<&'a RawValue>,
+}
+
+/// The model's share of the bound on memory is 4 parts of this many: one for each use of
+/// [`Dialogue::bytes_max`], and one for copies.
+pub(super) const MEMORY_PARTS: u64 = 16;
+
+/// Memory for an entry of [`Dialogue::answers`] while the table grows.
+const ANSWER_BYTES: usize = 60;
+
+/// Maximum length of the steps that are kept to be asked again.
+const RECENT_BYTES_MAX: usize = 4 << 20;
+
+/// Number of requests to send at once, and their total length from which no further one is added.
+const BATCH_MAX: usize = 256;
+const BATCH_BYTES_MAX: usize = 64 << 10;
+
+/// Maximum length of a request or an answer in a message.
+const QUOTED_CHARS_MAX: usize = 300;
+
+impl Dialogue {
+    pub fn start(program: &str, settings: &Settings) -> Result<Dialogue, ModelError> {
+        let bytes_max =
+            (settings.bounds.memory_bytes / MEMORY_PARTS).try_into().unwrap_or(usize::MAX);
+        let process = Process::start(program, settings.deadline, bytes_max);
+        let program = printable(&typed(program)).into_owned();
+        let process = process.map_err(|error| {
+            let remedy = match error.kind() {
+                ErrorKind::NotFound => "correct the interpreter in its first line",
+                _ => "make it executable, with a first line such as #!/usr/bin/env python3",
+            };
+            let why = format!(
+                "the model {program} cannot be started: {error}; {remedy}, or give a command such as \
+                 --model 'python3 FILE'"
+            );
+            ModelError::Wrong(1, why)
+        })?;
+        Ok(Dialogue {
+            process,
+            program,
+            hasher: DefaultHashBuilder::default(),
+            answers: HashMap::new(),
+            recent: VecDeque::new(),
+            recent_bytes: 0,
+            bytes_max,
+        })
+    }
+
+    /// Asks for keys or first states, which may be any JSON, and passes each to `take`.
+    pub fn values(
+        &mut self,
+        requests: impl Iterator<Item = Request>,
+        mut take: impl FnMut(String),
+    ) -> Result<(), ModelError> {
+        self.ask(requests, |dialogue, request, answer| {
+            let value =
+                serde_json::from_str(answer).and_then(|json| canonical(json, Numbers::AsWritten));
+            take(
+                value
+                    .map_err(|error| dialogue.misspelled(&request, answer, &error, "one value"))?,
+            );
+            Ok(())
+        })
+    }
+
+    /// Asks for the outcomes of steps, and passes those of each, sorted, to `take`.
+    pub fn steps(
+        &mut self,
+        requests: impl Iterator<Item = Request>,
+        mut take: impl FnMut(Vec<Outcome>),
+    ) -> Result<(), ModelError> {
+        const EXPECTED: &str = r#"a list such as [{"output": 1, "state": 2}]"#;
+        self.ask(requests, |dialogue, request, answer| {
+            let outcomes = outcomes(answer);
+            let outcomes = outcomes
+                .map_err(|error| dialogue.misspelled(&request, answer, &error, EXPECTED))?;
+            dialogue.remember(request, answer, &outcomes)?;
+            take(outcomes);
+            Ok(())
+        })
+    }
+
+    /// Asks for the latest steps again, at most `count`, the last one first. Fails if an answer differs.
+    pub fn repeat(&mut self, count: usize) -> Result<(), ModelError> {
+        let recent = std::mem::take(&mut self.recent);
+        self.steps(recent.into_iter().rev().take(count), |_| {})?;
+        self.recent.clear();
+        self.recent_bytes = 0;
+        Ok(())
+    }
+
+    /// Fails if the model has printed more than its answers.
+    pub fn finish(mut self) -> Result<(), ModelError> {
+        let end = Request { text: String::from("the end of its input"), line: 1 };
+        self.process.finish().map_err(|silence| self.unanswered(&end, silence))
+    }
+
+    /// The error for a model that does `what`.
+    pub fn wrong(&self, line: u32, what: &str) -> ModelError {
+        ModelError::Wrong(line, format!("the model {} {what}", self.program))
+    }
+
+    fn ask(
+        &mut self,
+        mut requests: impl Iterator<Item = Request>,
+        mut take: impl FnMut(&mut Self, Request, &str) -> Result<(), ModelError>,
+    ) -> Result<(), ModelError> {
+        loop {
+            let mut batch = Vec::new();
+            let mut bytes = 0;
+            while batch.len() < BATCH_MAX
+                && bytes < BATCH_BYTES_MAX
+                && let Some(request) = requests.next()
+            {
+                bytes += request.text.len();
+                batch.push(request);
+            }
+            let Some(last) = batch.last().cloned() else { return Ok(()) };
+
+            let mut answers = Vec::new();
+            let asked =
+                self.process.ask(&Vec::from_iter(batch.iter().map(|one| &*one.text)), &mut answers);
+            let unanswered = batch.get(answers.len()).cloned().unwrap_or(last);
+            // A line that is no answer explains more than the silence after it.
+            for (request, answer) in batch.into_iter().zip(&answers) {
+                take(self, request, answer)?;
+            }
+            asked.map_err(|silence| self.unanswered(&unanswered, silence))?;
+        }
+    }
+
+    fn remember(
+        &mut self,
+        request: Request,
+        answer: &str,
+        outcomes: &[Outcome],
+    ) -> Result<(), ModelError> {
+        if self.answers.len() * ANSWER_BYTES > self.bytes_max {
+            self.answers.clear();
+        }
+        let hash = self.hasher.hash_one(outcomes);
+        match self.answers.insert(self.hasher.hash_one(&request.text), hash) {
+            Some(earlier) if earlier == hash => return Ok(()),
+            Some(_) => {
+                let what = format!(
+                    "answered {} in two ways, the second time with {}; list all possible outcomes, and \
+                     keep nothing outside the state",
+                    quoted(&request.text),
+                    quoted(answer)
+                );
+                return Err(self.wrong(request.line, &what));
+            }
+            None => {}
+        }
+
+        self.recent_bytes += request.text.len();
+        self.recent.push_back(request);
+        while self.recent_bytes > RECENT_BYTES_MAX.min(self.bytes_max / 2)
+            && let Some(oldest) = self.recent.pop_front()
+        {
+            self.recent_bytes -= oldest.text.len();
+        }
+        Ok(())
+    }
+
+    fn misspelled(
+        &self,
+        request: &Request,
+        answer: &str,
+        error: &serde_json::Error,
+        expected: &str,
+    ) -> ModelError {
+        let what = format!(
+            "answered {} with {}: {}; print {expected} as one line of JSON, and anything else to standard error",
+            quoted(&request.text),
+            quoted(answer),
+            quoted(&error.to_string()),
+        );
+        self.wrong(request.line, &what)
+    }
+
+    fn unanswered(&self, request: &Request, silence: Silence) -> ModelError {
+        let step = quoted(&request.text);
+        let what = match silence {
+            Silence::Late => return ModelError::Late,
+            Silence::Hangs(time) => format!(
+                "did not answer {step} within {:.1} s; end each answer with a line break, and flush it",
+                time.as_secs_f64()
+            ),
+            Silence::Ended(status, errors) => {
+                let how = match status.map(|status| (status.code(), status.signal())) {
+                    Some((Some(code), _)) => format!("exited with code {code}"),
+                    Some((_, Some(signal))) => format!("was ended by signal {signal}"),
+                    _ => String::from("closed its output"),
+                };
+                let error = main_error(&errors).map(|error| format!(": {}", quoted(error)));
+                format!(
+                    "{how} before it answered {step}{}; to see more, run it with that line as its input",
+                    error.unwrap_or_default()
+                )
+            }
+            Silence::TooLong(bytes) => format!(
+                "printed more than {} KiB for {step}; end each answer with a line break, or raise \
+                 --max-memory-mib",
+                bytes >> 10
+            ),
+            Silence::Surplus(lines) => format!(
+                "printed more lines than it got, at {step}: {}; print one line for each request, and \
+                 anything else to standard error",
+                quoted(&lines)
+            ),
+            Silence::Io(error) => format!("cannot be asked {step}: {error}"),
+        };
+        self.wrong(request.line, &what)
+    }
+}
+
+fn outcomes(answer: &str) -> serde_json::Result<Vec<Outcome>> {
+    // Go writes an empty list as null.
+    let listed: Option<Vec<&RawValue>> = serde_json::from_str(answer)?;
+    let mut outcomes = Vec::new();
+    for json in listed.into_iter().flatten() {
+        // A list would be taken for the fields, in their order.
+        if !json.get().starts_with('{') {
+            return Err(serde::de::Error::custom("an outcome is not an object"));
+        }
+        let RawOutcome { output, state } = serde_json::from_str(json.get())?;
+        let output = output.map(|output| canonical(output, Numbers::ByValue)).transpose()?;
+        let state = state.map(|state| canonical(state, Numbers::AsWritten)).transpose()?;
+        outcomes.push(Outcome { output, state: state.map(Rc::from) });
+    }
+    outcomes.sort_unstable();
+    outcomes.dedup();
+    Ok(outcomes)
+}
+
+/// Keeps a field whose value is null.
+fn present<'de, D: Deserializer<'de>>(field: D) -> Result<Option<&'de RawValue>, D::Error> {
+    <&RawValue>::deserialize(field).map(Some)
+}
+
+/// The line of `errors` that probably names the cause. Go and Java start with it, and Python ends with it.
+fn main_error(errors: &str) -> Option<&str> {
+    let lines = errors.lines().rev().filter(|line| !line.trim().is_empty());
+    let names_cause = |line: &&str| {
+        !line.starts_with(char::is_whitespace)
+            && ["panic", "Error", "error", "Exception"].iter().any(|word| line.contains(word))
+    };
+    lines.clone().find(names_cause).or(lines.clone().next()).map(str::trim)
+}
+
+pub(super) fn quoted(text: &str) -> String {
+    match text.char_indices().nth(QUOTED_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", printable(&text[..end])),
+        None => printable(text).into_owned(),
+    }
+}
