@@ -7,6 +7,7 @@ pub use crate::explain::cycles::{CycleInWords, EdgeInWords, keys};
 pub use crate::explain::faults::{faults_around, faults_between};
 pub use crate::explain::lost::LostCommits;
 pub use crate::explain::proof_of_data::last_proof;
+pub use crate::explain::serial::explain_impasse;
 pub use crate::explain::timeline::{cells, prefix, row_ranks, shown, timeline};
 pub use crate::history::calls::RecordedCall;
 pub use crate::history::intake::Notes;
@@ -22,6 +23,7 @@ pub use crate::linearizability::verdict::observed;
 pub use crate::objects::causes::{Cause, Causes};
 pub use crate::objects::check::{Classified, ClassifiedVerdict, check_with_causes};
 pub use crate::objects::weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads};
+pub use crate::transactions::levels::check_with_impasse;
 
 pub mod engine {
     pub use crate::engine::*;

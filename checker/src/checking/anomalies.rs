@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_consistency::explain::transactions::{Explainer, Explanation};
 use quorate_consistency::history::transactions::{Key, Outcome};
-use quorate_consistency::internal::{LostCommits, keys};
+use quorate_consistency::internal::{LostCommits, engine, keys};
 use quorate_consistency::objects::Row;
 use quorate_consistency::transactions::{Anomaly, Checked, Level, Violation, Why};
 use quorate_terminal::counted;
@@ -40,6 +40,13 @@ pub(super) fn violations<'a>(
     let kinds = kinds.into_iter();
     let kinds = kinds.map(move |(example, count)| explain(&explainer, example).one_of(count, None));
     Violations { listed: Box::new(loss.into_iter().chain(kinds)), count }
+}
+
+/// The violation for a transaction that a search cannot place.
+pub(super) fn without_order(explanation: &engine::Explanation) -> verdicts::Violation {
+    let engine::Explanation { sentence, rows, offending, .. } = explanation.clone();
+    verdicts::Violation::new("no-order", sentence, rows, Some(offending))
+        .explained(Some(explanation))
 }
 
 /// The lost commits, if they explain a violation of `level`. A level without real time may allow a

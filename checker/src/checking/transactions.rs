@@ -1,11 +1,13 @@
 //! The verdict on transactions, as text and as JSON.
 
 use std::io::{self, Write};
+use std::time::Instant;
 
 use quorate_consistency::explain::transactions::Explainer;
 use quorate_consistency::history::{History, Nil, ReadError};
-use quorate_consistency::linearizability::Unproven;
-use quorate_consistency::transactions;
+use quorate_consistency::internal::engine::Explanation;
+use quorate_consistency::internal::{check_with_impasse, explain_impasse};
+use quorate_consistency::linearizability::{Bounds, Unproven};
 use quorate_consistency::transactions::{Checked, Level, Moment, Status};
 use serde_json::{Map, Value as Json, json};
 
@@ -17,6 +19,8 @@ use crate::exit_code::Verdict;
 /// The result of the check of transactions.
 pub(super) struct Found {
     checked: Result<Checked, Unproven>,
+    /// The reasons for a violation that only a search has found. Such a violation is the only one.
+    explanation: Option<Explanation>,
     /// The level that decides the verdict.
     level: Level,
     /// See [`Verdicts::tolerated`].
@@ -45,11 +49,28 @@ pub(super) fn check(settings: &Settings, history: &mut History) -> Result<Found,
     } else if !level.can_check(recorded) {
         "is checked for registers only"
     } else {
-        let checked = transactions::check_for(recorded, level, &settings.bounds_left());
-        return Ok(Found { checked, level, tolerated: None });
+        let (checked, explanation) = match check_and_explain(explainer(history), level, settings) {
+            Ok((checked, explanation)) => (Ok(checked), explanation),
+            Err(unproven) => (Err(unproven), None),
+        };
+        return Ok(Found { checked, explanation, level, tolerated: None });
     };
     let why = format!("--consistency {} {why}; try {}", level.name(), strictest.name());
     Err(ReadError::malformed(1, why))
+}
+
+fn check_and_explain(
+    explainer: Explainer<'_>,
+    level: Level,
+    settings: &Settings,
+) -> Result<(Checked, Option<Explanation>), Unproven> {
+    let started = Instant::now();
+    let bounds = settings.bounds_left();
+    let (checked, impasse) = check_with_impasse(explainer.transactions, Some(level), &bounds)?;
+    let time = bounds.time.map(|time| time.saturating_sub(started.elapsed()));
+    let explanation =
+        impasse.map(|impasse| explain_impasse(explainer, impasse, &Bounds { time, ..bounds }));
+    Ok((checked, explanation.transpose()?))
 }
 
 impl Verdicts for Found {
@@ -75,6 +96,13 @@ impl Verdicts for Found {
     /// The violations of the required level, the worst one first.
     fn violations<'a>(&'a self, history: &'a History) -> Violations<'a> {
         match &self.checked {
+            Ok(_)
+                if let Some(explanation) = &self.explanation
+                    && self.level == Level::StrictSerializable =>
+            {
+                let listed = Box::new(std::iter::once(anomalies::without_order(explanation)));
+                Violations { listed, count: 1 }
+            }
             Ok(checked) => anomalies::violations(explainer(history), checked, self.level),
             Err(_) => Violations { listed: Box::new(std::iter::empty()), count: 0 },
         }
@@ -141,7 +169,16 @@ impl Found {
             (level.name(), json!(verdict.name()))
         });
         let violations = checked.violations.iter().map(|violation| {
-            let explanation = explainer.explain(violation);
+            let mut explanation = explainer.explain(violation);
+            if let Some(searched) = &self.explanation {
+                let named = searched.rows.iter().map(|row| {
+                    explainer.transactions.all.partition_point(|other| other.invoke < row.invoke)
+                        as u32
+                });
+                explanation.transactions = named.collect();
+                explanation.sentence.clone_from(&searched.sentence);
+                explanation.reasons.clone_from(&searched.reasons);
+            }
             let rows = explanation.transactions.iter().map(|&at| explainer.row(at, violation));
             json!({
                 "name": violation.name(),

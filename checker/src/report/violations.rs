@@ -109,7 +109,8 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
             quorate_consistency::internal::cells(&history.events, &rows[index]);
         let operation = &rows[index];
         // The reasons may refer to any part of the operation.
-        let call = if text.is_some() { operation.call.clone() } else { call };
+        let call = if text.is_some() || order.is_some() { operation.call.clone() } else { call };
+        let result = if order.is_some() { operation.result.clone() } else { result };
         let share = |rank: Rank| {
             let place = ranks.partition_point(|&before| before < rank);
             (place as f64 / (ranks.len() - 1).max(1) as f64 * 1000.0).round() / 10.0
@@ -135,12 +136,12 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
         sentence,
         has_unit: history.events.has_unit(),
         graphs,
-        order,
         faults,
         last_sign,
         others,
         rows_more: rows.len() - shown.len(),
         rows: shown.map(row).collect(),
+        order,
         reasons_more: reasons.len().saturating_sub(REASONS_MAX),
         reasons: reasons.into_iter().take(REASONS_MAX).collect(),
         from_ns: rows.iter().map(|row| ns(row.invoke)).min().unwrap_or(0),

@@ -8,7 +8,7 @@
 //! ```
 
 use super::replay::{Placed, replay, unproven};
-use super::{ActionId, Budget, Machine, Stop};
+use super::{ActionId, Budget, Failure, Machine, Stop};
 use crate::history::Operation;
 use crate::smallest::smallest;
 
@@ -55,13 +55,13 @@ pub(crate) fn diagnose<M: Machine>(
     offending: u32,
     order: Vec<Placed>,
     budget: &mut Budget,
-) -> Result<Violation<M>, Stop<M::Error>> {
+) -> Result<Violation<M>, Failure<M::Error>> {
     let end = calls[offending as usize].complete;
     let prefix = (0..calls.partition_point(|call| call.invoke < end) as u32).collect();
     let mut violation = Violation { offending, order, diagnosis: None, counterexample: prefix };
     match (Inquiry { machine, initial, calls, budget }).complete(&mut violation) {
         Ok(()) | Err(Stop::Limit(_)) => Ok(violation),
-        Err(failed) => Err(failed),
+        Err(Stop::Failed(failure)) => Err(failure),
     }
 }
 

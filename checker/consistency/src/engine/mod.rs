@@ -108,7 +108,7 @@ pub fn decide<M: Machine>(
         }
         Found::Stuck { offending, order } => {
             let violation = diagnosis::diagnose(machine, initial, calls, offending, order, budget);
-            Ok(Decision::Invalid(Box::new(violation?)))
+            Ok(Decision::Invalid(Box::new(violation.map_err(Stop::Failed)?)))
         }
     });
     match decided {

@@ -41,6 +41,7 @@ impl Explainer<'_> {
         let mut cycles = Vec::new();
         match violation {
             Violation::Observation(_) => {}
+            Violation::Counterexample(one) if one.unplaced().is_some() => {}
             Violation::Cycle(cycle) => cycles.push(self.cycle(cycle, &[], all)),
             Violation::Counterexample(one) => self.add_cases(&one.proof, &[], all, &mut cycles),
         }

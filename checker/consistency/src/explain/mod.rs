@@ -20,6 +20,7 @@ pub(crate) mod cycles;
 pub(crate) mod faults;
 pub(crate) mod lost;
 pub(crate) mod proof_of_data;
+pub(crate) mod serial;
 pub(crate) mod timeline;
 pub mod transactions;
 

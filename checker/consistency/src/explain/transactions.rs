@@ -80,6 +80,13 @@ impl Explainer<'_> {
                 let sentence = format!("{title} ({name} in Elle): {meaning}");
                 Explanation { sentence, transactions, reasons }
             }
+            Violation::Counterexample(one) if let Some(unplaced) = one.unplaced() => {
+                let sentence = String::from(
+                    "no order: no order that respects real time explains the reads of T1, and those of all \
+                     transactions that completed before it",
+                );
+                Explanation { sentence, transactions: vec![unplaced], reasons: Vec::new() }
+            }
             Violation::Counterexample(counterexample) => {
                 let sentence = format!(
                     "no order of writes ({name} in Elle): the reads contradict every order in which \
@@ -140,9 +147,14 @@ impl Explainer<'_> {
             .find_map(|(value, line)| Some((value, lines.insert(value, line)?, line)));
         let (value, first, second) = repeated.expect("that is why the key is ambiguous");
         let first = if first == 0 { String::from("at first") } else { format!("in line {first}") };
+        let more = match limit {
+            Some(Limit::Time) => ", or allow more time with --max-time-s",
+            Some(Limit::Memory) => ", or allow more memory with --max-memory-mib",
+            Some(Limit::Configurations) | None => "",
+        };
         format!(
             "{} had the value {} {first} and again in line {second}, so reads of it prove nothing: write \
-             unique values",
+             unique values{more}",
             self.key(key),
             self.value(self.history.recorded(key, value))
         )

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use super::check::{Classified, ClassifiedVerdict, rank};
 use super::rules::{CallOf, Calls, Object};
-use crate::engine::{self, ActionId, Budget, Decision, Describe, Placed, Stop, Violation};
+use crate::engine::{self, ActionId, Budget, Decision, Describe, Placed, Violation};
 use crate::history::{Operation, Values};
 use crate::linearizability::{Bounds, Unproven};
 use crate::object::model::Modelled;
@@ -45,11 +45,9 @@ pub(super) fn explain_part<S: Object>(
     let machine = &mut Modelled(&known);
     let operations = machine.operations();
     let order = order.into_iter().map(|call| Placed { call, tag: None }).collect();
-    match engine::diagnose(machine, &calls.initial, &operations, offending, order, budget) {
-        Ok(violation) => classified(calls, machine, &operations, &violation, budget).map(Some),
-        Err(Stop::Limit(_)) => Ok(None),
-        Err(Stop::Failed(failure)) => Err(failure.into()),
-    }
+    let violation =
+        engine::diagnose(machine, &calls.initial, &operations, offending, order, budget)?;
+    classified(calls, machine, &operations, &violation, budget).map(Some)
 }
 
 /// The shortest prefix of `calls` that has no order, the index there of a call that completes last, and

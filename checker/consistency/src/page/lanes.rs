@@ -46,6 +46,15 @@ pub(super) struct Note {
     pub is_offending: bool,
 }
 
+/// What a picture of a legal order has besides its operations.
+#[derive(Default)]
+pub(super) struct States {
+    pub notes: Vec<Note>,
+    /// If given, only the inconsistent operation is labelled with its result, and the labels of the
+    /// others have at most this length.
+    pub label_chars_max: Option<usize>,
+}
+
 /// The part of an operation in a counterexample.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -135,13 +144,13 @@ impl Lanes {
     /// `among`: the invocations of the operations that count as left out if they are not in `entries`,
     /// ascending.
     pub fn of(entries: &[Entry], faults: &[&Fault], among: &[Rank], events: &Events) -> Lanes {
-        Lanes::with_states(entries, faults, &[], among, events)
+        Lanes::with_states(entries, faults, &States::default(), among, events)
     }
 
     pub(super) fn with_states(
         entries: &[Entry],
         faults: &[&Fault],
-        states: &[Note],
+        states: &States,
         among: &[Rank],
         events: &Events,
     ) -> Lanes {
@@ -150,9 +159,9 @@ impl Lanes {
         let mut places = vec![(0, 0); entries.len()];
         let mut ticks: Vec<(u32, Rank, bool)> = Vec::new();
         let (mut x, mut next_tick, mut unseen) = (TICK_PX / 2, 0, None);
-        for (rank, point) in points(entries, faults, states) {
+        for (rank, point) in points(entries, faults, &states.notes) {
             if let Point::State(index) = point {
-                picture.add_state(&states[index], x - STEP_PX);
+                picture.add_state(&states.notes[index], x - STEP_PX);
                 continue;
             }
             // One gap stands for all that is left out while the neighbours before it complete.
@@ -181,7 +190,7 @@ impl Lanes {
                 x = x.max(next_tick);
             }
             if point == Point::Invocation(index) {
-                places[index] = picture.add_bar(entry, &mut x, events);
+                places[index] = picture.add_bar(entry, &mut x, states.label_chars_max, events);
             } else {
                 let (lane, at) = places[index];
                 let bar = &mut picture.lanes[lane].bars[at];
@@ -204,7 +213,13 @@ impl Lanes {
     /// Starts the bar of `entry` at `x`, which moves if a label is in the way. Returns the indexes
     /// of its lane and of the bar. A process gets a further lane if its rows overlap, as the parts
     /// of a drain do.
-    fn add_bar(&mut self, entry: &Entry, x: &mut u32, events: &Events) -> (usize, usize) {
+    fn add_bar(
+        &mut self,
+        entry: &Entry,
+        x: &mut u32,
+        chars_max: Option<usize>,
+        events: &Events,
+    ) -> (usize, usize) {
         let Row { process, invoke, complete, .. } = entry.row;
         let is_free = |lane: &Lane| lane.process == process && lane.last < invoke;
         let index = self.lanes.iter().position(is_free).unwrap_or_else(|| {
@@ -214,7 +229,7 @@ impl Lanes {
         });
         let lane = &mut self.lanes[index];
         *x = lane.free.max(*x);
-        let bar = bar(entry, *x, events);
+        let bar = bar(entry, *x, chars_max, events);
         lane.free = *x + bar.width + STEP_PX;
         lane.last = if complete == Rank::NEVER { invoke } else { complete };
         lane.bars.push(bar);
@@ -230,11 +245,15 @@ impl Lanes {
         add_mark(&mut self.faults, mark);
     }
 
-    fn add_state(&mut self, note: &Note, left: u32) {
-        let label = cut(&note.text, LABEL_CHARS_MAX);
-        let tooltip = cut(&note.text, TOOLTIP_CHARS_MAX);
+    /// A state starts at `x`. The possible results end there, below their operation.
+    fn add_state(&mut self, note: &Note, x: u32) {
         let is_offending = note.is_offending;
-        let mark = Mark { left, width: width_of(&label), label, tooltip, is_offending };
+        let label =
+            cut(&note.text, if is_offending { 2 * CORE_CHARS_MAX } else { LABEL_CHARS_MAX });
+        let tooltip = cut(&note.text, TOOLTIP_CHARS_MAX);
+        let width = width_of(&label);
+        let left = if is_offending { x.saturating_sub(width) } else { x };
+        let mark = Mark { left, width, label, tooltip, is_offending };
         self.width = self.width.max(left + mark.width);
         add_mark(&mut self.states, mark);
     }
@@ -264,12 +283,20 @@ fn points(entries: &[Entry], faults: &[&Fault], states: &[Note]) -> Vec<(Rank, P
     points
 }
 
-/// A bar that is as wide as its label.
-fn bar(Entry { row, role, has_failed }: &Entry, left: u32, events: &Events) -> Bar {
+/// A bar that is as wide as its label. `shortened`: see [`States::label_chars_max`].
+fn bar(
+    Entry { row, role, has_failed }: &Entry,
+    left: u32,
+    shortened: Option<usize>,
+    events: &Events,
+) -> Bar {
     let chars_max = if *role == Role::Neighbour { LABEL_CHARS_MAX } else { CORE_CHARS_MAX };
     let call = cut(&row.call, chars_max);
     let result = &row.result;
     let label = match result.as_str() {
+        _ if let Some(chars_max) = shortened.filter(|_| *role != Role::Offending) => {
+            cut(&call, chars_max)
+        }
         "ok" | "committed" => call,
         result => format!("{call} → {}", cut(result, chars_max)),
     };

@@ -4,7 +4,7 @@ use minijinja::value::Serde;
 use minijinja::{Value, context};
 use serde::Serialize;
 
-use super::lanes::{Entry, Lanes, Note, Role};
+use super::lanes::{Entry, Lanes, Note, Role, States};
 use super::template::{SCRIPT, STYLE, render};
 use crate::engine::{Explanation, Step};
 use crate::history::{Events, Fault, Rank};
@@ -12,7 +12,11 @@ use crate::objects::Row;
 
 /// Maximum number of calls in the picture, and the width up to which it gains neighbours.
 const CALLS_MAX: usize = 10;
-const WIDTH_PX_MAX: u32 = 1_120;
+const WIDTH_PX_MAX: u32 = 1_200;
+
+/// The lengths of labels to try until the named calls fit that width; see [`States::label_chars_max`].
+const LABEL_CHARS: [Option<usize>; 3] = [None, Some(48), Some(34)];
+const LABEL_CHARS_MIN: usize = 22;
 
 /// The longest legal order, as the template `order.html` shows it.
 #[derive(Clone, Debug, Serialize)]
@@ -71,10 +75,16 @@ pub fn lanes(
 ) -> Lanes {
     let (mut drawn, others): (Vec<&Step>, Vec<&Step>) =
         explanation.steps.iter().partition(|step| is_named(&step.row, explanation));
-    let mut picture = draw(explanation, &drawn, faults, among, events);
+    let draw = |steps: &[&Step], label_chars_max| {
+        let (entries, notes) = entries(explanation, steps);
+        Lanes::with_states(&entries, faults, &States { notes, label_chars_max }, among, events)
+    };
+    let fits = |chars_max: &Option<usize>| draw(&drawn, *chars_max).width <= WIDTH_PX_MAX;
+    let chars_max = LABEL_CHARS.into_iter().find(fits).unwrap_or(Some(LABEL_CHARS_MIN));
+    let mut picture = draw(&drawn, chars_max);
     for step in others.into_iter().rev() {
         drawn.insert(drawn.partition_point(|other| other.position < step.position), step);
-        let larger = draw(explanation, &drawn, faults, among, events);
+        let larger = draw(&drawn, chars_max);
         if larger.operations > CALLS_MAX || larger.width > WIDTH_PX_MAX {
             break;
         }
@@ -101,13 +111,8 @@ pub(crate) fn page(
     render(&[], "object.html", context! { style, script, verdict, summary, details })
 }
 
-fn draw(
-    explanation: &Explanation,
-    steps: &[&Step],
-    faults: &[&Fault],
-    among: &[Rank],
-    events: &Events,
-) -> Lanes {
+/// The bars of `steps` and of the offending call, and the states below them.
+fn entries(explanation: &Explanation, steps: &[&Step]) -> (Vec<Entry>, Vec<Note>) {
     let offending = &explanation.rows[explanation.offending];
     let mut entries =
         vec![Entry { row: offending.clone(), role: Role::Offending, has_failed: false }];
@@ -130,7 +135,7 @@ fn draw(
         notes.extend(text.map(|text| Note { after, text, is_offending: false }));
     }
     notes.reverse();
-    Lanes::with_states(&entries, faults, &notes, among, events)
+    (entries, notes)
 }
 
 fn is_named(row: &Row, explanation: &Explanation) -> bool {

@@ -8,6 +8,7 @@ use super::cycle::{Cycle, Link};
 use super::level::Level;
 use super::reason::Why;
 use super::replay::Moment;
+use super::serial::{Impasse, Searched};
 use crate::linearizability::Limit;
 
 /// The result of [`check`](super::check).
@@ -52,11 +53,12 @@ pub enum Violation {
 }
 
 impl Violation {
-    /// The name that the checker Elle gives this anomaly, such as `G2-item`.
+    /// The name that the checker Elle gives this anomaly, such as `G2-item`; or `no-order`.
     pub fn name(&self) -> String {
         match self {
             Violation::Observation(observation) => String::from(observation.anomaly.name()),
             Violation::Cycle(cycle) => cycle.name(),
+            Violation::Counterexample(one) if one.unplaced().is_some() => String::from("no-order"),
             Violation::Counterexample(_) => String::from("cyclic-versions"),
         }
     }
@@ -111,6 +113,29 @@ impl Checked {
         let is_implied =
             |level: Level| holding.iter().any(|&other| other != level && other.implies(level));
         holding.iter().copied().filter(|&level| !is_implied(level)).collect()
+    }
+
+    /// Takes the verdict of a search for a strictly serializable order. Returns its end if there is none.
+    pub(super) fn adopt_search(&mut self, searched: Searched) -> Option<Impasse> {
+        let (_, strict) = self.levels.last_mut().expect("the strongest level is the last");
+        match searched {
+            Searched::Unknown(limit) => self.limit = Some(limit),
+            Searched::Violated(impasse) => {
+                *strict = Status::Violated(self.violations.len());
+                let counterexample = Counterexample::without_order(impasse.transaction());
+                self.violations.push(Violation::Counterexample(counterexample));
+                return Some(impasse);
+            }
+            Searched::Holds(schedule) => {
+                *strict = Status::Holds(schedule);
+                for (_, status) in
+                    self.levels.iter_mut().filter(|(_, status)| *status == Status::Unknown)
+                {
+                    *status = Status::Holds(Vec::new());
+                }
+            }
+        }
+        None
     }
 
     /// Takes the proofs of undecided levels from `guessed`, the result for the same history with

@@ -14,6 +14,7 @@ use super::limits::{Effort, FEW_TRANSACTIONS, Limits};
 use super::orders::{Order, Orders};
 use super::repeated::{self, Guess};
 use super::replay::Moment;
+use super::serial::{self, Impasse};
 use super::weak::Weak;
 use super::{dependencies, replay};
 use crate::history::Transactions;
@@ -23,11 +24,14 @@ use crate::linearizability::{Bounds, Unproven};
 /// Up to this number of steps, all levels are checked for cycles, because that takes little time.
 const FEW_STEPS: usize = 100_000;
 
+/// Number of configurations to search for each transaction, if strict serializability is not required.
+const GUESS_CONFIGURATIONS: u64 = 100;
+
 /// Checks `transactions` at all consistency levels, and returns a verdict for each.
 /// `bounds`: the time for all levels together, and the memory of each search.
 /// Fails if the proof of a verdict is wrong, which is a bug of the checker.
 pub fn check(transactions: &Transactions, bounds: &Bounds) -> Result<Checked, Unproven> {
-    check_with_guesses(transactions, None, bounds)
+    check_with_impasse(transactions, None, bounds).map(|(checked, _)| checked)
 }
 
 /// As [`check`], but only the level `required` may use up `bounds`. Other levels are unknown if they
@@ -37,17 +41,19 @@ pub fn check_for(
     required: Level,
     bounds: &Bounds,
 ) -> Result<Checked, Unproven> {
-    check_with_guesses(transactions, Some(required), bounds)
+    check_with_impasse(transactions, Some(required), bounds).map(|(checked, _)| checked)
 }
 
-/// As [`check_levels`]. If values repeat, that finds only violations, and guesses prove levels.
-fn check_with_guesses(
+/// As [`check_for`], or as [`check`] if no level is `required`. If values repeat, the dependencies show only
+/// violations. Then guesses prove levels, and a search decides strict serializability; the result has the
+/// end of that search if it found no order.
+pub fn check_with_impasse(
     transactions: &Transactions,
     required: Option<Level>,
     bounds: &Bounds,
-) -> Result<Checked, Unproven> {
+) -> Result<(Checked, Option<Impasse>), Unproven> {
     if transactions.ambiguous.is_empty() {
-        return check_levels(transactions, required, bounds);
+        return Ok((check_levels(transactions, required, bounds)?, None));
     }
     let started = Instant::now();
     let share = |parts: u32| Bounds {
@@ -65,14 +71,26 @@ fn check_with_guesses(
     // Half of the time is kept for finding violations.
     let guessed = check_guess(Guess::LastInvoked, 2)?;
     if guessed.violations.is_empty() && !is_undecided(&guessed) {
-        return Ok(guessed);
+        return Ok((guessed, None));
     }
     let mut checked = check_levels(transactions, required, &share(1))?;
     checked.adopt_proofs(guessed);
+
+    let mut impasse = None;
+    let strict = Level::StrictSerializable;
+    if is_undecided(&checked) && checked.status(strict) == Some(&Status::Unknown) {
+        let mut bounds = share(1);
+        // For a weaker level, the search is only one more guess.
+        if required.is_some_and(|required| required != strict) {
+            let effort = GUESS_CONFIGURATIONS * transactions.all.len().max(FEW_TRANSACTIONS) as u64;
+            bounds = Bounds { configurations: effort.min(bounds.configurations), ..share(2) };
+        }
+        impasse = checked.adopt_search(serial::search(transactions, &bounds)?);
+    }
     if is_undecided(&checked) {
         checked.adopt_proofs(check_guess(Guess::LastCompleted, 1)?);
     }
-    Ok(checked)
+    Ok((checked, impasse))
 }
 
 fn check_levels(

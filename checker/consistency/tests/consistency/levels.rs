@@ -72,7 +72,7 @@ fn unread_aborted_and_unknown_transactions_decide_nothing() {
 }
 
 #[test]
-fn guesses_about_repeated_values_prove_only_what_is_possible() {
+fn with_repeated_values_strict_serializability_is_decided_and_guesses_are_right() {
     let mut random = Rng::with_seed(random::seed(7));
     let [mut possible, mut proven] = [0; 2];
     for _ in 0..random::count(1_200) {
@@ -83,7 +83,8 @@ fn guesses_about_repeated_values_prove_only_what_is_possible() {
         for level in Level::all().filter(|level| level.implies(Level::Serializable)) {
             let Some(status) = checked.status(level) else { continue };
             let is_possible = history.is_possible(level) == Some(true);
-            let is_right = *status == Status::Unknown || checked.holds(level) == is_possible;
+            let may_be_open = level != Level::StrictSerializable && *status == Status::Unknown;
+            let is_right = may_be_open || checked.holds(level) == is_possible;
             assert!(is_right, "{}\n{}{checked:?}", level.name(), history.text());
             possible += usize::from(is_possible);
             proven += usize::from(checked.holds(level));
