@@ -26,7 +26,12 @@ fn transactions_start_with_the_initial_value() {
         ("0", &["[:w :seats 4]", "[:r :seats 0]"], 1, "r :seats 0"),
         ("0", &["[:w :seats nil]", "[:r :seats nil]"], 0, "valid"),
         ("0", &["[:w :seats 0]", "[:r :seats 0]"], 0, "valid"),
-        ("0", &["[:w :seats 0]", "[:w :seats 1]", "[:r :seats 0]"], 2, "had the value 0 at first"),
+        (
+            "0",
+            &["[:w :seats 0]", "[:w :seats 1]", "[:r :seats 0]"],
+            1,
+            "could have returned {:seats 1}",
+        ),
         ("{:chairs 0}", &zeros, 254, "the map has no key of the history"),
         ("0", &["[:append :seats 4]"], 254, "lists are empty at first"),
     ] {

@@ -20,6 +20,7 @@ mod logs;
 mod losses;
 mod maelstrom;
 mod models;
+mod programs;
 mod records;
 mod report;
 #[path = "../shared/mod.rs"]

@@ -2,11 +2,14 @@
 //! small random histories, the verdict is that of stateright's own tester. `objects.rs` does the same
 //! for sets, queues and other objects.
 
+use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::time::Duration;
 
 use fastrand::Rng;
-use quorate_consistency::linearizability::Bounds;
-use quorate_consistency::object::{Call, Specification, Verdict, check};
+use quorate_consistency::linearizability::{Bounds, Limit};
+use quorate_consistency::object::{Call, Specification, Verdict, check, explain};
 use stateright::semantics::register::{Register, RegisterOp, RegisterRet};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
@@ -216,4 +219,139 @@ fn long_counterexample_is_printed_with_the_call_that_completed_last() {
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!((lines.len(), lines[1]), (27, "  76 earlier operations left out"), "{text}");
     assert!(lines[2].ends_with("ReadOk(777)") && lines[26].contains("Write(100)"), "{text}");
+}
+
+thread_local! {
+    /// Number of entries in all maps that exist, its maximum, and the number of steps.
+    static ENTRIES: Cell<usize> = const { Cell::new(0) };
+    static ENTRIES_MAX: Cell<usize> = const { Cell::new(0) };
+    static STEPS: Cell<usize> = const { Cell::new(0) };
+}
+
+/// A map that counts its entries and its steps.
+#[derive(PartialEq, Hash, Debug, Default)]
+struct Map(BTreeMap<u64, u64>);
+
+#[derive(Clone, PartialEq, Hash, Debug)]
+enum MapOp {
+    Put(u64, u64),
+    Get(u64),
+}
+
+impl Clone for Map {
+    fn clone(&self) -> Map {
+        ENTRIES.set(ENTRIES.get() + self.0.len());
+        ENTRIES_MAX.set(ENTRIES_MAX.get().max(ENTRIES.get()));
+        Map(self.0.clone())
+    }
+}
+
+impl Drop for Map {
+    fn drop(&mut self) {
+        ENTRIES.set(ENTRIES.get() - self.0.len());
+    }
+}
+
+impl SequentialSpec for Map {
+    type Op = MapOp;
+    type Ret = u64;
+
+    fn invoke(&mut self, op: &MapOp) -> u64 {
+        STEPS.set(STEPS.get() + 1);
+        match *op {
+            MapOp::Get(key) => self.0.get(&key).copied().unwrap_or(0),
+            MapOp::Put(key, value) => {
+                ENTRIES.set(ENTRIES.get() + usize::from(self.0.insert(key, value).is_none()));
+                0
+            }
+        }
+    }
+}
+
+/// Calls that take effect in this order, and of which each overlaps the next `overlap` ones.
+fn in_order(ops: impl Iterator<Item = (MapOp, u64)>, overlap: u64) -> Vec<Call<MapOp, u64>> {
+    let call = |(number, (op, ret)): (u64, _)| Call {
+        process: number % (overlap + 1),
+        op,
+        invoked: 2 * number,
+        completed: Some((2 * (number + overlap) + 1, ret)),
+    };
+    (0..).zip(ops).map(call).collect()
+}
+
+#[test]
+fn large_states_are_freed_within_the_bound() {
+    /// What an entry takes in a tree that was filled in order.
+    const ENTRY_BYTES: usize = 40;
+    let bounds = Bounds { memory_bytes: 1 << 20, ..Bounds::default() };
+    for (overlap, last) in [(0, 1), (2, 1), (0, 2), (2, 2)] {
+        let puts = (0..600).map(|key| (MapOp::Put(key, 1), 0));
+        let calls = in_order(puts.chain([(MapOp::Get(0), last)]), overlap);
+        let verdict = check(calls, Map::default(), &bounds).expect("it is proven");
+        assert!(!matches!(verdict, Verdict::Unknown(_)), "{verdict}");
+        assert_eq!(verdict.is_valid(), last == 1);
+    }
+
+    // No bound lets the search hold all subsets of so many concurrent puts.
+    let puts = (0..40).map(|key| (MapOp::Put(key, 1), 0));
+    let calls = in_order(puts.chain([(MapOp::Get(99), 1)]), 40);
+    let verdict = check(calls, Map::default(), &bounds).expect("it is proven");
+    assert!(matches!(&verdict, Verdict::Unknown(why) if why.limit == Limit::Memory), "{verdict}");
+    assert!(ENTRIES_MAX.get() * ENTRY_BYTES < 1 << 20, "{} entries", ENTRIES_MAX.get());
+}
+
+#[test]
+fn no_step_is_taken_without_time() {
+    let calls = in_order((0..100).map(|key| (MapOp::Put(key, 1), 0)), 2);
+    let bounds = Bounds { time: Some(Duration::ZERO), ..Bounds::default() };
+    let verdict = check(calls, Map::default(), &bounds).expect("it is proven");
+    assert!(matches!(&verdict, Verdict::Unknown(why) if why.limit == Limit::Time), "{verdict}");
+    assert_eq!(STEPS.get(), 0);
+}
+
+#[test]
+fn stale_read_in_a_long_history_is_explained_by_four_calls_and_few_steps() {
+    let history = |last| {
+        let ops = (1..1_000).flat_map(|n| [(MapOp::Put(n % 3, n), 0), (MapOp::Get(n % 3), n)]);
+        in_order(ops.chain([(MapOp::Get(0), last)]), 0)
+    };
+    let run =
+        |last| explain(history(last), Map::default(), &Bounds::default()).expect("it is proven");
+    assert!(run(999).page().contains("have a legal order"));
+    let steps = STEPS.take();
+    let explained = run(300);
+    assert!(STEPS.get() < 3 * steps, "{} steps, and {steps} if valid", STEPS.get());
+    assert_eq!(
+        explained.to_string(),
+        "invalid: no order: process 0's `Get(0)` returned 300, which no legal order explains
+
+  process  operation    result  invoked  completed * inconsistent, > indeterminate
+        0  Put(0, 300)  0          1196       1197   |-----|
+        0  Put(0, 303)  0          1208       1209               |-----|
+        0  Put(0, 999)  0          3992       3993                           |-----|
+        0  Get(0)       300        3996       3997 *                                     |-----|
+
+  The longest legal order before it has 1998 calls, and ends in the state Map({0: 999, 1: 997, 2: 998}).
+  There it could have returned 999; process 0's `Put(0, 999)` last changed that.
+  On that order, its result was last possible from process 0's `Put(0, 300)` until process 0's `Put(0, 303)`."
+    );
+    let page = explained.page();
+    assert!(page.contains("possible: 999") && page.contains("Map({0: 303, 1: 301, 2: 302})"));
+}
+
+#[test]
+fn read_that_shows_a_slow_write_is_part_of_the_explanation() {
+    let call =
+        |op, invoked, end, ret| Call { process: invoked, op, invoked, completed: Some((end, ret)) };
+    let calls = [
+        call(MapOp::Put(0, 1), 0, 100, 0),
+        call(MapOp::Get(5), 10, 11, 0),
+        call(MapOp::Get(0), 20, 21, 1),
+        call(MapOp::Get(5), 30, 31, 0),
+        call(MapOp::Get(0), 40, 41, 0),
+    ];
+    let explained =
+        explain(calls.clone(), Map::default(), &Bounds::default()).expect("it is proven");
+    assert_eq!(explained.verdict, Verdict::Invalid([0, 2, 4].map(|at| calls[at].clone()).into()));
+    assert!(explained.to_string().ends_with("because of process 20's `Get(0)`, which returned 1."));
 }
