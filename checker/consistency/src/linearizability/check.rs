@@ -124,7 +124,7 @@ fn check_numbered(
     assert!(operations.is_sorted_by(|a, b| a.invoke < b.invoke), "by invocation");
     assert!(operations.iter().all(|op| op.invoke < op.complete), "completed before it was invoked");
     let has_appends = operations.iter().any(|op| matches!(op.action, Action::Append(_)));
-    let shrinker = || Shrinker::new(values, initial, bounds, deadline, has_appends);
+    let shrinker = || Shrinker::new(operations, values, initial, bounds, deadline, has_appends);
     let outcome = if has_appends {
         search_any(operations, values, initial, bounds)
     } else {

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use hashbrown::HashMap;
 
 use super::appended::Appended;
+use super::claims::Claims;
 use super::proof::{self, Replay};
 use super::search::{Outcome, search};
 use super::spec::{Register, is_observer, observed, written};
@@ -31,6 +32,7 @@ pub(super) struct Shrinker<'a> {
     initial: Value,
     bounds: &'a Bounds,
     has_appends: bool,
+    claims: Claims<'a>,
     numbering: zones::Numbering,
     effort: u64,
     /// Time at which shrinking stops, even if effort is left.
@@ -56,7 +58,9 @@ pub(super) fn search_any(
 }
 
 impl<'a> Shrinker<'a> {
+    /// `operations`: all operations of the key.
     pub(super) fn new(
+        operations: &'a [Operation],
         values: &'a Values,
         initial: Value,
         bounds: &'a Bounds,
@@ -71,6 +75,7 @@ impl<'a> Shrinker<'a> {
             initial,
             bounds,
             has_appends,
+            claims: Claims::new(operations, initial),
             numbering: zones::Numbering::default(),
             effort: EFFORT_MAX,
             deadline,
@@ -154,10 +159,11 @@ impl<'a> Shrinker<'a> {
                 return Err(Unproven { claim });
             }
         }
-        name_witnesses(&mut evidence);
         let offending = place(&evidence, offending).expect("it was kept");
         let conflicting = conflicting.and_then(|rank| place(&evidence, rank));
-        Ok(Ok(Violation { cause, evidence, offending, conflicting }))
+        let mut violation = Violation { cause, evidence, offending, conflicting };
+        self.claims.settle(&mut violation);
+        Ok(Ok(violation))
     }
 
     /// Whether a second opinion finds a legal order of `evidence`. False if there are too many
@@ -262,7 +268,7 @@ impl<'a> Shrinker<'a> {
                 Some(Violation { cause: Cause::Phantom, evidence, offending: 0, conflicting: None })
             }
             Some(&writer) if offending.operation.complete < writer.invoke => {
-                let evidence = vec![offending, Evidence::plain(writer)];
+                let evidence = vec![offending, Evidence::blind(writer)];
                 let (cause, conflicting) = (Cause::FromTheFuture, Some(1));
                 Some(Violation { cause, evidence, offending: 0, conflicting })
             }
@@ -408,22 +414,8 @@ fn is_constraint(action: &Action) -> bool {
     matches!(action, Action::Cas { seen: Seen::NotOld, .. })
 }
 
-/// Records for each indeterminate operation the operation that saw its effect, if one did.
-fn name_witnesses(evidence: &mut [Evidence]) {
-    let mut observers = HashMap::new();
-    for (index, one) in evidence.iter().enumerate() {
-        if let Some(value) = observed(&one.counts_as.action) {
-            observers.entry(value).or_insert(index);
-        }
-    }
-    for Evidence { counts_as, shown_by, .. } in evidence {
-        let made = written(&counts_as.action).filter(|_| counts_as.is_indeterminate());
-        *shown_by = made.and_then(|made| observers.get(&made).copied());
-    }
-}
-
 /// The value after `action`. `None` if it depends on the value before.
-fn state_after(action: &Action) -> Option<Value> {
+pub(super) fn state_after(action: &Action) -> Option<Value> {
     written(action).or_else(|| observed(action))
 }
 

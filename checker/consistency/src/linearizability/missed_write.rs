@@ -13,7 +13,7 @@ use super::counterexample::Shrinker;
 use super::spec::{observed, written};
 use super::verdict::{Bounds, Cause, Evidence, Violation};
 use crate::explain::Explainer;
-use crate::history::{Action, History, KeyHistory, Operation, Rank, Value};
+use crate::history::{Action, History, KeyHistory, Operation, Rank, Seen, Value};
 
 /// Replaces those `violations` of `key` in which a read lacks an acknowledged write. Verifies each new
 /// counterexample, and never changes the verdict.
@@ -29,7 +29,8 @@ pub fn narrow_to_missed_writes(
 
     let index = Index::new(history, key, initial);
     let bounds = Bounds { time: None, ..Bounds::default() };
-    let mut shrinker = Shrinker::new(&history.values, initial, &bounds, None, false);
+    let mut shrinker =
+        Shrinker::new(&key.operations, &history.values, initial, &bounds, None, false);
     for violation in violations.iter_mut() {
         if let Some(narrowed) = index.narrow(violation)
             && let Ok(Ok(verified)) = shrinker.finish(narrowed, None)
@@ -57,7 +58,7 @@ struct Index<'a> {
     initial: Value,
     /// The acknowledged writes, ordered by completion.
     acknowledged: Vec<&'a Operation>,
-    /// The writes of each value, including the indeterminate ones.
+    /// The writes of each value, including the indeterminate ones, ordered by invocation.
     writes: HashMap<Value, Vec<&'a Operation>>,
     /// The reads of each value, ordered by invocation.
     reads: HashMap<Value, Vec<&'a Operation>>,
@@ -72,6 +73,8 @@ struct Origin<'a> {
     proof: Option<&'a Operation>,
     /// Whether the key can have got the value only once.
     is_unique: bool,
+    /// The invocation of the next write of the value, which may explain any read that completes later.
+    until: Rank,
 }
 
 impl<'a> Index<'a> {
@@ -91,7 +94,10 @@ impl<'a> Index<'a> {
                     index.acknowledged.push(operation);
                 }
             }
-            if is_completed && let Some(value) = observed(&operation.action) {
+            if is_completed
+                && !contradicts_itself(&operation.action)
+                && let Some(value) = observed(&operation.action)
+            {
                 index.reads.entry(value).or_default().push(operation);
             }
         }
@@ -104,6 +110,7 @@ impl<'a> Index<'a> {
         let origin = self.origin(offending)?;
         let reads = self.reads_of(origin.value).iter().copied();
         let reads = reads.take_while(|read| read.invoke <= offending.invoke);
+        let reads = reads.filter(|read| read.complete < origin.until);
         let mut misses = reads.filter_map(|read| Some((self.last_write(read, &origin)?, read)));
 
         // An earlier read may have been merely stale. Other kinds keep their names unless a fault explains them.
@@ -135,6 +142,8 @@ impl<'a> Index<'a> {
     fn origin(&self, read: &Operation) -> Option<Origin<'a>> {
         let value = observed(&read.action)?;
         let writes = self.writes.get(&value).into_iter().flatten().copied();
+        let next = writes.clone().find(|write| read.complete < write.invoke);
+        let until = next.map_or(Rank::NEVER, |write| write.invoke);
         let writes = writes.filter(|write| write.invoke < read.complete);
         let sources = writes.clone().count() + usize::from(value == self.initial);
         if sources == 0 {
@@ -149,7 +158,7 @@ impl<'a> Index<'a> {
             let reads = reads.filter(|read| read.complete > write.invoke);
             proof = reads.chain([write]).min_by_key(|operation| operation.complete);
         }
-        Some(Origin { value, write, proof, is_unique })
+        Some(Origin { value, write, proof, is_unique, until })
     }
 
     /// The last write that was acknowledged before `read`, if it is certainly newer than `origin`.
@@ -203,12 +212,12 @@ impl Origin<'_> {
 
     /// The operations which prove that `read` cannot return this value after `write`.
     fn evidence(&self, write: &Operation, read: &Operation) -> Vec<Evidence> {
-        let mut evidence = Vec::from_iter(self.write.map(as_blind_write));
+        let mut evidence = Vec::from_iter(self.write.copied().map(Evidence::blind));
         if self.is_replaced_by(write) {
             evidence.push(Evidence::plain(*write));
         } else {
             evidence.extend(self.proof.copied().map(Evidence::plain));
-            evidence.push(as_blind_write(write));
+            evidence.push(Evidence::blind(*write));
         }
         evidence.push(Evidence::plain(*read));
         evidence.sort_by_key(|part| part.operation.invoke);
@@ -217,11 +226,7 @@ impl Origin<'_> {
     }
 }
 
-/// Evidence that ignores the value which a compare-and-set expected.
-fn as_blind_write(write: &Operation) -> Evidence {
-    let mut evidence = Evidence::plain(*write);
-    if let Action::Cas { new, .. } = write.action {
-        evidence.counts_as.action = Action::Write(new);
-    }
-    evidence
+/// Whether a compare-and-set failed on the value that it expected. This proves nothing about other calls.
+fn contradicts_itself(action: &Action) -> bool {
+    matches!(*action, Action::Cas { old, seen: Seen::Current(value), .. } if old == value)
 }

@@ -30,6 +30,7 @@
 
 mod appended;
 pub(crate) mod check;
+mod claims;
 mod counterexample;
 pub(crate) mod eventual;
 pub(crate) mod missed_write;

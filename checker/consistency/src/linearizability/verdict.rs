@@ -87,7 +87,8 @@ pub struct Evidence {
     /// as a write of this state. An operation that completed too late to matter counts as
     /// indeterminate.
     pub counts_as: Operation,
-    /// For an indeterminate operation: index of the operation that saw its effect, if one did.
+    /// For an indeterminate operation: index of an operation that saw its effect, if one did and no
+    /// other write can explain that.
     pub shown_by: Option<usize>,
 }
 
@@ -115,6 +116,15 @@ impl Evidence {
     /// Creates evidence that relies on the whole operation.
     pub(super) fn plain(operation: Operation) -> Evidence {
         Evidence { operation, counts_as: operation, shown_by: None }
+    }
+
+    /// Creates evidence that ignores the value which a compare-and-set expected.
+    pub(super) fn blind(write: Operation) -> Evidence {
+        let mut evidence = Evidence::plain(write);
+        if let Action::Cas { new, .. } = write.action {
+            evidence.counts_as.action = Action::Write(new);
+        }
+        evidence
     }
 }
 

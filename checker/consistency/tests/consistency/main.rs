@@ -12,6 +12,7 @@ mod oracle;
 mod promises;
 mod random;
 mod repeated;
+mod sentences;
 mod small;
 mod tables;
 mod verify_awkward;

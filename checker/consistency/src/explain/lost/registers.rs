@@ -47,7 +47,23 @@ fn discarded_value(
         return None;
     }
     let mut reads = key.operations.iter().filter(is_read);
-    reads.all(|read| observed(&read.action) != Some(value)).then_some(value)
+    let is_found = reads.any(|read| observed(&read.action) == Some(value))
+        || may_have_replaced(key, key.operations.iter(), value);
+    (!is_found).then_some(value)
+}
+
+/// Whether one of `operations` is an indeterminate compare-and-set from `value` to a value that was read.
+fn may_have_replaced<'a>(
+    key: &KeyHistory,
+    operations: impl Iterator<Item = &'a Operation>,
+    value: Value,
+) -> bool {
+    let open = operations.filter(|other| other.is_indeterminate());
+    let swaps = open.filter(|other| observed(&other.action) == Some(value));
+    let successors: HashSet<Value> = swaps.filter_map(|swap| written(&swap.action)).collect();
+    let completed = key.operations.iter().filter(|other| !other.is_indeterminate());
+    let mut values = completed.filter_map(|other| observed(&other.action));
+    !successors.is_empty() && values.any(|found| successors.contains(&found))
 }
 
 fn have_same_node(history: &History, one: &Operation, other: &Operation) -> bool {
@@ -88,6 +104,9 @@ fn value_lost_by_fault(
 
     // After another write of the same value, reads show nothing about this write.
     let found = later.iter().take_while(|other| written(&other.action) != Some(value));
+    if may_have_replaced(key, found.clone(), value) {
+        return None;
+    }
     let found = found.filter(|other| !other.is_indeterminate());
     let mut values = found.clone().filter_map(|other| observed(&other.action));
     if values.any(|value| recent.contains(&value)) {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::super::spec::observed;
 use super::super::verdict::{Cause, Evidence, Violation};
 use super::blocks::{BEFORE_ALL, Blocks, Member, Zone};
-use super::facts::{Facts, NONE};
-use crate::history::{Action, Operation, Value};
+use super::facts::{Facts, INITIAL, NONE};
+use crate::history::{Operation, Rank, Value};
 
 /// The violations found so far, at most one for each offending operation: a stale read contradicts
 /// every later write, but is a single error.
@@ -60,12 +60,12 @@ impl<'a> Found<'a> {
             let cause = if is_aborted { Cause::Aborted } else { Cause::Phantom };
             found.add(cause, found.with_witnesses(&[offending]), offending, NONE);
         }
-        blocks.pairs.iter().for_each(|&pair| found.double_cas(pair));
         for cycle in &blocks.cycles {
             let first = |&&index: &&u32| facts.operations[index as usize].invoke;
             let offending = *cycle.iter().max_by_key(first).expect("a cycle has members");
             found.add(Cause::CasCycle, found.with_witnesses(cycle), offending, NONE);
         }
+        blocks.pairs.iter().for_each(|&pair| found.double_cas(pair));
         found
     }
 
@@ -133,6 +133,14 @@ impl<'a> Found<'a> {
             NONE => BEFORE_ALL,
             first => operations[first as usize].complete.0.into(),
         };
+        let writer = self.blocks.writers[outer[0].level as usize];
+        if writer != NONE && invoked(writer) > after.lo.rank {
+            // This value was written and seen within the later block, whose end is therefore stale.
+            let around = self.closest(after, invoked(writer), completed);
+            let offending = around[1].operation;
+            let (cause, conflicting) = self.newer(offending, outer[0]);
+            return self.add(cause, self.chains([around, [outer[0]; 2]]), offending, conflicting);
+        }
         let offending = outer[1].operation;
         let inner = self.closest(after, invoked(offending), completed);
         let (_, conflicting) = self.newer(offending, inner[0]);
@@ -151,10 +159,21 @@ impl<'a> Found<'a> {
             operation: of[at].1,
             level: (levels.start + at) as u32,
         };
-        [
-            member(completed, completed.partition_point(|&(rank, _)| rank < until) - 1),
-            member(invoked, invoked.partition_point(|&(rank, _)| rank <= from)),
-        ]
+        let early = member(completed, completed.partition_point(|&(rank, _)| rank < until) - 1);
+        let mut late = member(invoked, invoked.partition_point(|&(rank, _)| rank <= from));
+
+        let is_late = |index: u32| {
+            index != NONE && from < i64::from(facts.operations[index as usize].invoke.0)
+        };
+        if is_late(early.operation) {
+            return [early, early];
+        }
+        // If a compare-and-set came too late, the observers of its new value are not to blame.
+        let writer = blocks.writers[late.level as usize];
+        if is_late(writer) && facts.is_cas(writer) {
+            late.operation = writer;
+        }
+        [early, late]
     }
 
     /// Returns the cause and the conflicting operation if `offending` saw an older value than
@@ -205,16 +224,24 @@ impl<'a> Found<'a> {
         }
         counterexample.operations.sort_unstable();
         counterexample.operations.dedup();
+        if !matches!(cause, Cause::FromTheFuture | Cause::CasCycle)
+            && let Some(operations) = counterexample.chain_from_the_future(self.facts)
+        {
+            // That result alone is impossible, so it proves nothing about the other operations.
+            self.offending.remove(&offending);
+            let observer = operations[0];
+            let writer = operations[operations.len() - 1];
+            let chain = Counterexample { operations, blind: vec![writer] };
+            return self.add(Cause::FromTheFuture, chain, observer, writer);
+        }
         let place = |index: u32| counterexample.operations.iter().position(|&other| other == index);
         let evidence = counterexample.operations.iter().map(|&index| {
             let operation = self.facts.operations[index as usize];
-            let mut counts_as = operation;
-            if counterexample.blind.contains(&index)
-                && let Action::Cas { new, .. } = operation.action
-            {
-                counts_as.action = Action::Write(new);
+            if counterexample.blind.contains(&index) {
+                Evidence::blind(operation)
+            } else {
+                Evidence::plain(operation)
             }
-            Evidence { operation, counts_as, shown_by: None }
         });
         let evidence = evidence.collect();
         let offending = place(offending).expect("the offending operation is in the counterexample");
@@ -289,6 +316,38 @@ impl Counterexample {
             self.operations.push(member.operation);
             self.show(facts, member.operation);
         }
+    }
+
+    /// Returns an operation that completed before a write on which its result depends was invoked, the
+    /// indeterminate compare-and-sets between them, and that write. The operations must be sorted.
+    fn chain_from_the_future(&self, facts: &Facts<'_>) -> Option<Vec<u32>> {
+        let counts_whole = |index: &u32| {
+            self.operations.binary_search(index).is_ok() && !self.blind.contains(index)
+        };
+        let mut observers = self.operations.iter().copied().filter(counts_whole);
+        observers.find_map(|observer| {
+            let end = facts.operations[observer as usize].complete;
+            if end == Rank::NEVER {
+                return None;
+            }
+            let mut chain = vec![observer];
+            loop {
+                let last = chain[chain.len() - 1];
+                let value = facts.sees[last as usize];
+                if value == NONE || value == INITIAL || facts.is_unexplained[value as usize] {
+                    break;
+                }
+                let writer = facts.writer[value as usize];
+                chain.push(writer);
+                if end < facts.operations.get(writer as usize)?.invoke {
+                    return Some(chain);
+                }
+                if facts.shown_by[writer as usize] != last || !counts_whole(&writer) {
+                    break;
+                }
+            }
+            None
+        })
     }
 
     /// Adds the operations that prove that the indeterminate `operation` took effect.
