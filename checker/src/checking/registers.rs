@@ -1,16 +1,19 @@
 //! Checks registers, whose values are read, written, compared and set, or appended to.
 
+use std::cmp::Reverse;
 use std::io::{self, Write};
 
 use quorate_consistency::explain::Explainer;
 use quorate_consistency::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
-use quorate_consistency::internal::{check_eventual, narrow_to_missed_writes, observed};
+use quorate_consistency::internal::{
+    check_all_until, check_eventual, narrow_to_missed_writes, observed,
+};
 use quorate_consistency::linearizability;
 use quorate_consistency::linearizability::{Cause, Evidence, Verdict, Violation};
 use serde_json::{Value as Json, json};
 
 use super::json::{event, write_open};
-use super::keys::{KeyType, Keys, Remarks};
+use super::keys::{KeyType, KeyVerdict, Keys, Remarks};
 use super::{Model, Settings, verdicts};
 
 /// The keys in [`History::keys`].
@@ -46,19 +49,23 @@ pub(super) fn check(
         (None, Model::KvAppend) if !has_missing(history) => Some(&b""[..]),
         (None, _) => None,
     };
-    let initial = initial.map_or(Value::MISSING, |bytes| history.values.intern(bytes));
-    let mut verdicts = match settings.deadline {
-        _ if model == Model::EventualRegister => {
-            history.keys.iter().map(|key| Ok(check_eventual(key, initial))).collect()
+    let mut initial = initial.map_or(Value::MISSING, |bytes| history.values.intern(bytes));
+    let mut verdicts = check_keys(settings, model, history, initial);
+
+    // The first value is only a guess, so a violation must also exist with the other one.
+    let is_guess = settings.initial.is_none() && model == Model::KvAppend;
+    if is_guess && verdicts.iter().any(|verdict| matches!(verdict, Ok(Verdict::Invalid { .. }))) {
+        let empty = history.values.intern(b"");
+        let other = if initial == empty { Value::MISSING } else { empty };
+        if may_explain_more(history, initial, other) {
+            let again = check_keys(settings, model, history, other);
+            if Fit::of(&again) > Fit::of(&verdicts) {
+                initial = other;
+                verdicts = again;
+            }
         }
-        Some(deadline) => quorate_consistency::internal::check_all_until(
-            history,
-            initial,
-            &settings.bounds,
-            deadline,
-        ),
-        None => linearizability::check_all(history, initial, &settings.bounds),
-    };
+    }
+
     for (key, verdict) in history.keys.iter().zip(&mut verdicts) {
         if let Ok(Verdict::Invalid { violations, .. }) = verdict {
             narrow_to_missed_writes(history, key, initial, violations);
@@ -151,7 +158,51 @@ fn explainer(history: &History, at: usize) -> Explainer<'_> {
     Explainer { history, key: &history.keys[at] }
 }
 
-/// Whether an operation found that its key was missing. Then keys are also missing at first.
+/// The verdict on each key, if all start with `initial`.
+fn check_keys(
+    settings: &Settings,
+    model: Model,
+    history: &History,
+    initial: Value,
+) -> Vec<KeyVerdict<Register>> {
+    match settings.deadline {
+        _ if model == Model::EventualRegister => {
+            history.keys.iter().map(|key| Ok(check_eventual(key, initial))).collect()
+        }
+        Some(deadline) => check_all_until(history, initial, &settings.bounds, deadline),
+        None => linearizability::check_all(history, initial, &settings.bounds),
+    }
+}
+
+/// How well an initial value explains a history. A greater fit has fewer invalid keys, or a later
+/// first violation.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Fit {
+    invalid_keys: Reverse<usize>,
+    first_violation: Rank,
+}
+
+impl Fit {
+    fn of(verdicts: &[KeyVerdict<Register>]) -> Fit {
+        let firsts = verdicts.iter().flatten().filter_map(|verdict| verdict.violations().first());
+        let ranks = firsts.map(Violation::shows_at);
+        Fit {
+            invalid_keys: Reverse(ranks.clone().count()),
+            first_violation: ranks.min().unwrap_or(Rank::NEVER),
+        }
+    }
+}
+
+/// Whether an operation is possible on a key that starts with `other`, but not with `first`.
+fn may_explain_more(history: &History, first: Value, other: Value) -> bool {
+    let mut operations = history.keys.iter().flat_map(|key| &key.operations);
+    operations.any(|operation| match operation.action {
+        Action::Cas { old, seen: Seen::NotOld, .. } => old == first,
+        action => observed(&action) == Some(other),
+    })
+}
+
+/// Whether an operation found that its key was missing. Then keys are probably missing at first.
 fn has_missing(history: &History) -> bool {
     let mut operations = history.keys.iter().flat_map(|key| &key.operations);
     operations.any(|op| !op.is_indeterminate() && observed(&op.action) == Some(Value::MISSING))

@@ -21,8 +21,8 @@ pub struct Settings {
     pub model: Option<Model>,
     /// The file or the command of a model of the user. It replaces `model`.
     pub program: Option<String>,
-    /// The initial value of each key; `Some(None)` is missing. `None`: the empty string for
-    /// [`Model::KvAppend`] if no operation found a missing key, otherwise missing.
+    /// The initial value of each key; `Some(None)` is missing. `None`: missing, or for
+    /// [`Model::KvAppend`] the empty string, whichever explains the history.
     pub initial: Option<Option<Vec<u8>>>,
     /// The level at which transactions must be possible. `None`: the strictest that the file can be
     /// checked for.

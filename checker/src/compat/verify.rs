@@ -25,8 +25,8 @@ pub struct Plan {
     pub format: Option<Format>,
     /// The operations of the histories. `None`: detected from their names and results.
     pub model: Option<Model>,
-    /// The initial value of each key; `Some(None)` is missing. `None`: the empty string for
-    /// [`Model::KvAppend`] if no operation found a missing key, otherwise missing.
+    /// The initial value of each key; `Some(None)` is missing. `None`: missing, or for
+    /// [`Model::KvAppend`] the empty string, whichever explains the history.
     pub initial: Option<Option<Vec<u8>>>,
     /// The level at which transactions must be possible. `None`: the strictest that the file can be
     /// checked for.

@@ -14,6 +14,7 @@ use crate::shared::{Project, Text, cases, json_lines};
 
 mod combinations;
 mod costs;
+mod first_value;
 mod fixtures;
 mod hostile;
 mod logs;

@@ -261,13 +261,13 @@ impl Maps {
         }
         let (call, returned) = self.record_times(found)?;
         let mut invocation = found.event(arena, process, Kind::Invoke)?;
-        if let ("cas", Datum::List(&[Datum::String(""), new])) =
-            (invocation.function, invocation.value)
-            && found.has(Role::Key)
+        if invocation.function == "cas"
             && !self.has_initial
+            && let Some(value) =
+                outcome::expecting_nil(arena, invocation.value, found.has(Role::Key))
             && self.stand_ins.admit(self.line, "")
         {
-            invocation.value = Datum::List(arena.alloc_slice_copy(&[Datum::Nil, new]));
+            invocation.value = value;
         }
         self.note_written(&invocation)?;
         let mut completion = self.returned(arena, found, invocation)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ReadError;
-use super::event::{Datum, Kind};
+use super::event::{Arena, Datum, Kind};
 use super::roles::{self, plain};
 
 /// Whether `error`, the value of a field for errors, is one. Many harnesses fill it on success, too.
@@ -34,6 +34,23 @@ pub(super) fn kind(text: Datum<'_>) -> Option<Kind> {
     let mut words = text.split([' ', ':', '(']).chain([text]).map(plain);
     let is_error = words.any(|word| word == "err" || ENDS.iter().any(|end| word.ends_with(end)));
     is_error.then_some(Kind::Info)
+}
+
+/// The `argument` of a compare-and-set that expects `""`, with nil in its place. `None` if it expects
+/// anything else. `has_key`: whether the key is in a field of its own.
+pub(super) fn expecting_nil<'a>(
+    arena: &'a Arena,
+    argument: Datum<'a>,
+    has_key: bool,
+) -> Option<Datum<'a>> {
+    let pair = match argument {
+        Datum::List(&[key, values @ Datum::List(_)]) if !has_key => {
+            [key, expecting_nil(arena, values, true)?]
+        }
+        Datum::List(&[Datum::String(""), new]) => [Datum::Nil, new],
+        _ => return None,
+    };
+    Some(Datum::List(arena.alloc_slice_copy(&pair)))
 }
 
 /// The results of reads that are not values, unless an operation writes them: `timeout` for an

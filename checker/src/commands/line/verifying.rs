@@ -55,7 +55,7 @@ pub struct VerifyLine {
 
     /// The initial value of each key in JSON or EDN; nil means missing, and a plain word is a
     /// string. For a bank, its total or its balances
-    /// [default: nil, or "" for kv-append unless a read returned nil]
+    /// [default: nil; for kv-append, "" or nil, whichever explains the history]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true, help_heading = VERDICTS)]
     initial: Option<String>,
 
