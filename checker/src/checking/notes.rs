@@ -20,11 +20,11 @@ pub fn of_reading(events: &Events) -> Vec<String> {
         parts.push(format!("{operations} too close to others to keep the order of the client"));
     }
     if !notes.ignored.is_empty() {
-        let names = notes.ignored.iter().take(FIELDS_MAX);
-        let names: Vec<String> =
-            names.map(|name| Shown(Some(name.as_bytes())).to_string()).collect();
-        let more = if notes.ignored.len() > FIELDS_MAX { ", …" } else { "" };
-        parts.push(format!("fields ignored: {}{more}", names.join(", ")));
+        parts.push(format!("fields ignored: {}", listed(&notes.ignored)));
+    }
+    if !notes.unchecked_results.is_empty() {
+        let names = listed(&notes.unchecked_results);
+        parts.push(format!("results not checked: {names} (see --model PROGRAM)"));
     }
     parts
 }
@@ -33,10 +33,12 @@ pub fn of_reading(events: &Events) -> Vec<String> {
 pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
     let (events, notes) = (&checked.history.events, checked.history.events.notes());
     name_clients(events, line);
+    let results = &notes.unchecked_results;
     let fields = [
         ("ordered_by_time", notes.is_ordered_by_time.then_some(json!(true))),
         ("overlapping", (notes.overlapping > 0).then_some(json!(notes.overlapping))),
         ("ignored_fields", (!notes.ignored.is_empty()).then_some(json!(notes.ignored))),
+        ("unchecked_results", (!results.is_empty()).then_some(json!(results))),
         ("with_nil_any", checked.with_nil_any.map(|verdict| json!(verdict.name()))),
     ];
     for (name, value) in fields {
@@ -58,4 +60,12 @@ pub fn name_clients(events: &Events, json: &mut Json) {
         }
         _ => {}
     }
+}
+
+/// The first of these names of fields.
+fn listed(names: &[String]) -> String {
+    let first = names.iter().take(FIELDS_MAX);
+    let first: Vec<String> = first.map(|name| Shown(Some(name.as_bytes())).to_string()).collect();
+    let more = if names.len() > FIELDS_MAX { ", …" } else { "" };
+    format!("{}{more}", first.join(", "))
 }

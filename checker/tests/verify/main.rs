@@ -28,6 +28,7 @@ mod report;
 mod shared;
 mod spellings;
 mod transactions;
+mod unchecked;
 mod watches;
 
 /// The names of the fixtures, and the verdicts their names promise.

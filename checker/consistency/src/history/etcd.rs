@@ -97,6 +97,9 @@ pub(super) fn read(
     let records = records(window.line(), &window.rest()?)?;
     let known = Known::of(&records);
     check_whole(&records)?;
+    if records.iter().any(|(_, record)| record.output.revision > 0) {
+        intake.maps.results.names.insert(String::from("Revision"));
+    }
     for (line, record) in &records {
         let mut take = |key: &str, function: &str, value: Datum<'_>, call, end: Option<i64>| {
             let (process, key) = (Process::Client(record.client_id), Datum::String(key));

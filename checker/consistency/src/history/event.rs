@@ -68,6 +68,9 @@ pub(super) enum Datum<'a> {
     Other(&'a str),
 }
 
+/// The remedy for an operation that no built-in model has.
+pub(super) const OWN_MODEL: &str = "for other operations, see --model PROGRAM";
+
 /// The fields of a map, in recorded order.
 pub(super) type Fields<'a> = &'a [[Datum<'a>; 2]];
 
@@ -172,7 +175,7 @@ pub(super) fn function_of(datum: Datum<'_>, process: Process) -> Result<&str, St
         Some(name) => Ok(name),
         // Events of the nemesis need no name.
         None if process == Process::Nemesis => Ok(""),
-        None => Err(format!("f is {datum}; expected a name, such as read")),
+        None => Err(format!("f is {datum}; expected a name, such as read; {OWN_MODEL}")),
     }
 }
 

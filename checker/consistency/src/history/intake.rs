@@ -105,6 +105,7 @@ impl Intake<'_> {
         order.finish(&mut history)?;
         history.events.notes.finals = maps.finals;
         history.events.notes.ignored = maps.ignored.into_iter().collect();
+        history.events.notes.unchecked_results = maps.results.names.into_iter().collect();
         Ok(history)
     }
 
@@ -154,6 +155,8 @@ pub struct Notes {
     pub overlapping: u64,
     /// The names of the fields that had no effect.
     pub ignored: Vec<String>,
+    /// The names of the fields that may be results, but that no built-in model checks.
+    pub unchecked_results: Vec<String>,
     /// The lines and the processes of the invocations that are marked as final, in order.
     pub(crate) finals: Vec<(u64, u64)>,
 }

@@ -18,6 +18,7 @@ use super::time::Time;
 use super::{Clients, ReadError, edn};
 
 mod for_model;
+mod results;
 mod unchecked;
 
 /// An event with its exact time.
@@ -37,6 +38,7 @@ pub(super) struct Maps {
     pub clients: Clients,
     /// The names of the fields that had no effect.
     pub ignored: BTreeSet<String>,
+    pub results: results::Results,
     /// The lines and the processes of the invocations that are marked as final.
     pub finals: Vec<(u64, u64)>,
     /// Unknown fields of reads without a result: the name, the first line, and whether the read
@@ -76,6 +78,8 @@ struct Found<'a> {
     known: [Option<(&'a str, Meaning, Datum<'a>)>; Role::COUNT],
     /// The names of the other fields that are not nil.
     unknown: Vec<&'a str>,
+    /// Those of them that are fields of the input.
+    inputs: Vec<&'a str>,
     /// One of these that has the steps of a transaction.
     steps: Option<&'a str>,
 }
@@ -106,6 +110,7 @@ impl Maps {
             let (Converted::Event((last, _)) | Converted::Record([_, (last, _)])) = &converted;
             found.unknown.retain(|name| *name != FINAL);
             self.note_unknown(line, &found, last);
+            self.results.note(&found, last);
             let is_mark = |[name, mark]: &[Datum<'_>; 2]| {
                 name.name() == Some(FINAL) && mark.to_string() == "true"
             };
@@ -195,7 +200,11 @@ impl Maps {
             let mut meanings = fields.iter().filter_map(|[name, _]| self.meaning(name.name()?));
             if meanings.any(|meaning| telling.contains(&meaning.role)) || fields.is_empty() {
                 found.known[role as usize] = None;
+                let count = found.unknown.len();
                 self.add(found, fields, value)?;
+                if role == Input {
+                    found.inputs = found.unknown[count..].to_vec();
+                }
             }
         }
         Ok(())

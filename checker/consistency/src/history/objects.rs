@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 
-use super::event::{Arena, Datum, Event, Kind};
+use super::event::{Arena, Datum, Event, Kind, OWN_MODEL};
 use super::keys::{self, KeysAre, key_and_value};
 use super::processes::{At, Processes};
 use super::{Counts, Events, Keyed, Nil, Operation, Pairing, Rank, Value, Values, Workload, edn};
@@ -291,7 +291,8 @@ fn is_empty(error: &Datum<'_>, value: &Datum<'_>) -> bool {
 pub(super) fn unknown(function: &str) -> String {
     format!(
         "f is {function:?}; expected read, write, cas, delete, append, add, enqueue, dequeue, drain, \
-         acquire, release, transfer, broadcast, generate, echo, send, poll, assign, change, watch or txn"
+         acquire, release, transfer, broadcast, generate, echo, send, poll, assign, change, watch or txn; \
+         {OWN_MODEL}"
     )
 }
 
