@@ -66,6 +66,11 @@ fn empty_string_means_a_missing_key_to_reads_and_to_swaps_alike() {
         );
         check("", &history, 0, &[]);
     }
+    let events = r#"{"client":0,"type":"call","op":"get"}
+        {"client":0,"type":"return","output":""}
+        {"client":0,"type":"call","op":"cas","input":["","a"]}
+        {"client":0,"type":"return","output":true}"#;
+    check("", events, 0, &[]);
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn levels_that_need_times_are_refused_without_invocations() {
 }
 
 #[test]
-fn register_written_twice_is_left_undecided_if_no_guess_fits() {
+fn register_written_twice_is_searched_and_leaves_only_weaker_levels_undecided() {
     let repeated = events(&[
         (0, "invoke", r#"[["w","x",1]]"#),
         (0, "ok", r#"[["w","x",1]]"#),
@@ -50,7 +50,13 @@ fn register_written_twice_is_left_undecided_if_no_guess_fits() {
         (0, "invoke", r#"[["r","x",null]]"#),
         (0, "ok", r#"[["r","x",null]]"#),
     ]);
-    check("", &repeated, 2, &["x had the value 1 in line 1 and again in line 3"]);
+    check("", &repeated, 1, &["returned {x nil}", "could have returned {x 1}"]);
+    check(
+        "--consistency strong-session-serializable",
+        &repeated,
+        2,
+        &["x had the value 1 in line 1 and again in line 3"],
+    );
 }
 
 #[test]

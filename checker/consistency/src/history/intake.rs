@@ -11,7 +11,7 @@ use super::objects::{Data, Function};
 use super::order::{Order, Own};
 use super::pairing::Pairs;
 use super::time::Skew;
-use super::{Action, History, Pairing, ReadError, Value, calls};
+use super::{Action, History, Pairing, ReadError, Value, calls, outcome};
 
 /// Builds a history from events and records.
 pub(super) struct Intake<'o> {
@@ -102,6 +102,9 @@ impl Intake<'_> {
         history.events.clients = maps.clients.clone();
         history.values.clients = maps.clients.clone();
         maps.finish(|| has_results(&history))?;
+        if maps.is_empty_missing() {
+            outcome::expect_missing_for_empty(&mut history);
+        }
         order.finish(&mut history)?;
         history.events.notes.finals = maps.finals;
         history.events.notes.ignored = maps.ignored.into_iter().collect();

@@ -56,6 +56,8 @@ pub(super) struct Maps {
     line: u64,
     /// Whether keys start with a value, so that `""` does not stand for a missing key.
     pub has_initial: bool,
+    /// Whether results may be stand-ins. Those of Jepsen's `ok` are not.
+    has_stand_ins: bool,
     stand_ins: StandIns,
     rivals: Rivals,
     /// The spellings of the name and the key of the open operation of each client.
@@ -119,6 +121,11 @@ impl Maps {
             }
         }
         Ok(converted)
+    }
+
+    /// Whether `""` stands for a missing key in the whole file.
+    pub fn is_empty_missing(&self) -> bool {
+        self.has_stand_ins && !self.has_initial && !self.stand_ins.is_written("")
     }
 
     /// Fails if results or returns seem to be in unknown fields. `has_results`: whether any read
@@ -270,14 +277,6 @@ impl Maps {
         }
         let (call, returned) = self.record_times(found)?;
         let mut invocation = found.event(arena, process, Kind::Invoke)?;
-        if invocation.function == "cas"
-            && !self.has_initial
-            && let Some(value) =
-                outcome::expecting_nil(arena, invocation.value, found.has(Role::Key))
-            && self.stand_ins.admit(self.line, "")
-        {
-            invocation.value = value;
-        }
         self.note_written(&invocation)?;
         let mut completion = self.returned(arena, found, invocation)?;
         if is_read(invocation.function) {
@@ -347,6 +346,7 @@ impl Maps {
         found: &mut Found<'a>,
         mut event: Event<'a>,
     ) -> Result<Event<'a>, String> {
+        self.has_stand_ins = true;
         let mut kind = found.outcome(event.function)?;
         let output = found.get(Role::Output);
         if kind == Kind::Ok && is_read(event.function) {

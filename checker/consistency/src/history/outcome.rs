@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::ReadError;
-use super::event::{Arena, Datum, Kind};
+use super::event::{Datum, Kind};
 use super::roles::{self, plain};
+use super::{Action, History, ReadError, Value};
 
 /// Whether `error`, the value of a field for errors, is one. Many harnesses fill it on success, too.
 pub(super) fn is_error(error: Datum<'_>) -> bool {
@@ -36,21 +36,16 @@ pub(super) fn kind(text: Datum<'_>) -> Option<Kind> {
     is_error.then_some(Kind::Info)
 }
 
-/// The `argument` of a compare-and-set that expects `""`, with nil in its place. `None` if it expects
-/// anything else. `has_key`: whether the key is in a field of its own.
-pub(super) fn expecting_nil<'a>(
-    arena: &'a Arena,
-    argument: Datum<'a>,
-    has_key: bool,
-) -> Option<Datum<'a>> {
-    let pair = match argument {
-        Datum::List(&[key, values @ Datum::List(_)]) if !has_key => {
-            [key, expecting_nil(arena, values, true)?]
+/// Lets each compare-and-set that expects `""` expect a missing key.
+pub(super) fn expect_missing_for_empty(history: &mut History) {
+    let History { keys, values, .. } = history;
+    for operation in keys.iter_mut().flat_map(|key| &mut key.operations) {
+        if let Action::Cas { .. } = operation.action {
+            let is_empty = |value: Value| values.bytes(value).is_some_and(<[u8]>::is_empty);
+            operation.action =
+                operation.action.map(|&value| if is_empty(value) { Value::MISSING } else { value });
         }
-        Datum::List(&[Datum::String(""), new]) => [Datum::Nil, new],
-        _ => return None,
-    };
-    Some(Datum::List(arena.alloc_slice_copy(&pair)))
+    }
 }
 
 /// The results of reads that are not values, unless an operation writes them: `timeout` for an
@@ -65,6 +60,10 @@ impl StandIns {
     /// Whether `word`, read in `line`, is no value as far as the file has shown.
     pub fn admit(&mut self, line: u64, word: &str) -> bool {
         self.uses.entry(word.to_string()).or_insert(Some(line)).is_some()
+    }
+
+    pub fn is_written(&self, word: &str) -> bool {
+        self.uses.get(word) == Some(&None)
     }
 
     /// Notes the argument of a write. Fails if a read has used it as a stand-in.

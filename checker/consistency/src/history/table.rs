@@ -65,7 +65,7 @@ pub(super) fn read(
             continue;
         }
         if names.is_empty() {
-            check_columns(&row).map_err(malformed)?;
+            check_columns(&row, intake.keeps_calls()).map_err(malformed)?;
             names = row.clone();
             let roles = names.iter().map(|name| meaning(name).map(|meaning| meaning.role));
             are_times.extend(
@@ -105,20 +105,25 @@ fn separator(header: &[u8]) -> u8 {
     b"\t;,".iter().copied().max_by_key(count).expect("there are three")
 }
 
-fn check_columns(names: &csv::StringRecord) -> Result<(), String> {
+/// `is_for_model`: whether a model of the user interprets the operations, so that only times are needed.
+fn check_columns(names: &csv::StringRecord, is_for_model: bool) -> Result<(), String> {
     use Role::{Call, Function, Input, Output, Return, Time, Type, Value};
     let roles: Vec<Role> = names.iter().filter_map(|name| Some(meaning(name)?.role)).collect();
     let has = |any: &[Role]| any.iter().any(|role| roles.contains(role));
     let has_events = has(&[Type]) && has(&[Function]) && !has(&[Call, Return]);
     let missing = match () {
-        () if !has(&[Function, Type]) => "`f` or `op` with the name of each operation",
+        () if !is_for_model && !has(&[Function, Type]) => {
+            "`f` or `op` with the name of each operation"
+        }
         () if !(has_events || has(&[Call]) || has(&[Time]) && has(&[Return])) => {
             "`call` or `start` with the time of each invocation"
         }
         () if !has_events && !has(&[Return]) => {
             "`return` or `end` with the time of each completion"
         }
-        () if !has(&[Value, Input, Output]) => "`value` with arguments and results",
+        () if !is_for_model && !has(&[Value, Input, Output]) => {
+            "`value` with arguments and results"
+        }
         () => return Ok(()),
     };
     Err(format!("the table has no column {missing}"))
