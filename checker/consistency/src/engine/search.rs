@@ -44,6 +44,9 @@ const COLLECTED_BYTES_MIN: u64 = 32 << 20;
 /// Number of levels before the current one that a dive keeps, if the bound allows.
 const LEVELS_KEPT: usize = 1_024;
 
+/// Maximum number of indeterminate calls in one request, whose answers are in memory together.
+const BATCH_MAX: usize = 32;
+
 /// Searches for a legal order of `calls`, which are ordered by invocation.
 pub(super) fn search<M: Machine>(
     machine: &mut M,
@@ -264,19 +267,21 @@ impl<'a, M: Machine> Search<'a, M> {
         let left = kinds.map(|kind| (kind, from.node.taken.of(kind))).filter(|(kind, member)| {
             kind.members.get(*member).is_some_and(|&call| (call as usize) < invoked)
         });
-        if M::IS_REMOTE {
-            let actions = left.clone().map(|(kind, _)| kind.action);
-            self.states.fetch(self.machine, before, actions, self.budget)?;
-        }
 
         let mut steps = Vec::new();
-        for (kind, member) in left {
-            let places = self.states.step(self.machine, before, kind.action, self.budget)?;
-            let changed = places.map(|place| self.states.successor(place));
-            steps.extend(
-                changed.filter(|&after| after != before).map(|after| (kind, member, after)),
-            );
-            self.check_memory()?;
+        for batch in Vec::from_iter(left).chunks(BATCH_MAX) {
+            if M::IS_REMOTE {
+                let actions = batch.iter().map(|(kind, _)| kind.action);
+                self.states.fetch(self.machine, before, actions, self.budget)?;
+            }
+            for &(kind, member) in batch {
+                let places = self.states.step(self.machine, before, kind.action, self.budget)?;
+                let changed = places
+                    .map(|place| self.states.successor(place))
+                    .filter(|&after| after != before);
+                steps.extend(changed.map(|after| (kind, member, after)));
+                self.check_memory()?;
+            }
         }
         let alternatives = from.node.alternatives.saturating_mul(steps.len() as u32);
         for (kind, member, after) in steps {

@@ -2,7 +2,7 @@
 
 use std::hash::Hash;
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
 use super::{Call, Comparable, Specification, ranked, several_results};
 use crate::engine::{ActionId, Machine, Stop};
@@ -99,13 +99,11 @@ impl<S: Specification> ObjectModel for S {
     type Op = S::Op;
     type Ret = S::Ret;
 
+    /// A specification that only tests results may return a wrong one from `invoke`.
     fn outcomes(&self, op: &S::Op, recorded: Option<&S::Ret>) -> Vec<(S::Ret, S)> {
+        let ret = recorded.cloned().unwrap_or_else(|| self.clone().invoke(op));
         let mut after = self.clone();
-        let ret = match recorded {
-            Some(ret) => after.is_valid_step(op, ret).then(|| ret.clone()),
-            None => Some(after.invoke(op)),
-        };
-        Vec::from_iter(ret.map(|ret| (ret, after)))
+        if after.is_valid_step(op, &ret) { vec![(ret, after)] } else { Vec::new() }
     }
 
     /// Most steps are reads, or fail. Comparing a large state is much cheaper than copying it.
@@ -175,11 +173,11 @@ impl<M: ObjectModel> Machine for Modelled<'_, M> {
     }
 
     fn outputs(&mut self, state: &M, action: ActionId) -> Result<Vec<M::Ret>, Stop<Self::Error>> {
-        let mut outputs = Vec::new();
-        for (ret, _) in state.outcomes(&self.0[action as usize].op, None) {
-            if !outputs.contains(&ret) {
-                outputs.push(ret);
-            }
+        let outcomes = state.outcomes(&self.0[action as usize].op, None);
+        let mut outputs = Vec::from_iter(outcomes.into_iter().map(|(ret, _)| ret));
+        if outputs.len() > 1 {
+            let mut known = HashSet::new();
+            outputs.retain(|ret| known.insert(Total(ret.clone())));
         }
         Ok(outputs)
     }
