@@ -276,7 +276,8 @@ impl<K: KeyType> Keys<K> {
 /// How far the search came, and the option that lets it go on.
 fn advice(history: &History, undecided: &linearizability::Undecided) -> String {
     let reached = history.events.line(undecided.reached);
-    let reached = reached.map_or(String::new(), |line| format!("; no violation up to line {line}"));
+    let reached =
+        reached.map_or(String::new(), |line| format!("; no violation before line {line}"));
     let bound = match undecided.limit {
         Limit::Configurations => "--max-configurations",
         Limit::Memory => "--max-memory-mib",

@@ -120,7 +120,7 @@ fn random_tables_get_the_verdicts_of_brute_force() {
 #[test]
 fn model_gets_the_recorded_fields_of_every_format() {
     let Some(project) = Project::with_python(&[]) else { return };
-    write_model(&project, r#"[{}] if open("steps", "a").write(line) else []"#);
+    write_model(&project, r#"[{"state": 0}] if open("steps", "a").write(line) else []"#);
     let add = json!({ "call": { "f": "add", "value": [1, "a"] }, "output": 7 });
     for (history, expected) in [
         ("0 :invoke :add [1 :a]\n0 :ok :add 7\n1 :invoke :add 2\n1 :fail :add 2\n", add.clone()),
@@ -137,6 +137,10 @@ fn model_gets_the_recorded_fields_of_every_format() {
         (
             "client,op,amount,status,start,end\nann,take,5,ErrEmpty,1,2\n",
             json!({ "call": { "op": "take", "amount": 5, "status": "ErrEmpty" }, "output": null }),
+        ),
+        (
+            r#"{"op":"get","index":4,"time":9,"value":7,"start":1,"end":2}"#,
+            json!({ "call": { "op": "get", "index": 4, "time": 9 }, "output": 7 }),
         ),
     ] {
         project.write("history", history);
@@ -160,24 +164,57 @@ fn faulty_model_gets_one_line_with_the_step_and_no_verdict() {
     for (step, words) in [
         ("1 / 0", "ZeroDivisionError"),
         ("os.kill(os.getpid(), 9)", "was ended by signal 9"),
-        (r#"os.system("sleep 600 &") or sys.exit(0)"#, "did not answer"),
+        (r#"os.system("sleep 600 &") or sys.exit(3)"#, "exited with code 3"),
+        ("None", "with null: that is not a list"),
+        (r#"os.write(1, b'[{"state": "\xff"}]\n') and time.sleep(600)"#, "not UTF-8"),
         (r#"print("\x1b[2Jdebug") or [{}]"#, r"with \u001b[2Jdebug"),
         (r#"print("[]") or [{}]"#, "the model model "),
         (r#"{"output": 1}"#, "print a list"),
-        (r#"[{"State": 1}]"#, "unknown field `State`"),
+        (r#"[{"State": 1}]"#, "only the fields output and state"),
         ("[[1, 2]]", "an outcome is not an object"),
         (r#"[{"state": next(count)}]"#, "in two ways"),
         (r#"[] if next(count) == 0 else [{}]"#, "in two ways"),
         (r#"[sys.stdout.write("x" * 9999) for _ in count]"#, "printed more than 1024 KiB"),
     ] {
         write_model(&project, step);
-        let limit = if words == "did not answer" { 3 } else { 0 };
-        let line =
-            format!("verify --model model puts.json --max-memory-mib 16 --max-time-s {limit}");
-        let output = project.expect(&line, 254, &[words, "checker: puts.json:"]);
+        let line = "verify --model model puts.json --max-memory-mib 16";
+        let output = project.expect(line, 254, &[words, "checker: puts.json:"]);
         assert_eq!((&*output.out, output.err.lines().count()), ("", 1), "{output}");
         eventually("the end of the model", || project.processes().is_empty());
     }
+}
+
+#[test]
+fn timeouts_are_indeterminate_and_their_clients_may_continue() {
+    let Some(project) = Project::with_python(&[]) else { return };
+    write_model(&project, r#"[{"output": state + 1, "state": state + 1}]"#);
+    for history in [
+        "0 :invoke :add 1\n0 :info :add 1\n0 :invoke :add 1\n0 :ok :add 2\n",
+        "op,output,start,end\nadd,timeout,1,2\nadd,2,3,4\n",
+    ] {
+        project.write("history", history);
+        project.expect("verify --model model history", 0, &["1 indeterminate"]);
+    }
+}
+
+#[test]
+fn model_that_accepts_all_proves_nothing() {
+    let Some(project) = Project::with_python(&[]) else { return };
+    project.write("puts.json", PUTS);
+    write_model(&project, "[{}]");
+    project.expect("verify --model model puts.json", 3, &["answered every step with [{}]"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn model_that_hangs_is_named_with_its_request() {
+    let project = Project::empty("model");
+    project.write("puts.json", PUTS);
+    project.write_script("model", "read call; echo 1; sleep 600");
+    let request = r#"{"type":"key","call":{"Input":{"Key":"k","Op":"put","Value":"b""#;
+    project.expect("verify --model model puts.json", 254, &[request, "within 10 s"]);
+    project.expect("verify --model model puts.json --max-time-s 5", 2, &["when the time expired"]);
+    eventually("the end of the model", || project.processes().is_empty());
 }
 
 #[test]
@@ -200,7 +237,7 @@ fn wrong_use_of_a_model_is_refused_with_the_remedy() {
     project
         .write_script("model", r#"read call; echo null; read call; echo '"k"'; cat > /dev/null"#);
     for (options, words) in [
-        ("--model regster", "possible values"),
+        ("--model regster", "its whole command in quotes"),
         ("--model missing.py", "there is no such file"),
         ("--model plain.py", "make it executable"),
         ("--model model --initial 0", "omit --initial"),

@@ -39,10 +39,16 @@ pub struct Diagnosis<M: Machine> {
     pub started_by: Option<usize>,
     /// If `ended_by` overlaps the offending call: a call that shows that it took effect earlier.
     pub seen_by: Option<usize>,
+    /// The index of an overlapping call outside the order, after which the offending one would fit if that
+    /// call had another result. So either result may be the wrong one.
+    pub rival: Option<u32>,
 }
 
 /// Maximum number of calls to try as [`Diagnosis::seen_by`], or to add to a counterexample.
 const CANDIDATES_MAX: usize = 256;
+
+/// Maximum number of calls to try as [`Diagnosis::rival`].
+const RIVALS_MAX: usize = 32;
 
 /// Maximum number of calls of which every order is tried, as a second opinion.
 const CONFIRMED_MAX: usize = 6;
@@ -72,7 +78,8 @@ impl<M: Machine> Violation<M> {
             [diagnosis.started_by, diagnosis.ended_by, diagnosis.seen_by, diagnosis.changed_by]
         });
         let calls = positions.flatten().map(|position| self.order[position].call);
-        union(&[self.offending], &Vec::from_iter(calls))
+        let rival = self.diagnosis.as_ref().and_then(|diagnosis| diagnosis.rival);
+        union(&[self.offending], &Vec::from_iter(calls.chain(rival)))
     }
 }
 
@@ -131,7 +138,49 @@ impl<M: Machine> Inquiry<'_, M> {
             None => None,
         };
         let ended_by = ended.map(|(position, _)| position);
-        Ok(Diagnosis { state, outputs, changed_by, ended_by, started_by, seen_by })
+        let rival = self.rival(offending, order, &state)?;
+        Ok(Diagnosis { state, outputs, changed_by, ended_by, started_by, seen_by, rival })
+    }
+
+    /// Looks for [`Diagnosis::rival`] in `last`, the state after `order`, and after the overlapping calls
+    /// that fit there.
+    fn rival(
+        &mut self,
+        offending: u32,
+        order: &[Placed],
+        last: &M::State,
+    ) -> Result<Option<u32>, Stop<M::Error>> {
+        let Operation { complete: end, action: own, .. } = self.calls[offending as usize];
+        let overlapping = (0..).zip(self.calls).filter(|(index, call)| {
+            let is_open = call.invoke < end && end < call.complete && !call.is_indeterminate();
+            is_open && order.iter().rev().all(|placed| placed.call != *index)
+        });
+        let mut open =
+            Vec::from_iter(overlapping.take(RIVALS_MAX).map(|(index, call)| (index, call.action)));
+
+        let mut state = last.clone();
+        loop {
+            let mut next = None;
+            for (place, &(index, action)) in open.iter().enumerate() {
+                self.budget.tick()?;
+                let mut successors = Vec::new();
+                self.machine
+                    .successors(&state, &[action], &mut None, |_, after| successors.push(after))?;
+                if let Some(after) = successors.pop() {
+                    next =
+                        next.or(after.filter(|after| *after != state).map(|after| (place, after)));
+                    continue;
+                }
+                for after in self.machine.effects(&state, action)? {
+                    if fits(self.machine, &after, own)? {
+                        return Ok(Some(index));
+                    }
+                }
+            }
+            let Some((place, after)) = next else { return Ok(None) };
+            open.remove(place);
+            state = after;
+        }
     }
 
     /// Finds a call that keeps `offending` from preceding the call at the position `ended_by`, before

@@ -63,6 +63,14 @@ pub trait Machine {
         action: ActionId,
     ) -> Result<Vec<Self::Output>, Stop<Self::Error>>;
 
+    /// The states to which the operation of `action` can lead from `state` with any result. May leave out
+    /// `state` itself.
+    fn effects(
+        &mut self,
+        state: &Self::State,
+        action: ActionId,
+    ) -> Result<Vec<Self::State>, Stop<Self::Error>>;
+
     /// Whether `action` changes no state. False is always correct.
     fn is_observer(&self, _action: ActionId) -> bool {
         false

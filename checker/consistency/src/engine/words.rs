@@ -157,7 +157,7 @@ impl<M: Machine, D: Describe<M>> Writer<'_, M, D> {
         let Some(diagnosis) = &self.violation.diagnosis else {
             return vec![format!("{start}. Allow more time or memory to see why it ends there.")];
         };
-        let Diagnosis { changed_by, ended_by, started_by, seen_by, .. } = *diagnosis;
+        let Diagnosis { changed_by, ended_by, started_by, seen_by, rival, .. } = *diagnosis;
         let name = |position: usize| self.subject(order[position].call);
 
         let state = self.texts.state(&diagnosis.state);
@@ -170,9 +170,9 @@ impl<M: Machine, D: Describe<M>> Writer<'_, M, D> {
             (Some(possible), Some(change)) => Some(format!(
                 "There it could have returned {possible}; {change} last changed that."
             )),
-            (Some(possible), None) => {
-                Some(format!("There it could have returned {possible}; no call changed that."))
-            }
+            (Some(possible), None) => Some(format!(
+                "There it could have returned {possible}; no call of that order changed that."
+            )),
             (None, change) => {
                 change.map(|change| format!("The last change of the state was {change}."))
             }
@@ -189,6 +189,13 @@ impl<M: Machine, D: Describe<M>> Writer<'_, M, D> {
             format!(
                 "It cannot be placed there, because of {}, which returned {result}.",
                 name(position)
+            )
+        }));
+        reasons.extend(rival.map(|rival| {
+            format!(
+                "It would fit after {}, which overlaps it, but that call returned {}: either result may be the wrong one.",
+                self.subject(rival),
+                self.row(rival).result
             )
         }));
         reasons

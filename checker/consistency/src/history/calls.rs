@@ -49,12 +49,11 @@ pub(super) fn of_jepsen<'a>(arena: &'a Arena, recorded: &Event<'a>) -> Event<'a>
 }
 
 impl Builder {
-    /// `may_continue`: whether a process may invoke again after an indeterminate operation.
+    /// Adds an event. A process may continue after an indeterminate operation.
     pub fn take(
         &mut self,
         at: At<'_>,
         event: &Event<'_>,
-        may_continue: bool,
         (values, events, counts): (&mut Values, &Events, &mut Counts),
     ) -> Result<(), String> {
         let Datum::List(fields) = event.key else { unreachable!("the intake lists the fields") };
@@ -87,9 +86,6 @@ impl Builder {
                 });
             }
             Kind::Info | Kind::Invoke => {
-                if !may_continue {
-                    self.processes.retire(at);
-                }
                 self.keep_indeterminate(at.process, (invoke, invoked), values, counts);
             }
         }

@@ -162,9 +162,7 @@ impl Pairs<'_> {
         let at = At { process, rank, clients };
         if let Some(calls) = &mut self.calls {
             let History { values, events, counts, .. } = &mut self.history;
-            return calls
-                .take(at, event, self.may_continue, (values, events, counts))
-                .map_err(malformed);
+            return calls.take(at, event, (values, events, counts)).map_err(malformed);
         }
         let has_objects = self.objects.as_ref().is_some_and(|objects| objects.are_certain());
         if self.processes.is_empty() && !has_objects && event.is_transaction() {

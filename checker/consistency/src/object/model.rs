@@ -172,6 +172,11 @@ impl<M: ObjectModel> Machine for Modelled<'_, M> {
         Ok(())
     }
 
+    fn effects(&mut self, state: &M, action: ActionId) -> Result<Vec<M>, Stop<Self::Error>> {
+        let outcomes = state.outcomes(&self.0[action as usize].op, None);
+        Ok(outcomes.into_iter().map(|(_, after)| after).collect())
+    }
+
     fn outputs(&mut self, state: &M, action: ActionId) -> Result<Vec<M::Ret>, Stop<Self::Error>> {
         let outcomes = state.outcomes(&self.0[action as usize].op, None);
         let mut outputs = Vec::from_iter(outcomes.into_iter().map(|(ret, _)| ret));

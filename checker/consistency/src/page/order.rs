@@ -111,11 +111,19 @@ pub(crate) fn page(
     render(&[], "object.html", context! { style, script, verdict, summary, details })
 }
 
-/// The bars of `steps` and of the offending call, and the states below them.
+/// The bars of `steps` and of the named calls outside the order, and the states below them.
 fn entries(explanation: &Explanation, steps: &[&Step]) -> (Vec<Entry>, Vec<Note>) {
     let offending = &explanation.rows[explanation.offending];
     let mut entries =
         vec![Entry { row: offending.clone(), role: Role::Offending, has_failed: false }];
+    let rival = explanation.rows.iter().filter(|row| {
+        row.invoke != offending.invoke && steps.iter().all(|step| step.row.invoke != row.invoke)
+    });
+    entries.extend(rival.map(|row| Entry {
+        row: row.clone(),
+        role: Role::Core,
+        has_failed: false,
+    }));
     let possible = explanation.possible.iter().map(|possible| Note {
         after: offending.complete,
         text: format!("possible: {possible}"),

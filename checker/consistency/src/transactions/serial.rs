@@ -136,6 +136,17 @@ impl Registers {
         vec![Value::MISSING; self.keys.len()]
     }
 
+    /// `state` after the writes of an action. `None` if it has none.
+    fn written(&self, state: &[Value], action: ActionId) -> Option<Vec<Value>> {
+        let mut after = None;
+        for &(place, step) in &self.steps[action as usize] {
+            if let Step::Write(value) = step {
+                after.get_or_insert_with(|| state.to_vec())[place] = value;
+            }
+        }
+        after
+    }
+
     /// For each read of an action, the value that it finds in `state`, and the recorded one.
     fn reads(&self, state: &[Value], action: ActionId) -> impl Iterator<Item = (Value, Value)> {
         let steps = &self.steps[action as usize];
@@ -163,18 +174,19 @@ impl Machine for Registers {
         mut found: impl FnMut(usize, Option<Vec<Value>>),
     ) -> Result<(), Stop<Infallible>> {
         for (index, &action) in actions.iter().enumerate() {
-            if self.reads(state, action).any(|(value, recorded)| value != recorded) {
-                continue;
+            if self.reads(state, action).all(|(value, recorded)| value == recorded) {
+                found(index, self.written(state, action));
             }
-            let mut after = None;
-            for &(place, step) in &self.steps[action as usize] {
-                if let Step::Write(value) = step {
-                    after.get_or_insert_with(|| state.clone())[place] = value;
-                }
-            }
-            found(index, after);
         }
         Ok(())
+    }
+
+    fn effects(
+        &mut self,
+        state: &Vec<Value>,
+        action: ActionId,
+    ) -> Result<Vec<Vec<Value>>, Stop<Infallible>> {
+        Ok(Vec::from_iter(self.written(state, action)))
     }
 
     fn outputs(

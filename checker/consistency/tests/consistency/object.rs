@@ -355,3 +355,14 @@ fn read_that_shows_a_slow_write_is_part_of_the_explanation() {
     assert_eq!(explained.verdict, Verdict::Invalid([0, 2, 4].map(|at| calls[at].clone()).into()));
     assert!(explained.to_string().ends_with("because of process 20's `Get(0)`, which returned 1."));
 }
+
+#[test]
+fn overlapping_call_with_a_wrong_result_is_shown_beside_the_one_that_it_blocks() {
+    let put = Call { process: 1, op: MapOp::Put(0, 1), invoked: 1, completed: Some((9, 99)) };
+    let get = Call { process: 2, op: MapOp::Get(0), invoked: 2, completed: Some((3, 1)) };
+    let explained = explain([put.clone(), get.clone()], Map::default(), &Bounds::default())
+        .expect("it is proven");
+    assert!(explained.to_string().ends_with("returned 99: either result may be the wrong one."));
+    assert!(explained.page().contains("Put(0, 1) → 99"));
+    assert_eq!(explained.verdict, Verdict::Invalid(vec![put, get]));
+}

@@ -101,7 +101,7 @@ impl SequentialSpec for Released<true> {
 enum Choice {
     /// Each step has one result.
     None,
-    /// The result tells the next state.
+    /// The result determines the next state.
     Visible,
     Hidden,
 }
@@ -212,7 +212,7 @@ fn assert_right(initial: &At, calls: &Calls, verdict: &Verdict<u8, u8>) -> usize
 /// Checks each statement of an explanation. Calls that complete at the same time as the accused one may
 /// be on either side of it.
 fn assert_true(initial: &At, calls: &Calls, impasse: &Impasse<At>) {
-    let Impasse { call, order, state, possible, changed_by, ended_by, .. } = impasse;
+    let Impasse { call, order, state, possible, changed_by, ended_by, rival, .. } = impasse;
     let (end, recorded) = call.completed.expect("only a result can be wrong");
     assert!(!reaches(initial, calls, end), "the call can be placed");
     assert!(!order.contains(call) && order.iter().all(|placed| placed.invoked <= end));
@@ -223,6 +223,31 @@ fn assert_true(initial: &At, calls: &Calls, impasse: &Impasse<At>) {
     let results = |at: &At| BTreeSet::from_iter(at.row(call.op).iter().map(|(ret, _)| *ret));
     assert_eq!(BTreeSet::from_iter(possible.iter().copied()), results(state));
     assert!(!possible.contains(&recorded));
+
+    if let Some(rival) = rival {
+        let with_result = |ret| {
+            let completed = rival.completed.map(|(at, _)| (at, ret));
+            let changed = |other: &Call<u8, u8>| {
+                if other == rival { Call { completed, ..*rival } } else { other.clone() }
+            };
+            Vec::from_iter(calls.iter().map(changed))
+        };
+        assert!(!precedes(rival, call) && !precedes(call, rival));
+        let before = |calls: &Calls| {
+            // Calls that complete together with the accused one need not be placed.
+            let later = |other: &Call<u8, u8>| match other.completed {
+                Some((at, ret)) if at == end && !order.contains(other) && other != call => {
+                    Some((at + 1, ret))
+                }
+                completed => completed,
+            };
+            Vec::from_iter(calls.iter().map(|other| Call { completed: later(other), ..*other }))
+        };
+        assert!(
+            (0..RESULTS).any(|ret| reaches(initial, &before(&with_result(ret)), end)),
+            "no rival"
+        );
+    }
 
     // One sequence of states must fit both statements about earlier calls.
     let mut states = vec![initial.clone()];

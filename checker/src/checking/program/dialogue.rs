@@ -11,6 +11,7 @@ use std::hash::BuildHasher;
 use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
 use std::rc::Rc;
+use std::time::Duration;
 
 use hashbrown::{DefaultHashBuilder, HashMap};
 use quorate_terminal::printable::printable;
@@ -34,6 +35,10 @@ pub(super) struct Dialogue {
     recent_bytes: usize,
     /// Maximum memory of `answers`, of `recent`, and of the answers to one batch.
     bytes_max: usize,
+    /// Whether any answer had a result or a state, or ruled a step out.
+    has_constraints: bool,
+    /// A sentence about the request on which the model was silent when the time expired.
+    overdue: Option<String>,
 }
 
 /// A request, with the line of the history that it is about.
@@ -84,6 +89,16 @@ const RECENT_BYTES_MAX: usize = 4 << 20;
 const BATCH_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 64 << 10;
 
+/// If the time for the file expires, a model that has been silent for this long is the likely reason.
+const SILENCE_MIN: Duration = Duration::from_millis(300);
+
+/// The remedy for fields that are missing, or start with a capital.
+const GO_FIELDS: &str =
+    "in Go, give the fields capitals and tags, as in State int `json:\"state\"`";
+
+/// The remedy for a model that does not answer.
+const FLUSH: &str = "end each answer with a line break, and flush it";
+
 /// Maximum length of a request or an answer in a message.
 const QUOTED_CHARS_MAX: usize = 300;
 
@@ -96,7 +111,7 @@ impl Dialogue {
         let process = process.map_err(|error| {
             let remedy = match error.kind() {
                 ErrorKind::NotFound => "correct the interpreter in its first line",
-                _ => "make it executable, with a first line such as #!/usr/bin/env python3",
+                _ => "compile it, or make it executable, with a first line such as #!/usr/bin/env python3",
             };
             let why = format!(
                 "the model {program} cannot be started: {error}; {remedy}, or give a command such as \
@@ -112,6 +127,8 @@ impl Dialogue {
             recent: VecDeque::new(),
             recent_bytes: 0,
             bytes_max,
+            has_constraints: false,
+            overdue: None,
         })
     }
 
@@ -138,11 +155,12 @@ impl Dialogue {
         requests: impl Iterator<Item = Request>,
         mut take: impl FnMut(Vec<Outcome>),
     ) -> Result<(), ModelError> {
-        const EXPECTED: &str = r#"a list such as [{"output": 1, "state": 2}]"#;
+        const EXPECTED: &str = r#"a list such as [{"output": 1, "state": 2}] or []"#;
         self.ask(requests, |dialogue, request, answer| {
             let outcomes = outcomes(answer);
             let outcomes = outcomes
                 .map_err(|error| dialogue.misspelled(&request, answer, &error, EXPECTED))?;
+            dialogue.has_constraints |= outcomes != [Outcome { output: None, state: None }];
             dialogue.remember(request, answer, &outcomes)?;
             take(outcomes);
             Ok(())
@@ -158,8 +176,21 @@ impl Dialogue {
         Ok(())
     }
 
+    /// Whether the model has accepted every step without a word, so that any history would be valid.
+    pub fn accepts_all(&self) -> bool {
+        !self.has_constraints
+    }
+
+    /// What a user should know about the model besides the verdict, in one sentence.
+    pub fn remark(&self) -> Option<String> {
+        let empty = (self.accepts_all() && !self.answers.is_empty()).then(|| {
+            format!("the model {} answered every step with [{{}}]; {GO_FIELDS}", self.program)
+        });
+        self.overdue.clone().or(empty)
+    }
+
     /// Fails if the model has printed more than its answers.
-    pub fn finish(mut self) -> Result<(), ModelError> {
+    pub fn finish(&mut self) -> Result<(), ModelError> {
         let end = Request { text: String::from("the end of its input"), line: 1 };
         self.process.finish().map_err(|silence| self.unanswered(&end, silence))
     }
@@ -190,7 +221,7 @@ impl Dialogue {
             let asked =
                 self.process.ask(&Vec::from_iter(batch.iter().map(|one| &*one.text)), &mut answers);
             let unanswered = batch.get(answers.len()).cloned().unwrap_or(last);
-            // A line that is no answer explains more than the silence after it.
+            // A malformed answer explains more than the silence after it.
             for (request, answer) in batch.into_iter().zip(&answers) {
                 take(self, request, answer)?;
             }
@@ -248,14 +279,25 @@ impl Dialogue {
         self.wrong(request.line, &what)
     }
 
-    fn unanswered(&self, request: &Request, silence: Silence) -> ModelError {
+    fn unanswered(&mut self, request: &Request, silence: Silence) -> ModelError {
         let step = quoted(&request.text);
         let what = match silence {
-            Silence::Late => return ModelError::Late,
-            Silence::Hangs(time) => format!(
-                "did not answer {step} within {:.1} s; end each answer with a line break, and flush it",
-                time.as_secs_f64()
-            ),
+            Silence::Late(silence) => {
+                if silence >= SILENCE_MIN {
+                    self.overdue = Some(format!(
+                        "the model {} had not answered {step} for {:.1} s when the time expired; if it is not that slow, {FLUSH}",
+                        self.program,
+                        silence.as_secs_f64()
+                    ));
+                }
+                return ModelError::Late;
+            }
+            Silence::Hangs(time) => {
+                format!("did not answer {step} within {} s; {FLUSH}", time.as_secs())
+            }
+            Silence::NoText => {
+                format!("answered {step} with bytes that are not UTF-8; print JSON in UTF-8")
+            }
             Silence::Ended(status, errors) => {
                 let how = match status.map(|status| (status.code(), status.signal())) {
                     Some((Some(code), _)) => format!("exited with code {code}"),
@@ -264,7 +306,7 @@ impl Dialogue {
                 };
                 let error = main_error(&errors).map(|error| format!(": {}", quoted(error)));
                 format!(
-                    "{how} before it answered {step}{}; to see more, run it with that line as its input",
+                    "{how} before it answered {step}{}; to see all its errors, add 2>FILE to its command",
                     error.unwrap_or_default()
                 )
             }
@@ -285,15 +327,20 @@ impl Dialogue {
 }
 
 fn outcomes(answer: &str) -> serde_json::Result<Vec<Outcome>> {
-    // Go writes an empty list as null.
-    let listed: Option<Vec<&RawValue>> = serde_json::from_str(answer)?;
+    // Null does not count as empty: a forgotten `return` would accuse a correct history.
+    let listed: Vec<&RawValue> = serde_json::from_str(answer)
+        .map_err(|_| serde::de::Error::custom("that is not a list in JSON"))?;
     let mut outcomes = Vec::new();
-    for json in listed.into_iter().flatten() {
+    for json in listed {
         // A list would be taken for the fields, in their order.
         if !json.get().starts_with('{') {
             return Err(serde::de::Error::custom("an outcome is not an object"));
         }
-        let RawOutcome { output, state } = serde_json::from_str(json.get())?;
+        let RawOutcome { output, state } = serde_json::from_str(json.get()).map_err(|_| {
+            serde::de::Error::custom(format!(
+                "an outcome has only the fields output and state ({GO_FIELDS})"
+            ))
+        })?;
         let output = output.map(|output| canonical(output, Numbers::ByValue)).transpose()?;
         let state = state.map(|state| canonical(state, Numbers::AsWritten)).transpose()?;
         outcomes.push(Outcome { output, state: state.map(Rc::from) });

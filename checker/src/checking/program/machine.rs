@@ -9,7 +9,7 @@ use quorate_consistency::internal::engine::{ActionId, Describe, Failure, Machine
 use quorate_consistency::linearizability::Limit;
 
 use super::canonical::{Numbers, canonical};
-use super::dialogue::{Dialogue, ModelError, Request};
+use super::dialogue::{Dialogue, ModelError, Outcome, Request};
 
 /// The calls of one key. The number of an action is the index of its first call.
 #[derive(Clone, Copy)]
@@ -90,19 +90,39 @@ impl Machine for Remote<'_> {
         asked.map_err(stop)
     }
 
-    /// Sends the recorded result, too, because a model for histories without timeouts may rely on it.
+    fn effects(
+        &mut self,
+        state: &Rc<str>,
+        action: ActionId,
+    ) -> Result<Vec<Rc<str>>, Stop<ModelError>> {
+        let outcomes = self.outcomes(state, action)?;
+        Ok(outcomes.into_iter().filter_map(|outcome| outcome.state).collect())
+    }
+
     fn outputs(
         &mut self,
         state: &Rc<str>,
         action: ActionId,
     ) -> Result<Vec<String>, Stop<ModelError>> {
-        let mut outputs = Vec::new();
-        let request = self.calls.step(state, action);
-        let asked = self.dialogue.steps([request].into_iter(), |outcomes| {
-            outputs.extend(outcomes.into_iter().filter_map(|outcome| outcome.output));
-        });
+        let outcomes = self.outcomes(state, action)?;
+        let mut outputs = Vec::from_iter(outcomes.into_iter().filter_map(|outcome| outcome.output));
         outputs.dedup();
-        asked.map(|()| outputs).map_err(stop)
+        Ok(outputs)
+    }
+}
+
+impl Remote<'_> {
+    /// The outcomes of a step, whatever their results are. The request has the recorded result, too, because
+    /// a model for histories without timeouts may rely on it.
+    fn outcomes(
+        &mut self,
+        state: &str,
+        action: ActionId,
+    ) -> Result<Vec<Outcome>, Stop<ModelError>> {
+        let mut all = Vec::new();
+        let request = self.calls.step(state, action);
+        self.dialogue.steps([request].into_iter(), |outcomes| all = outcomes).map_err(stop)?;
+        Ok(all)
     }
 }
 

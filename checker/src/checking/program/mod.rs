@@ -38,25 +38,29 @@ pub(super) fn check(
     program: &str,
     history: &mut History,
 ) -> Result<Keys<Object>, ReadError> {
-    let (keys, verdicts) = match verdicts(settings, program, history) {
-        Ok(checked) => checked,
+    let mut dialogue = Dialogue::start(program, settings).map_err(unreadable)?;
+    let (keys, verdicts) = match verdicts(settings, &mut dialogue, history) {
         Err(ModelError::Late) => (vec![None], vec![out_of_time()]),
-        Err(ModelError::Wrong(line, why)) => return Err(ReadError::malformed(line.into(), why)),
+        checked => checked.map_err(unreadable)?,
     };
     let objects =
         keys.into_iter().map(|key| ObjectHistory { key, operations: vec![], failed: vec![] });
     history.objects = objects.collect();
-    let is_vacuous = Some(history.events.calls().iter().all(Operation::is_indeterminate));
-    let remarks = Remarks { is_vacuous, ..Remarks::default() };
+    let has_results = !history.events.calls().iter().all(Operation::is_indeterminate);
+    let is_vacuous = Some(!has_results || dialogue.accepts_all());
+    let remarks = Remarks { is_vacuous, summary: dialogue.remark(), ..Remarks::default() };
     Ok(Keys { model: Model::Program, initial: Value::MISSING, verdicts, omitted: vec![], remarks })
 }
 
 /// The names of the keys, and their verdicts.
 type Checked = (Vec<Option<Arc<[u8]>>>, Vec<KeyVerdict<Object>>);
 
-fn verdicts(settings: &Settings, program: &str, history: &History) -> Result<Checked, ModelError> {
-    let mut dialogue = Dialogue::start(program, settings)?;
-    let parts = partition(&mut dialogue, history)?;
+fn verdicts(
+    settings: &Settings,
+    dialogue: &mut Dialogue,
+    history: &History,
+) -> Result<Checked, ModelError> {
+    let parts = partition(dialogue, history)?;
     let dialogue = RefCell::new(dialogue);
     let check = |at: usize, bounds: &Bounds| match check_part(
         &mut dialogue.borrow_mut(),
@@ -107,7 +111,9 @@ fn partition(dialogue: &mut Dialogue, history: &History) -> Result<Vec<Part>, Mo
             parts.len() - 1
         }));
     })?;
-    if let Some(keyless) = places.get("null").filter(|_| parts.len() > 1) {
+    if let Some(keyless) = places.get("null")
+        && parts.len() > 1
+    {
         let at = answers.iter().position(|place| place == keyless).expect("it was an answer");
         let request = request(&requests[at]);
         let what = format!(
@@ -173,6 +179,14 @@ fn check_part(
             let what = format!("did not repeat its steps: {error}; keep nothing outside the state");
             Err(dialogue.wrong(line, &what))
         }
+    }
+}
+
+/// The text is already one short line, and would lose its request if it were shortened again.
+fn unreadable(error: ModelError) -> ReadError {
+    match error {
+        ModelError::Wrong(line, why) => ReadError::Malformed { line: line.into(), why },
+        ModelError::Late => ReadError::Io(std::io::ErrorKind::TimedOut.into()),
     }
 }
 

@@ -16,8 +16,8 @@ const FIRST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time that a program has to exit once it has closed its output, or has got its last request.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// If the time for the file expires, a program that has been silent for this long is the reason.
-const SILENCE_MIN: Duration = Duration::from_millis(500);
+/// The time after which a silent program is tested for an exit. Its children may keep its output open.
+const EXIT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Number of bytes at the end of the standard error that are kept.
 const ERRORS_BYTES_MAX: usize = 16 << 10;
@@ -44,8 +44,8 @@ pub(super) struct Process {
 /// The reason why a request got no answer.
 #[derive(Debug)]
 pub(super) enum Silence {
-    /// The time for the file has expired.
-    Late,
+    /// The time for the file has expired, after this time without an answer.
+    Late(Duration),
     /// The program did not answer within this time.
     Hangs(Duration),
     /// The program has ended, or only closed its output. Contains the last of its standard error.
@@ -54,6 +54,8 @@ pub(super) enum Silence {
     TooLong(usize),
     /// The program printed this in addition to its answers.
     Surplus(String),
+    /// The program printed bytes that are not UTF-8.
+    NoText,
     Io(io::Error),
 }
 
@@ -98,22 +100,22 @@ impl Process {
         let mut unsent = lines.as_bytes();
         let mut since = Instant::now();
         let mut bytes = 0;
-        if self.deadline.is_some_and(|deadline| since >= deadline) {
-            return Err(Silence::Late);
-        }
         while answers.len() < requests.len() {
-            unsent = self.send(unsent);
             let timeout = if self.has_answered { TIMEOUT } else { FIRST_TIMEOUT };
-            let end = self.deadline.map_or(since + timeout, |end| end.min(since + timeout));
-            if Instant::now() >= end {
-                let silence = end.saturating_duration_since(since);
-                return Err(if silence < SILENCE_MIN {
-                    Silence::Late
-                } else {
-                    Silence::Hangs(silence)
-                });
+            let now = Instant::now();
+            let silence = now - since;
+            if self.deadline.is_some_and(|deadline| now >= deadline) {
+                return Err(Silence::Late(silence));
+            } else if silence >= timeout {
+                return Err(Silence::Hangs(timeout));
+            } else if silence >= EXIT_INTERVAL
+                && matches!(self.child.try_wait(), Ok(Some(status)) if !status.success())
+            {
+                return Err(self.ended());
             }
 
+            unsent = self.send(unsent);
+            let end = self.deadline.map_or(now + EXIT_INTERVAL, |end| end.min(now + EXIT_INTERVAL));
             let known = self.unread.len();
             if !self.receive(!unsent.is_empty(), end).map_err(Silence::Io)? {
                 return Err(self.ended());
@@ -123,7 +125,7 @@ impl Process {
                 return Err(Silence::TooLong(self.answers_bytes_max));
             }
             let Some(last) = memchr::memrchr(b'\n', &self.unread[known..]) else { continue };
-            let text = String::from_utf8_lossy(&self.unread[..known + last]);
+            let text = str::from_utf8(&self.unread[..known + last]).map_err(|_| Silence::NoText)?;
             for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
                 answers.push(line.trim_start_matches('\u{feff}').to_string());
                 self.has_answered = true;
@@ -155,7 +157,10 @@ impl Process {
     /// Writes as much as the pipe takes, and returns the rest. If the program has closed its input, its
     /// output shows the reason.
     fn send<'a>(&mut self, bytes: &'a [u8]) -> &'a [u8] {
-        let Some(input) = self.input.as_mut().filter(|_| !bytes.is_empty()) else { return &[] };
+        if bytes.is_empty() {
+            return bytes;
+        }
+        let Some(input) = &mut self.input else { return &[] };
         match input.write(bytes) {
             Ok(count) => &bytes[count..],
             Err(error)
@@ -172,8 +177,9 @@ impl Process {
     fn receive(&mut self, is_sending: bool, end: Instant) -> io::Result<bool> {
         let mut pipes = vec![PollFd::new(&self.output, PollFlags::IN)];
         pipes.extend(self.errors.as_ref().map(|errors| PollFd::new(errors, PollFlags::IN)));
-        let input = self.input.as_ref().filter(|_| is_sending);
-        pipes.extend(input.map(|input| PollFd::new(input, PollFlags::OUT)));
+        if is_sending {
+            pipes.extend(self.input.as_ref().map(|input| PollFd::new(input, PollFlags::OUT)));
+        }
         let left = Timespec::try_from(end.saturating_duration_since(Instant::now())).ok();
         match poll(&mut pipes, left.as_ref()) {
             Err(rustix::io::Errno::INTR) => return Ok(true),

@@ -95,6 +95,7 @@ Manual:
   docs/reference/events.md           events and timestamps
   docs/reference/history-formats.md  formats
   docs/reference/data-models.md      the values of --model
+  docs/tasks/own-model.md            your own model, in any language
   docs/reference/isolation.md        isolation levels and anomalies
 
 Exit codes (for several files, the first in this list that applies):

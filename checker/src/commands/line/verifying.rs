@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::error::{ContextKind, ContextValue};
 use clap::{Args, ValueEnum};
 use quorate_consistency::history;
 use quorate_consistency::history::{FailedCas, Keyed, Nil, Pairing};
@@ -130,7 +131,12 @@ impl TypedValueParser for ModelParser {
             |text: &&str| text.trim().contains(['/', '.', ' ']) || Path::new(text).is_file();
         match (built_in, value.to_str().filter(is_program)) {
             (Err(_), Some(program)) => Ok(ModelChoice::Program(program.to_string())),
-            (built_in, _) => built_in.map(ModelChoice::BuiltIn),
+            (Ok(model), _) => Ok(ModelChoice::BuiltIn(model)),
+            (Err(mut error), None) => {
+                let tip = "for your own model, give its path, or its whole command in quotes";
+                error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+                Err(error)
+            }
         }
     }
 

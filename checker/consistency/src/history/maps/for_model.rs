@@ -2,12 +2,14 @@
 
 use super::super::calls;
 use super::super::event::{Arena, Datum, Event, Fields, Kind, Process};
+use super::super::outcome;
 use super::super::roles::{self, Role};
-use super::{Converted, Found, Maps};
+use super::{Converted, Found, Maps, returns_value};
 
-/// The fields that a model does not get.
-const INTERPRETED: [Role; 6] =
-    [Role::Process, Role::Time, Role::Call, Role::Return, Role::Index, Role::Node];
+/// The fields of an event, and those of a record, that a model does not get.
+const OF_EVENTS: &[Role] =
+    &[Role::Process, Role::Time, Role::Call, Role::Return, Role::Index, Role::Node];
+const OF_RECORDS: &[Role] = &[Role::Process, Role::Call, Role::Return];
 
 impl Maps {
     /// As [`Maps::convert`], with events as [`calls::event`] makes them.
@@ -28,23 +30,38 @@ impl Maps {
         let has_type = roles::kind(found.get(Role::Type)).is_some();
         let type_role = if has_type || is_record { Role::Type } else { Role::Status };
         let word = found.get(type_role);
-        let stated = roles::kind(word);
         // An operation may be named as an outcome is: `complete`, `start`.
-        let stated = stated.filter(|_| !is_record || found.has(Role::Function));
+        let is_name = is_record && !found.has(Role::Function);
+        let stated = if is_name { None } else { roles::kind(word) };
+        let is_stated =
+            stated.is_some() && is_record || found.has(Role::Status) || found.has(Role::Success);
         let outcome = match stated {
             Some(kind @ (Kind::Fail | Kind::Info)) => kind,
             Some(Kind::Ok) if word.name() == Some("ok") => Kind::Ok,
+            _ if !is_stated && outcome::kind(found.get(Role::Output)) == Some(Kind::Info) => {
+                Kind::Info
+            }
             // A status that is not known is a result. For a read, so is a missing key.
             _ => found.outcome("read").unwrap_or(Kind::Ok),
         };
 
-        let result_role =
-            if is_record || found.has(Role::Output) { Role::Output } else { Role::Value };
+        let function =
+            found.get(if found.has(Role::Function) { Role::Function } else { Role::Type });
+        let is_read = function.name().is_some_and(|name| returns_value(roles::function(name)));
+        let is_in_value = if is_record {
+            is_read && found.get(Role::Output) == Datum::Nil
+        } else {
+            !found.has(Role::Output)
+        };
+        let result_role = if is_in_value { Role::Value } else { Role::Output };
         let output = found.get(result_role);
+        let interpreted = if is_record { OF_RECORDS } else { OF_EVENTS };
+        let start = if found.has(Role::Call) { Role::Call } else { Role::Time };
         let name = |role: Role| found.known[role as usize].map(|(name, ..)| name);
         let event = |process, kind| {
             let is_result = is_record || kind != Kind::Invoke;
-            let hidden = INTERPRETED.into_iter().chain(stated.map(|_| type_role));
+            let hidden =
+                interpreted.iter().copied().chain([start]).chain(stated.map(|_| type_role));
             let hidden =
                 Vec::from_iter(hidden.chain(is_result.then_some(result_role)).filter_map(name));
             let shown = fields
