@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use hashbrown::HashSet;
 use quorate_consistency::history::objects::{Data, Function};
-use quorate_consistency::history::{Action, History, Nil, Value};
+use quorate_consistency::history::transactions::Access;
+use quorate_consistency::history::{Action, History, Nil, Value, Values};
 
 use super::Settings;
 use super::check::{CheckedFile, check_history};
@@ -52,6 +53,16 @@ pub fn other(settings: &Settings, checked: &CheckedFile<'_>, took: Duration) -> 
     if checked.verdict != Verdict::Invalid || settings.files.is_empty() {
         return None;
     }
+    if let Some(transactions) = &history.transactions
+        && history.keys.is_empty()
+    {
+        let first = transactions.steps.iter().find_map(|step| match step.access {
+            Access::Read(value) => Some(value),
+            _ => None,
+        });
+        let first = first.filter(|first| *first != Value::MISSING)?;
+        return with_initial(settings, history, &transactions.values, first, took);
+    }
     let operations = || history.keys.iter().flat_map(|key| &key.operations);
     let written = HashSet::<Value>::from_iter(operations().filter_map(|one| match one.action {
         Action::Write(new) | Action::Cas { new, .. } => Some(new),
@@ -78,7 +89,21 @@ pub fn other(settings: &Settings, checked: &CheckedFile<'_>, took: Duration) -> 
             values.shown(value)
         ));
     }
-    let (_, first) = reads.min_by_key(|(at, _)| *at).filter(|_| settings.initial.is_none())?;
+    let (_, first) = reads.min_by_key(|(at, _)| *at)?;
+    with_initial(settings, history, values, first, took)
+}
+
+/// Advice if the history is not invalid once all keys start with `first`, which is one of `values`.
+fn with_initial(
+    settings: &Settings,
+    history: &History,
+    values: &Values,
+    first: Value,
+    took: Duration,
+) -> Option<String> {
+    if settings.initial.is_some() {
+        return None;
+    }
     let initial = Some(values.bytes(first).map(<[u8]>::to_vec));
     let verdict = check_again(Settings { initial, ..settings.clone() }, history.clone(), took)?;
     let first = values.shown(first);

@@ -143,8 +143,13 @@ impl Found {
         let checked = self.checked.as_ref().ok()?;
         let names: Vec<String> = checked.strongest().iter().map(|level| level.name()).collect();
         let (level, names) = (self.level.name(), names.join(" and "));
+        let is_open = checked
+            .levels
+            .iter()
+            .any(|(weaker, status)| self.level.implies(*weaker) && *status == Status::Unknown);
         Some(match checked.status(self.level)? {
             Status::Holds(_) => names,
+            Status::Violated(_) if names.is_empty() && is_open => format!("not {level}"),
             Status::Violated(_) if names.is_empty() => format!("not {level}, nor anything weaker"),
             Status::Violated(_) => format!("not {level}, but {names}"),
             Status::Unknown if names.is_empty() => format!("{level} undecided"),

@@ -19,6 +19,7 @@ fn transactions_start_with_the_initial_value() {
     for (initial, steps, code, words) in [
         ("0", &zeros[..], 0, "valid"),
         ("nil", &zeros, 1, "garbage-read"),
+        ("0", &["[:w :seats 0]", "[:r :seats 1]"], 1, "not strict-serializable ·"),
         ("1", &zeros, 1, "T1 read 0"),
         ("{:seats 9, 7 2}", &mixed, 0, "valid"),
         (r#"{"seats":9,"7":2}"#, &mixed, 0, "valid"),
@@ -38,6 +39,8 @@ fn transactions_start_with_the_initial_value() {
         let output = verify_input(["--initial", initial, "-"], transactions(steps).as_bytes());
         output.expect(code, &[words]);
     }
+    let repeated = transactions(&["[:r :seats 0]", "[:w :seats 0]", "[:w :seats 0]"]);
+    verify_input(["-"], repeated.as_bytes()).expect(1, &["the verdict is valid: --initial 0"]);
     let sessions = b"r(1,0,0,1)\nw(1,5,0,1)\nr(1,5,1,2)\n";
     assert_eq!(verify_input(["--initial", "0", "-"], sessions).code, Some(0));
     assert_eq!(verify_input(["--initial", "1", "-"], sessions).code, Some(254));

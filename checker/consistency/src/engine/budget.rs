@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use hashbrown::DefaultHashBuilder;
 
 use super::Failure;
+use super::gauge::Gauge;
 use crate::history::Rank;
 use crate::linearizability::{Bounds, Limit, Undecided};
 
@@ -21,6 +22,7 @@ pub struct Budget {
     stride: u32,
     steps_left: u32,
     hasher: DefaultHashBuilder,
+    pub(super) gauge: Gauge,
 }
 
 /// The reason why a stage ends early.
@@ -50,12 +52,8 @@ impl Budget {
             stride: 1,
             steps_left: 1,
             hasher: DefaultHashBuilder::default(),
+            gauge: Gauge::new(bounds.memory_bytes),
         }
-    }
-
-    /// The end of the time. `None` if there is no limit.
-    pub fn deadline(&self) -> Option<Instant> {
-        self.deadline
     }
 
     pub(super) fn memory_bytes(&self) -> u64 {
@@ -88,6 +86,23 @@ impl Budget {
         self.tick()
     }
 
+    /// Runs an optional search with a fraction of the configurations so far. `None` if they do not suffice.
+    pub(super) fn briefly<T, E>(
+        &mut self,
+        search: impl FnOnce(&mut Budget) -> Result<T, Stop<E>>,
+    ) -> Result<Option<T>, Stop<E>> {
+        const CONFIGURATIONS_MIN: u64 = 2_000;
+        let bound = self.bounds.configurations;
+        let more = CONFIGURATIONS_MIN.max(self.configurations / 8);
+        self.bounds.configurations = bound.min(self.configurations + more);
+        let result = search(self);
+        self.bounds.configurations = bound;
+        match result {
+            Err(Stop::Limit(Limit::Configurations | Limit::Memory)) => Ok(None),
+            result => result.map(Some),
+        }
+    }
+
     /// The verdict for a check that has exceeded `limit`.
     pub fn undecided(&self, limit: Limit) -> Undecided {
         Undecided { limit, configurations: self.configurations, reached: self.reached }
@@ -104,8 +119,8 @@ impl Budget {
 }
 
 /// Estimates the memory of a value from the parts that it hashes, because a specification has no
-/// method for its size. The amounts are upper bounds for the collections of the standard library:
-/// those may be half empty, and the smallest ones have an allocation each.
+/// method for its size. The amounts allow for collections that are half empty, and for an allocation
+/// for each. [`Gauge`] corrects the sum.
 struct Measure<H> {
     hasher: H,
     bytes: u64,

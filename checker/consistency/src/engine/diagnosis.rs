@@ -8,7 +8,7 @@
 //! ```
 
 use super::replay::{Placed, replay, unproven};
-use super::{ActionId, Budget, Failure, Machine, Stop};
+use super::{ActionId, Budget, Failure, Machine, Stop, rivals};
 use crate::history::Operation;
 use crate::smallest::smallest;
 
@@ -39,16 +39,22 @@ pub struct Diagnosis<M: Machine> {
     pub started_by: Option<usize>,
     /// If `ended_by` overlaps the offending call: a call that shows that it took effect earlier.
     pub seen_by: Option<usize>,
-    /// The index of an overlapping call outside the order, after which the offending one would fit if that
-    /// call had another result. So either result may be the wrong one.
-    pub rival: Option<u32>,
+    /// The indexes of overlapping calls, such that the offending one could be placed if they had other
+    /// results. So one of theirs may be the wrong result.
+    pub rivals: Vec<u32>,
+    /// The positions of the first calls that changed the state, at most one more than [`LISTED_MAX`].
+    changes: Vec<usize>,
 }
 
 /// Maximum number of calls to try as [`Diagnosis::seen_by`], or to add to a counterexample.
 const CANDIDATES_MAX: usize = 256;
 
-/// Maximum number of calls to try as [`Diagnosis::rival`].
-const RIVALS_MAX: usize = 32;
+/// Maximum number of rivals to name, and of calls in a counterexample that has all changes of the state.
+pub(super) const RIVALS_MAX: usize = 4;
+const LISTED_MAX: usize = 10;
+
+/// The order is examined from its end, in parts that grow by this factor. The last part has this length.
+const PART_GROWTH: usize = 16;
 
 /// Maximum number of calls of which every order is tried, as a second opinion.
 const CONFIRMED_MAX: usize = 6;
@@ -78,8 +84,8 @@ impl<M: Machine> Violation<M> {
             [diagnosis.started_by, diagnosis.ended_by, diagnosis.seen_by, diagnosis.changed_by]
         });
         let calls = positions.flatten().map(|position| self.order[position].call);
-        let rival = self.diagnosis.as_ref().and_then(|diagnosis| diagnosis.rival);
-        union(&[self.offending], &Vec::from_iter(calls.chain(rival)))
+        let rivals = self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.rivals).take(RIVALS_MAX);
+        union(&[self.offending], &Vec::from_iter(calls.chain(rivals.copied())))
     }
 }
 
@@ -106,19 +112,22 @@ impl<M: Machine> Inquiry<'_, M> {
     /// Tries the offending call in each state of `order`.
     fn follow(&mut self, offending: u32, order: &[Placed]) -> Result<Diagnosis<M>, Stop<M::Error>> {
         let action = self.calls[offending as usize].action;
-        let mut outputs = self.machine.outputs(self.initial, action)?;
         let mut did_fit = fits(self.machine, self.initial, action)?;
-        let mut changed_by = None;
         let mut started_by = None;
         let mut ended = None;
+        let mut changes = Vec::new();
+        // The start of each part, with the state there.
+        let mut parts = vec![(0, self.initial.clone())];
         let state =
             replay(self.machine, self.initial, self.calls, order, self.budget, |machine, step| {
-                let Some(after) = step.after else { return Ok(()) };
-                let now = machine.outputs(after, action)?;
-                if now.is_empty() || !have_same_elements(&now, &outputs) {
-                    changed_by = Some(step.position);
+                let left = order.len() - step.position;
+                if left > 1 && left == PART_GROWTH.pow(left.ilog(PART_GROWTH)) {
+                    parts.push((step.position, step.before.clone()));
                 }
-                outputs = now;
+                let Some(after) = step.after else { return Ok(()) };
+                if changes.len() <= LISTED_MAX {
+                    changes.push(step.position);
+                }
 
                 let does_fit = fits(machine, after, action)?;
                 if does_fit && !did_fit {
@@ -133,54 +142,82 @@ impl<M: Machine> Inquiry<'_, M> {
             return Err(unproven(format!("operation {offending} fits after the longest order")));
         }
 
+        let outputs = self.machine.outputs(&state, action)?;
+        let changed_by = self.changed_by(action, order, &parts)?;
         let seen_by = match &ended {
             Some((position, before)) => self.seen_by(offending, order, *position, before)?,
             None => None,
         };
         let ended_by = ended.map(|(position, _)| position);
-        let rival = self.rival(offending, order, &state)?;
-        Ok(Diagnosis { state, outputs, changed_by, ended_by, started_by, seen_by, rival })
+        let last = parts.last().expect("the first part is there");
+        let rivals = rivals::find(self.machine, self.calls, offending, order, last, self.budget)?;
+        Ok(Diagnosis { state, outputs, changed_by, ended_by, started_by, seen_by, rivals, changes })
     }
 
-    /// Looks for [`Diagnosis::rival`] in `last`, the state after `order`, and after the overlapping calls
-    /// that fit there.
-    fn rival(
+    /// Finds [`Diagnosis::changed_by`]. To list all results may be expensive, so it starts in the last of
+    /// the `parts` of `order`.
+    fn changed_by(
         &mut self,
-        offending: u32,
+        action: ActionId,
         order: &[Placed],
-        last: &M::State,
-    ) -> Result<Option<u32>, Stop<M::Error>> {
-        let Operation { complete: end, action: own, .. } = self.calls[offending as usize];
-        let overlapping = (0..).zip(self.calls).filter(|(index, call)| {
-            let is_open = call.invoke < end && end < call.complete && !call.is_indeterminate();
-            is_open && order.iter().rev().all(|placed| placed.call != *index)
-        });
-        let mut open =
-            Vec::from_iter(overlapping.take(RIVALS_MAX).map(|(index, call)| (index, call.action)));
-
-        let mut state = last.clone();
-        loop {
-            let mut next = None;
-            for (place, &(index, action)) in open.iter().enumerate() {
-                self.budget.tick()?;
-                let mut successors = Vec::new();
-                self.machine
-                    .successors(&state, &[action], &mut None, |_, after| successors.push(after))?;
-                if let Some(after) = successors.pop() {
-                    next =
-                        next.or(after.filter(|after| *after != state).map(|after| (place, after)));
-                    continue;
-                }
-                for after in self.machine.effects(&state, action)? {
-                    if fits(self.machine, &after, own)? {
-                        return Ok(Some(index));
+        parts: &[(usize, M::State)],
+    ) -> Result<Option<usize>, Stop<M::Error>> {
+        let mut end = order.len();
+        for (start, state) in parts.iter().rev() {
+            let mut outputs = self.machine.outputs(state, action)?;
+            let mut changed_by = None;
+            replay(
+                self.machine,
+                state,
+                self.calls,
+                &order[*start..end],
+                self.budget,
+                |machine, step| {
+                    let Some(after) = step.after else { return Ok(()) };
+                    let now = machine.outputs(after, action)?;
+                    if now.is_empty() || !have_same_elements(&now, &outputs) {
+                        changed_by = Some(start + step.position);
                     }
-                }
+                    outputs = now;
+                    Ok(())
+                },
+            )?;
+            if changed_by.is_some() {
+                return Ok(changed_by);
             }
-            let Some((place, after)) = next else { return Ok(None) };
-            open.remove(place);
-            state = after;
+            end = *start;
         }
+        Ok(None)
+    }
+
+    /// The named calls. If those alone would give the offending one another result than the whole order
+    /// does, as for a counter, also all calls that changed the state, unless there are too many.
+    fn essential_calls(&mut self, violation: &Violation<M>) -> Result<Vec<u32>, Stop<M::Error>> {
+        let Violation { offending, order, diagnosis, .. } = violation;
+        let diagnosis = diagnosis.as_ref().expect("it is known");
+        let named = violation.named();
+        let all =
+            union(&named, &Vec::from_iter(diagnosis.changes.iter().map(|&at| order[at].call)));
+        if all.len() > LISTED_MAX || all == named {
+            return Ok(named);
+        }
+
+        let few =
+            Vec::from_iter(order.iter().copied().filter(|placed| named.contains(&placed.call)));
+        let action = self.calls[*offending as usize].action;
+        let outputs = match replay(
+            self.machine,
+            self.initial,
+            self.calls,
+            &few,
+            self.budget,
+            |_, _| Ok(()),
+        ) {
+            Ok(state) => self.machine.outputs(&state, action)?,
+            Err(Stop::Failed(Failure::Unproven(_))) => return Ok(all),
+            Err(stop) => return Err(stop),
+        };
+        Ok(if have_same_elements(&outputs, &diagnosis.outputs) { named } else { all })
     }
 
     /// Finds a call that keeps `offending` from preceding the call at the position `ended_by`, before
@@ -212,7 +249,7 @@ impl<M: Machine> Inquiry<'_, M> {
         &mut self,
         violation: &Violation<M>,
     ) -> Result<Option<Vec<u32>>, Stop<M::Error>> {
-        let named = violation.named();
+        let named = self.essential_calls(violation)?;
         let prefix = &violation.counterexample;
         let mut count = 0;
         let last = loop {

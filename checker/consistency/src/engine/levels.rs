@@ -17,6 +17,8 @@ pub(super) struct Layout {
     /// For each call that completes, the number of its bits in a [`Draft`]. Calls that overlap have
     /// different ones.
     slots: Vec<u32>,
+    /// For each call, whether another one has the same action.
+    pub is_repeated: Vec<bool>,
     /// Number of words that have a bit for each slot.
     words: usize,
     /// The groups of equal indeterminate calls, ordered by first invocation.
@@ -133,7 +135,12 @@ impl Layout {
             kind.first_bit = bits;
             bits += kind.members.len();
         }
-        Layout { completed, slots, words: count.div_ceil(64) as usize, kinds }
+        let mut counts: HashMap<ActionId, u32> = HashMap::with_capacity(calls.len());
+        for call in calls {
+            *counts.entry(call.action).or_default() += 1;
+        }
+        let is_repeated = calls.iter().map(|call| counts[&call.action] > 1).collect();
+        Layout { completed, slots, is_repeated, words: count.div_ceil(64) as usize, kinds }
     }
 }
 

@@ -9,8 +9,10 @@
 
 mod budget;
 mod diagnosis;
+mod gauge;
 mod levels;
 mod replay;
+mod rivals;
 mod search;
 mod states;
 mod words;

@@ -9,8 +9,30 @@ use crate::linearizability::proof;
 pub struct Placed {
     /// The index of the call.
     pub call: u32,
-    /// The low bits of the hash of the state after it, which select one of several successors.
-    pub tag: Option<u32>,
+    /// Which of several successors it has.
+    pub(super) choice: Choice,
+}
+
+/// Identifies a successor of a step in 32 bits: by its hash, because a model may list its outcomes in any
+/// order, or by its index if the hash does not suffice.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Choice(pub u32);
+
+impl Placed {
+    /// A call that has only one successor.
+    pub(crate) fn new(call: u32) -> Placed {
+        Placed { call, choice: Choice::by_index(0) }
+    }
+}
+
+impl Choice {
+    pub fn by_hash(hash: u64) -> Choice {
+        Choice((hash as u32) << 1)
+    }
+
+    pub fn by_index(index: u32) -> Choice {
+        Choice(index << 1 | 1)
+    }
 }
 
 /// Fails unless `order` is legal, respects real time, and has all calls that completed.
@@ -45,51 +67,31 @@ pub(super) fn replay<M: Machine>(
     budget: &mut Budget,
     mut visit: impl FnMut(&mut M, Step<'_, M::State>) -> Result<(), Stop<M::Error>>,
 ) -> Result<M::State, Stop<M::Error>> {
-    // There are several states only if different successors have the same hash.
-    let mut states = vec![initial.clone()];
+    let mut state = initial.clone();
     let mut spare = None;
-    let mut found = Vec::new();
-    for (position, placed) in order.iter().enumerate() {
-        let action = calls[placed.call as usize].action;
-        for (index, state) in states.iter().enumerate() {
-            budget.tick()?;
-            machine
-                .successors(state, &[action], &mut spare, |_, after| found.push((index, after)))?;
-            spare.take_if(|_| states.len() > 1);
-        }
-        if found.len() > 1 {
-            found.retain(|(index, after)| {
-                let (hash, _) = budget.measure(after.as_ref().unwrap_or(&states[*index]));
-                placed.tag.is_none_or(|tag| tag == hash as u32)
-            });
-        }
-
-        let Some((index, after)) = found.first() else {
-            return Err(unproven(format!("operation {} has a wrong result", placed.call)));
+    let mut successors = Vec::new();
+    for (position, &Placed { call, choice }) in order.iter().enumerate() {
+        budget.tick()?;
+        let action = calls[call as usize].action;
+        machine.successors(&state, &[action], &mut spare, |_, after| successors.push(after))?;
+        let is_only = successors.len() == 1;
+        let chosen = (0..).zip(successors.drain(..)).find(|(index, after)| {
+            is_only
+                || choice == Choice::by_index(*index)
+                || choice == Choice::by_hash(budget.measure(after.as_ref().unwrap_or(&state)).0)
+        });
+        let Some((_, after)) = chosen else {
+            return Err(unproven(format!("operation {call} has a wrong result")));
         };
-        let before = &states[*index];
-        let after = after.as_ref().filter(|after| *after != before);
-        visit(machine, Step { position, before, after })?;
 
-        if let ([(_, after)], [state]) = (&mut found[..], &mut states[..]) {
-            if let Some(after) = after.take() {
-                *state = after;
-                spare = None;
-            }
-            found.clear();
-            continue;
+        let after = after.filter(|after| *after != state);
+        visit(machine, Step { position, before: &state, after: after.as_ref() })?;
+        if let Some(after) = after {
+            state = after;
+            spare = None;
         }
-        let mut next = Vec::new();
-        for (index, after) in found.drain(..) {
-            let after = after.unwrap_or_else(|| states[index].clone());
-            if !next.contains(&after) {
-                next.push(after);
-            }
-        }
-        states = next;
-        spare = None;
     }
-    Ok(states.swap_remove(0))
+    Ok(state)
 }
 
 pub(super) fn unproven<E>(error: String) -> Stop<E> {

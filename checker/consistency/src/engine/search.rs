@@ -23,6 +23,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::levels::{Draft, Layout, Levels, Node, Open, Taken};
+use super::replay::Choice;
 use super::states::{StateId, States};
 use super::{ActionId, Budget, Machine, Placed, Stop};
 use crate::history::Operation;
@@ -114,7 +115,7 @@ struct Search<'a, M: Machine> {
     has_changed: Vec<bool>,
     /// The configuration that is being built, and its steps that are not in the trail yet.
     draft: Draft,
-    pending: Vec<(u32, StateId)>,
+    pending: Vec<Placed>,
     /// Whether a configuration has passed the last completion.
     is_complete: bool,
 }
@@ -207,13 +208,19 @@ impl<'a, M: Machine> Search<'a, M> {
         }
         let has_twin = |index: usize| {
             let Open { action, slot, .. } = open[index];
-            open[..index].iter().any(|twin| {
-                twin.action == action
-                    && !from.is_used(twin.slot)
-                    && from.is_done(twin.slot) == from.is_done(slot)
-            })
+            self.layout.is_repeated[open[index].call as usize]
+                && open[..index].iter().any(|twin| {
+                    twin.action == action
+                        && !from.is_used(twin.slot)
+                        && from.is_done(twin.slot) == from.is_done(slot)
+                })
         };
-        match (start..open.len()).find(|&index| is_left(&open[index]) && !has_twin(index)) {
+        let state = from.node.state;
+        let is_worth = |&index: &usize| {
+            let one = &open[index];
+            is_left(one) && !self.states.is_known_to_fail(state, one.action) && !has_twin(index)
+        };
+        match (start..open.len()).find(is_worth) {
             Some(index) => self.schedule(level, row, &from.node, Branch::Open(index as u32), age),
             None if self.levels.get(level).kinds == 0 => {}
             None => self.schedule(level, row, &from.node, Branch::Indeterminate, None),
@@ -243,7 +250,8 @@ impl<'a, M: Machine> Search<'a, M> {
 
     fn place_open(&mut self, level: usize, from: &Draft, open: Open) -> Result<(), Stop<M::Error>> {
         let before = from.node.state;
-        for place in self.states.step(self.machine, before, open.action, self.budget)? {
+        let places = self.states.step(self.machine, before, open.action, self.budget)?;
+        for place in places.clone() {
             let after = self.states.successor(place);
             if self.is_complete || after == before && from.is_done(open.slot) {
                 continue;
@@ -255,7 +263,8 @@ impl<'a, M: Machine> Search<'a, M> {
                 self.has_changed[open.call as usize] = true;
                 self.draft.set_used(open.slot);
             }
-            self.arrive(level, from, open.call, after)?;
+            let choice = self.states.choice(places.clone(), place);
+            self.arrive(level, from, Placed { call: open.call, choice }, after)?;
         }
         Ok(())
     }
@@ -276,19 +285,20 @@ impl<'a, M: Machine> Search<'a, M> {
             }
             for &(kind, member) in batch {
                 let places = self.states.step(self.machine, before, kind.action, self.budget)?;
-                let changed = places
-                    .map(|place| self.states.successor(place))
-                    .filter(|&after| after != before);
-                steps.extend(changed.map(|after| (kind, member, after)));
+                for place in places.clone().filter(|&place| self.states.successor(place) != before)
+                {
+                    let choice = self.states.choice(places.clone(), place);
+                    steps.push((kind, member, choice, self.states.successor(place)));
+                }
                 self.check_memory()?;
             }
         }
         let alternatives = from.node.alternatives.saturating_mul(steps.len() as u32);
-        for (kind, member, after) in steps {
+        for (kind, member, choice, after) in steps {
             self.start_from(from);
             self.draft.node.taken = from.node.taken.with(kind, member);
             self.draft.node.alternatives = alternatives;
-            self.arrive(level, from, kind.members[member], after)?;
+            self.arrive(level, from, Placed { call: kind.members[member], choice }, after)?;
             if self.is_complete {
                 break;
             }
@@ -301,16 +311,16 @@ impl<'a, M: Machine> Search<'a, M> {
         self.pending.clear();
     }
 
-    /// Adds the draft, in which `call` has just led from the configuration `from` to `state`.
+    /// Adds the draft, in which `placed` has just led from the configuration `from` to `state`.
     fn arrive(
         &mut self,
         level: usize,
         from: &Draft,
-        call: u32,
+        placed: Placed,
         state: StateId,
     ) -> Result<(), Stop<M::Error>> {
         self.draft.node.state = state;
-        self.pending.push((call, state));
+        self.pending.push(placed);
         self.observe(level, 0)?;
         let slot = self.levels.get(level).open[0].slot;
         if self.draft.is_used(slot) {
@@ -363,15 +373,18 @@ impl<'a, M: Machine> Search<'a, M> {
             let left = all.iter().filter(|open| !self.draft.is_done(open.slot));
             self.states.fetch(self.machine, state, left.map(|open| open.action), self.budget)?;
         }
-        for open in all {
+        for index in 0..all.len() {
+            let open = self.levels.get(level).open[index];
             let call = open.call as usize;
             if call < first || self.has_changed[call] || self.draft.is_done(open.slot) {
                 continue;
             }
             let places = self.states.step(self.machine, state, open.action, self.budget)?;
-            if places.clone().any(|place| self.states.successor(place) == state) {
+            if let Some(place) = places.clone().find(|&place| self.states.successor(place) == state)
+            {
                 self.draft.set_done(open.slot);
-                self.pending.push((open.call, state));
+                self.pending
+                    .push(Placed { call: open.call, choice: self.states.choice(places, place) });
             } else if !places.is_empty() {
                 self.has_changed[call] = true;
             }
@@ -400,9 +413,9 @@ impl<'a, M: Machine> Search<'a, M> {
 
     /// Moves the pending steps of the draft to the trail.
     fn record(&mut self) {
-        for (call, state) in self.pending.drain(..) {
+        for Placed { call, choice } in self.pending.drain(..) {
             let before = std::mem::replace(&mut self.draft.node.trail, self.trail.next());
-            self.trail.push(before, call, self.states.tag(state));
+            self.trail.push(before, call, choice.0);
         }
     }
 
@@ -412,19 +425,21 @@ impl<'a, M: Machine> Search<'a, M> {
         let steps = self.trail.path(self.longest).into_iter().rev();
         let steps =
             steps.filter(|step| !std::mem::replace(&mut is_placed[step.operation as usize], true));
-        let mut order =
-            Vec::from_iter(steps.map(|step| Placed { call: step.operation, tag: Some(step.tag) }));
+        let mut order = Vec::from_iter(
+            steps.map(|step| Placed { call: step.operation, choice: Choice(step.tag) }),
+        );
         order.reverse();
         order
     }
 
-    fn memory_bytes(&self) -> u64 {
+    fn memory_bytes(&mut self) -> u64 {
         let tasks = (2 * self.tasks.len() * size_of::<Task>()) as u64;
-        self.states.memory_bytes() + self.levels.bytes + self.trail.memory_bytes() + tasks
+        let others = self.states.memory_bytes() + self.levels.bytes + self.trail.memory_bytes();
+        self.budget.gauge.corrected(others + tasks)
     }
 
     /// Fails if the steps of one task, between which nothing can be freed, exceed the bound.
-    fn check_memory(&self) -> Result<(), Stop<M::Error>> {
+    fn check_memory(&mut self) -> Result<(), Stop<M::Error>> {
         let bound = self.budget.memory_bytes();
         if self.memory_bytes() > bound.saturating_add(bound / 8) {
             return Err(Stop::Limit(Limit::Memory));

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use hashbrown::{HashMap, HashTable};
 
+use super::replay::Choice;
 use super::{ActionId, Budget, Machine, Stop};
 
 /// The number of a state. Valid until a collection that does not keep the state.
@@ -75,9 +76,16 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
         id
     }
 
-    /// The low bits of the hash of a state.
-    pub fn tag(&self, id: StateId) -> u32 {
-        entry(&self.entries, id).hash as u32
+    /// Identifies the successor at `place` among those of its step, which are at `places`.
+    pub fn choice(&self, places: Range<u32>, place: u32) -> Choice {
+        let id = self.successor(place);
+        let by_hash = |id: StateId| Choice::by_hash(entry(&self.entries, id).hash);
+        let mut others =
+            places.clone().map(|other| self.successor(other)).filter(|&other| other != id);
+        if others.any(|other| by_hash(other) == by_hash(id)) {
+            return Choice::by_index(place - places.start);
+        }
+        by_hash(id)
     }
 
     /// The places of the successors of a step, for [`States::successor`].
@@ -97,6 +105,10 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
         self.asked.push(action);
         self.ask(machine, state, budget)?;
         Ok(start..self.successors.len() as u32)
+    }
+
+    pub fn is_known_to_fail(&self, state: StateId, action: ActionId) -> bool {
+        self.steps.get(&(state, action)).is_some_and(|(start, end)| start == end)
     }
 
     pub fn successor(&self, place: u32) -> StateId {

@@ -5,6 +5,7 @@ use std::fmt::{self, Write};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
+use super::diagnosis::RIVALS_MAX;
 use super::replay::replay;
 use super::{ActionId, Budget, Diagnosis, Failure, Machine, Stop, Violation};
 use crate::history::Operation;
@@ -89,11 +90,14 @@ pub fn explain<M: Machine>(
     let offending = named.binary_search(&violation.offending).expect("it is named");
     let mut rows: Vec<Row> = named.iter().map(|&index| writer.row(index)).collect();
     rows[offending].result = writer.recorded();
-    let sentence = format!(
-        "no order: {} returned {}, which no legal order explains",
-        writer.subject(violation.offending),
-        rows[offending].result
-    );
+    let returned =
+        format!("{} returned {}", writer.subject(violation.offending), rows[offending].result);
+    let sentence = match writer.rivals() {
+        Some(rivals) => format!(
+            "no order: {returned}, which no legal order explains together with the result of {rivals}"
+        ),
+        None => format!("no order: {returned}, which no legal order explains"),
+    };
     Ok(Explanation {
         sentence,
         reasons: writer.reasons(),
@@ -157,8 +161,16 @@ impl<M: Machine, D: Describe<M>> Writer<'_, M, D> {
         let Some(diagnosis) = &self.violation.diagnosis else {
             return vec![format!("{start}. Allow more time or memory to see why it ends there.")];
         };
-        let Diagnosis { changed_by, ended_by, started_by, seen_by, rival, .. } = *diagnosis;
-        let name = |position: usize| self.subject(order[position].call);
+        let Diagnosis { changed_by, ended_by, started_by, seen_by, .. } = *diagnosis;
+        let subjects =
+            Vec::from_iter(self.violation.named().into_iter().map(|call| self.subject(call)));
+        let name = |position: usize| {
+            let subject = self.subject(order[position].call);
+            if subjects.iter().filter(|other| **other == subject).count() == 1 {
+                return subject;
+            }
+            format!("{subject} (#{} of the order)", position + 1)
+        };
 
         let state = self.texts.state(&diagnosis.state);
         let state = state.map(|state| cut(&state, self.focus, STATE_CHARS_MAX));
@@ -191,14 +203,21 @@ impl<M: Machine, D: Describe<M>> Writer<'_, M, D> {
                 name(position)
             )
         }));
-        reasons.extend(rival.map(|rival| {
-            format!(
-                "It would fit after {}, which overlaps it, but that call returned {}: either result may be the wrong one.",
-                self.subject(rival),
-                self.row(rival).result
-            )
-        }));
+        if let Some(rivals) = self.rivals() {
+            reasons.push(format!("It could be placed if the result of {rivals} were different, so that one may be wrong."));
+        }
         reasons
+    }
+
+    /// The overlapping calls that may be to blame. `None` if there are none.
+    fn rivals(&self) -> Option<String> {
+        let rivals = &self.violation.diagnosis.as_ref()?.rivals;
+        let mut names =
+            Vec::from_iter(rivals.iter().take(RIVALS_MAX).map(|&rival| self.subject(rival)));
+        if rivals.len() > RIVALS_MAX {
+            names.push(String::from("others"));
+        }
+        (!names.is_empty()).then(|| names.join(" and of "))
     }
 
     /// The results that the offending call could have returned.

@@ -43,9 +43,9 @@ pub struct Impasse<M: ObjectModel> {
     pub changed_by: Option<usize>,
     /// The index in `order` of the last call before which the recorded result was possible, if it ever was.
     pub ended_by: Option<usize>,
-    /// An overlapping call after which `call` would fit, if the overlapping one had another result. Then
-    /// either result may be the wrong one.
-    pub rival: Option<Call<M::Op, M::Ret>>,
+    /// Overlapping calls, such that `call` could be placed if they had other results. So one of theirs
+    /// may be the wrong result.
+    pub rivals: Vec<Call<M::Op, M::Ret>>,
 }
 
 /// As [`check`](super::check), and explains a violation with the states of the object.
@@ -139,7 +139,7 @@ fn impasse<M: ObjectModel>(
         possible: diagnosis.outputs,
         changed_by: diagnosis.changed_by,
         ended_by: diagnosis.ended_by,
-        rival: diagnosis.rival.map(|index| calls[index as usize].clone()),
+        rivals: diagnosis.rivals.iter().map(|&index| calls[index as usize].clone()).collect(),
     })
 }
 

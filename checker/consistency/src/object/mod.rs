@@ -64,7 +64,8 @@ pub enum Verdict<O, R> {
     Valid(Vec<Call<O, R>>),
     /// The object is not linearizable: no legal order explains these calls. They are the call that
     /// cannot be placed, and the few that decide what it could have returned; or all calls up to it, if
-    /// those few have an order, or a bound was exceeded before they were found.
+    /// those few have an order, or a bound was exceeded before they were found. The calls that
+    /// built the state before them are left out; [`explain`] shows that state.
     Invalid(Vec<Call<O, R>>),
     /// The search exceeded a bound, or a [`SequentialSpec`] with several results cannot list what an
     /// indeterminate call may have done.

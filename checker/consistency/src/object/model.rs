@@ -1,6 +1,7 @@
 //! Models of objects, and how the engine steps through them.
 
 use std::hash::Hash;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use hashbrown::{HashMap, HashSet};
 
@@ -12,8 +13,8 @@ use crate::history::Operation;
 ///
 /// Every [`Specification`] is such a model, with one outcome for each result. Implement this trait
 /// instead if an operation has a choice: which element to remove, which revision to assign, or whether
-/// an entry has expired. [`Hash`] must cover the whole state, because the memory of a state is estimated
-/// from it.
+/// an entry has expired. [`Hash`] should cover the whole state, because the memory of a state is estimated
+/// from it; only on Linux is that estimate corrected.
 ///
 /// ```
 /// use std::collections::BTreeSet;
@@ -56,7 +57,8 @@ pub trait ObjectModel: Clone + PartialEq + Hash {
     ///
     /// `recorded`: the result that the client got. If it is given, only outcomes with that result count,
     /// so you may leave out the others. It is `None` for an indeterminate call, and to find what a call
-    /// could have returned. That an indeterminate call has no effect need not be listed.
+    /// could have returned. That an indeterminate call has no effect need not be listed. [`Bounds`](crate::Bounds)
+    /// cannot interrupt this method, or limit what it returns.
     fn outcomes(&self, op: &Self::Op, recorded: Option<&Self::Ret>) -> Vec<(Self::Ret, Self)>;
 
     /// Passes the state of each outcome that counts to `found`; `None` if it is unchanged.
@@ -99,9 +101,11 @@ impl<S: Specification> ObjectModel for S {
     type Op = S::Op;
     type Ret = S::Ret;
 
-    /// A specification that only tests results may return a wrong one from `invoke`.
+    /// A specification that only tests results may return a wrong one from `invoke`, or panic in a state
+    /// in which `op` is impossible. The search does not use this method.
     fn outcomes(&self, op: &S::Op, recorded: Option<&S::Ret>) -> Vec<(S::Ret, S)> {
-        let ret = recorded.cloned().unwrap_or_else(|| self.clone().invoke(op));
+        let invoked = || catch_unwind(AssertUnwindSafe(|| self.clone().invoke(op))).ok();
+        let Some(ret) = recorded.cloned().or_else(invoked) else { return Vec::new() };
         let mut after = self.clone();
         if after.is_valid_step(op, &ret) { vec![(ret, after)] } else { Vec::new() }
     }
@@ -131,7 +135,9 @@ impl<S: Specification> ObjectModel for S {
     }
 
     fn may_lack_outcomes(&self, doubt: Doubt<'_, S::Op, S::Ret>) -> Option<bool> {
-        several_results::are_suspected(self, doubt)
+        // A specification that cannot be probed may have any outcomes.
+        catch_unwind(AssertUnwindSafe(|| several_results::are_suspected(self, doubt)))
+            .unwrap_or(Some(true))
     }
 }
 

@@ -8,8 +8,8 @@ use std::mem::discriminant;
 
 use hashbrown::HashMap;
 
-use super::Specification;
 use super::model::Doubt;
+use super::{Call, Specification};
 use crate::engine::Budget;
 
 /// Maximum number of indeterminate operations of one variant to probe, and of operations that lead to
@@ -26,19 +26,12 @@ const STATES_MAX: usize = 12;
 /// Number of times to repeat an operation, to learn its results in other states.
 const REPETITIONS: usize = 4;
 
-/// `is_valid_step` is often written only to save a copy. A variant of operations counts as having one
-/// result in spite of that if so many of its calls returned what `invoke` returns.
-const AGREEING_CALLS_MIN: usize = 20;
-
 /// What is known about the operations of one variant of an enum, or about all of another type.
 struct Variant<'a, S: Specification> {
     /// The last indeterminate operations, each once.
     ops: Vec<&'a S::Op>,
     /// Results that they may have had.
     results: Vec<S::Ret>,
-    agreeing_calls: usize,
-    /// Whether `is_valid_step` is not the default, which calls `invoke`.
-    has_own_test: bool,
 }
 
 /// Whether an indeterminate call may have had another effect than `invoke` shows. `None` if the time has
@@ -47,15 +40,10 @@ pub(super) fn are_suspected<S: Specification>(
     initial: &S,
     doubt: Doubt<'_, S::Op, S::Ret>,
 ) -> Option<bool> {
-    // These have one result, and their own `is_valid_step`.
-    if std::any::type_name::<S>().starts_with("stateright::") {
-        return Some(false);
-    }
-
     let Doubt { calls, invoked_count, order, budget } = doubt;
     let mut variants: HashMap<_, Variant<'_, S>> = HashMap::new();
     for call in calls[..invoked_count].iter().rev().filter(|call| call.completed.is_none()) {
-        let new = Variant { ops: vec![], results: vec![], agreeing_calls: 0, has_own_test: false };
+        let new = Variant { ops: vec![], results: vec![] };
         let ops = &mut variants.entry(discriminant(&call.op)).or_insert(new).ops;
         if ops.len() < OPS_MAX && !ops.contains(&&call.op) {
             ops.push(&call.op);
@@ -77,26 +65,40 @@ pub(super) fn are_suspected<S: Specification>(
             state.invoke(&call.op);
             continue;
         };
-        let variant = variants.get_mut(&discriminant(&call.op));
-        let picked = variant.is_some().then(|| invoked(&state, &call.op));
+        let picked =
+            variants.contains_key(&discriminant(&call.op)).then(|| invoked(&state, &call.op));
         state.is_valid_step(&call.op, ret);
-        if let Some((variant, (picked, after))) = variant.zip(picked) {
-            if picked != *ret || after != state {
-                return Some(true);
-            }
-            variant.agreeing_calls += 1;
+        if picked.is_some_and(|(picked, after)| picked != *ret || after != state) {
+            return Some(true);
         }
     }
     states.push(state);
     // Other orders pass through other states.
-    let recent = || calls[..invoked_count].iter().rev().take(OPS_MAX).map(|call| &call.op);
+    let mut recent: Vec<&Call<S::Op, S::Ret>> = Vec::new();
+    for call in calls[..invoked_count].iter().rev() {
+        if !recent.iter().any(|other| other.op == call.op && other.ret() == call.ret()) {
+            recent.push(call);
+        }
+        if recent.len() == 2 * OPS_MAX {
+            break;
+        }
+    }
     let mut index = 0;
     while index < states.len() && states.len() < STATES_MAX {
-        for op in recent() {
-            let (_, after) = invoked(&states[index], op);
-            if states.len() < STATES_MAX && !states.contains(&after) {
-                states.push(after);
-            }
+        for call in &recent {
+            budget.tick::<()>().ok()?;
+            let before = states[index].clone();
+            super::ObjectModel::for_each_successor(
+                &before,
+                &call.op,
+                call.ret(),
+                &mut None,
+                |after| {
+                    let new =
+                        after.filter(|after| states.len() < STATES_MAX && !states.contains(after));
+                    states.extend(new);
+                },
+            );
         }
         index += 1;
     }
@@ -107,8 +109,10 @@ pub(super) fn are_suspected<S: Specification>(
         let recorded = earlier.iter().rev().chain(later);
         variant
             .add_results(&usual, recorded.filter_map(|call| Some((&call.op, call.ret()?.clone()))));
-        let steps =
-            recent().flat_map(|op| states.iter().map(move |state| (op, invoked(state, op).0)));
+        let steps = recent
+            .iter()
+            .map(|call| &call.op)
+            .flat_map(|op| states.iter().map(move |state| (op, invoked(state, op).0)));
         variant.add_results(&usual, steps);
         for state in &states {
             if variant.has_choice(state, budget)? {
@@ -116,10 +120,7 @@ pub(super) fn are_suspected<S: Specification>(
             }
         }
     }
-    let is_unclear = |variant: &Variant<'_, S>| {
-        variant.has_own_test && variant.agreeing_calls < AGREEING_CALLS_MIN
-    };
-    Some(variants.values().any(is_unclear))
+    Some(false)
 }
 
 impl<'a, S: Specification> Variant<'a, S> {
@@ -140,7 +141,7 @@ impl<'a, S: Specification> Variant<'a, S> {
     }
 
     /// Whether one of the operations has several results in `state`, and may change it.
-    fn has_choice(&mut self, state: &S, budget: &mut Budget) -> Option<bool> {
+    fn has_choice(&self, state: &S, budget: &mut Budget) -> Option<bool> {
         for op in &self.ops {
             let (usual, picked) = invoked(state, op);
             let mut later = state.clone();
@@ -152,7 +153,6 @@ impl<'a, S: Specification> Variant<'a, S> {
                 if fits && *ret != usual && (after != *state || picked != *state) {
                     return Some(true);
                 }
-                self.has_own_test |= after != picked;
             }
         }
         Some(false)

@@ -44,7 +44,7 @@ pub(super) fn explain_part<S: Object>(
     let budget = &mut budget(calls);
     let machine = &mut Modelled(&known);
     let operations = machine.operations();
-    let order = order.into_iter().map(|call| Placed { call, tag: None }).collect();
+    let order = order.into_iter().map(Placed::new).collect();
     let violation =
         engine::diagnose(machine, &calls.initial, &operations, offending, order, budget)?;
     classified(calls, machine, &operations, &violation, budget).map(Some)

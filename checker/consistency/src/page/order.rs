@@ -116,10 +116,10 @@ fn entries(explanation: &Explanation, steps: &[&Step]) -> (Vec<Entry>, Vec<Note>
     let offending = &explanation.rows[explanation.offending];
     let mut entries =
         vec![Entry { row: offending.clone(), role: Role::Offending, has_failed: false }];
-    let rival = explanation.rows.iter().filter(|row| {
+    let rivals = explanation.rows.iter().filter(|row| {
         row.invoke != offending.invoke && steps.iter().all(|step| step.row.invoke != row.invoke)
     });
-    entries.extend(rival.map(|row| Entry {
+    entries.extend(rivals.map(|row| Entry {
         row: row.clone(),
         role: Role::Core,
         has_failed: false,

@@ -67,8 +67,7 @@ pub(super) fn search(transactions: &Transactions, bounds: &Bounds) -> Result<Sea
                 }
             }
             Decision::Invalid(violation) => {
-                // The tags are those of states without unread values.
-                let order = violation.order.iter().map(|&placed| Placed { tag: None, ..placed });
+                let order = violation.order.iter().map(|placed| Placed::new(placed.call));
                 let offending = violation.offending;
                 return Ok(Searched::Violated(Impasse {
                     members,

@@ -362,7 +362,47 @@ fn overlapping_call_with_a_wrong_result_is_shown_beside_the_one_that_it_blocks()
     let get = Call { process: 2, op: MapOp::Get(0), invoked: 2, completed: Some((3, 1)) };
     let explained = explain([put.clone(), get.clone()], Map::default(), &Bounds::default())
         .expect("it is proven");
-    assert!(explained.to_string().ends_with("returned 99: either result may be the wrong one."));
+    assert!(explained.to_string().contains("together with the result of process 1's `Put(0, 1)`"));
     assert!(explained.page().contains("Put(0, 1) → 99"));
     assert_eq!(explained.verdict, Verdict::Invalid(vec![put, get]));
+}
+
+/// A counter whose `invoke` must not be asked to take from 0.
+#[derive(Clone, PartialEq, Hash, Debug)]
+struct Stock(i64);
+
+impl SequentialSpec for Stock {
+    type Op = i64;
+    type Ret = i64;
+
+    fn invoke(&mut self, amount: &i64) -> i64 {
+        assert!(self.0 + amount >= 0, "it would block");
+        self.0 += amount;
+        if *amount == 0 { self.0 } else { 0 }
+    }
+
+    fn is_valid_step(&mut self, amount: &i64, ret: &i64) -> bool {
+        self.0 + amount >= 0 && self.clone().invoke(amount) == *ret && self.invoke(amount) == *ret
+    }
+}
+
+#[test]
+fn specification_with_its_own_test_keeps_its_verdicts() {
+    let counterexample = |ops: &[(i64, Option<i64>)]| {
+        let calls = (0..).zip(ops).map(|(at, &(op, ret))| Call {
+            process: at,
+            op,
+            invoked: 2 * at,
+            completed: ret.map(|ret| (2 * at + 1, ret)),
+        });
+        match check(calls, Stock(0), &Bounds::default()).expect("it is proven") {
+            Verdict::Invalid(calls) => Vec::from_iter(calls.iter().map(|call| call.op)),
+            other => panic!("{other}"),
+        }
+    };
+    let [add, take] = [1, -1].map(|amount| (amount, Some(0)));
+    assert_eq!(counterexample(&[add, take, take]), [1, -1, -1]);
+    assert_eq!(counterexample(&[add, (1, None), (0, Some(0))]), [1, 0]);
+    // With only the last two adds, the read would seem to have found too many.
+    assert_eq!(counterexample(&[add, add, add, add, (0, Some(3))]), [1, 1, 1, 1, 0]);
 }

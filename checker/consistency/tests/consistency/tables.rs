@@ -127,11 +127,7 @@ fn model(choice: Choice, random: &mut Rng) -> At {
         outcomes
     };
     let table = (0..states).map(|state| (0..OPS).map(|op| row(state, op)).collect()).collect();
-    At {
-        table: Rc::new(table),
-        state: 0,
-        collides: choice != Choice::Hidden && random.u8(..8) == 0,
-    }
+    At { table: Rc::new(table), state: 0, collides: random.u8(..8) == 0 }
 }
 
 /// A history that happened, in which up to two results are then changed. One in `rarity` calls is
@@ -212,7 +208,7 @@ fn assert_right(initial: &At, calls: &Calls, verdict: &Verdict<u8, u8>) -> usize
 /// Checks each statement of an explanation. Calls that complete at the same time as the accused one may
 /// be on either side of it.
 fn assert_true(initial: &At, calls: &Calls, impasse: &Impasse<At>) {
-    let Impasse { call, order, state, possible, changed_by, ended_by, rival, .. } = impasse;
+    let Impasse { call, order, state, possible, changed_by, ended_by, rivals, .. } = impasse;
     let (end, recorded) = call.completed.expect("only a result can be wrong");
     assert!(!reaches(initial, calls, end), "the call can be placed");
     assert!(!order.contains(call) && order.iter().all(|placed| placed.invoked <= end));
@@ -224,29 +220,24 @@ fn assert_true(initial: &At, calls: &Calls, impasse: &Impasse<At>) {
     assert_eq!(BTreeSet::from_iter(possible.iter().copied()), results(state));
     assert!(!possible.contains(&recorded));
 
-    if let Some(rival) = rival {
-        let with_result = |ret| {
-            let completed = rival.completed.map(|(at, _)| (at, ret));
-            let changed = |other: &Call<u8, u8>| {
-                if other == rival { Call { completed, ..*rival } } else { other.clone() }
-            };
-            Vec::from_iter(calls.iter().map(changed))
-        };
-        assert!(!precedes(rival, call) && !precedes(call, rival));
-        let before = |calls: &Calls| {
-            // Calls that complete together with the accused one need not be placed.
-            let later = |other: &Call<u8, u8>| match other.completed {
-                Some((at, ret)) if at == end && !order.contains(other) && other != call => {
-                    Some((at + 1, ret))
-                }
-                completed => completed,
-            };
-            Vec::from_iter(calls.iter().map(|other| Call { completed: later(other), ..*other }))
-        };
-        assert!(
-            (0..RESULTS).any(|ret| reaches(initial, &before(&with_result(ret)), end)),
-            "no rival"
-        );
+    // If the results that came later are unknown, the call is innocent or not. Ties count as later.
+    let without_results = |is_unknown: &dyn Fn(&Call<u8, u8>) -> bool| {
+        let relaxed = calls.iter().map(|other| match other.completed {
+            _ if other == call => other.clone(),
+            Some((at, _)) if at >= end && is_unknown(other) => Call { completed: None, ..*other },
+            Some((at, ret)) if at == end => Call { completed: Some((at + 1, ret)), ..*other },
+            _ => other.clone(),
+        });
+        reaches(initial, &Vec::from_iter(relaxed), end)
+    };
+    assert!(rivals.iter().all(|rival| !precedes(rival, call) && !precedes(call, rival)));
+    if !rivals.is_empty() {
+        assert!(without_results(&|other| rivals.contains(other)), "the rivals are not the cause");
+    } else if calls
+        .iter()
+        .all(|other| other == call || other.completed.is_none_or(|(at, _)| at != end))
+    {
+        assert!(!without_results(&|_| true), "an innocent call is accused alone");
     }
 
     // One sequence of states must fit both statements about earlier calls.
