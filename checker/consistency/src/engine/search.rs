@@ -21,6 +21,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::ops::Range;
 
 use super::levels::{Draft, Layout, Levels, Node, Open, Taken};
 use super::replay::Choice;
@@ -89,8 +90,8 @@ enum Branch {
     Pass,
     /// Places the open call at this index.
     Open(u32),
-    /// Places each indeterminate call.
-    Indeterminate,
+    /// Places the next few kinds of indeterminate calls, after this number of more recent ones.
+    Indeterminate(u32),
 }
 
 struct Search<'a, M: Machine> {
@@ -185,7 +186,20 @@ impl<'a, M: Machine> Search<'a, M> {
                 self.schedule_open(level, task.row, from, index as usize + 1, age);
                 self.place_open(level, from, self.levels.get(level).open[index as usize])
             }
-            Branch::Indeterminate => self.place_indeterminate(level, from),
+            Branch::Indeterminate(skipped) => {
+                let kinds = self.levels.get(level).kinds;
+                let end = kinds.min(kinds_after(skipped));
+                if end < kinds {
+                    self.schedule(
+                        level,
+                        task.row,
+                        &from.node,
+                        Branch::Indeterminate(end as u32),
+                        None,
+                    );
+                }
+                self.place_indeterminate(level, from, kinds - end..kinds - skipped as usize)
+            }
         }
     }
 
@@ -223,22 +237,25 @@ impl<'a, M: Machine> Search<'a, M> {
         match (start..open.len()).find(is_worth) {
             Some(index) => self.schedule(level, row, &from.node, Branch::Open(index as u32), age),
             None if self.levels.get(level).kinds == 0 => {}
-            None => self.schedule(level, row, &from.node, Branch::Indeterminate, None),
+            None => self.schedule(level, row, &from.node, Branch::Indeterminate(0), None),
         }
     }
 
     /// `age`: that of the previous task of the configuration, to keep its place among the others.
     fn schedule(&mut self, level: usize, row: u32, node: &Node, branch: Branch, age: Option<u64>) {
-        let kinds = self.levels.get(level).kinds as u64;
-        let is_indeterminate = branch == Branch::Indeterminate;
+        let kinds = match branch {
+            Branch::Indeterminate(skipped) => {
+                self.levels.get(level).kinds.min(kinds_after(skipped))
+            }
+            Branch::Pass | Branch::Open(_) => 0,
+        };
         let priority = match self.strategy {
             Strategy::Dive => {
-                let more = if is_indeterminate { kinds + 1 } else { 1 };
-                level as i64 - distance(u64::from(node.alternatives) * more)
+                level as i64 - distance(u64::from(node.alternatives) * (kinds as u64 + 1))
             }
             // Configurations that have taken less come first, because they may dominate the others.
             Strategy::Sweep => {
-                let taken = node.taken.count() + u32::from(is_indeterminate);
+                let taken = node.taken.count() + u32::from(kinds > 0);
                 -((level as i64) << 32) - i64::from(taken)
             }
         };
@@ -269,10 +286,15 @@ impl<'a, M: Machine> Search<'a, M> {
         Ok(())
     }
 
-    fn place_indeterminate(&mut self, level: usize, from: &Draft) -> Result<(), Stop<M::Error>> {
+    fn place_indeterminate(
+        &mut self,
+        level: usize,
+        from: &Draft,
+        kinds: Range<usize>,
+    ) -> Result<(), Stop<M::Error>> {
         let before = from.node.state;
         let invoked = self.levels.get(level).invoked;
-        let kinds = self.layout.kinds[..self.levels.get(level).kinds].iter();
+        let kinds = self.layout.kinds[kinds].iter().rev();
         let left = kinds.map(|kind| (kind, from.node.taken.of(kind))).filter(|(kind, member)| {
             kind.members.get(*member).is_some_and(|&call| (call as usize) < invoked)
         });
@@ -486,6 +508,12 @@ impl<'a, M: Machine> Search<'a, M> {
 /// The memory at which to collect again, if `used` bytes are left. It leaves room for the steps of a task.
 fn next_collection(used: u64, bound: u64) -> u64 {
     COLLECTED_BYTES_MIN.max(2 * used).min(bound / 4 * 3).max(used + bound.min(used) / 8)
+}
+
+/// Number of kinds that have been tried after the branch that skips `skipped`. A call that timed out usually
+/// takes effect soon, or never, so the most recent ones get a branch of their own.
+fn kinds_after(skipped: u32) -> usize {
+    4 * (skipped as usize).max(1)
 }
 
 /// Number of levels that a dive goes back before it tries one of this many `alternatives`.
