@@ -31,6 +31,9 @@ const CORE_CHARS_MAX: usize = 52;
 const LABEL_CHARS_MAX: usize = 40;
 const TOOLTIP_CHARS_MAX: usize = 400;
 
+/// Number of characters that a shortened label keeps at its start.
+const CALL_START_CHARS: usize = 10;
+
 /// An operation to draw.
 pub struct Entry {
     pub row: Row,
@@ -294,8 +297,10 @@ fn bar(
     let call = cut(&row.call, chars_max);
     let result = &row.result;
     let label = match result.as_str() {
-        _ if let Some(chars_max) = shortened.filter(|_| *role != Role::Offending) => {
-            cut(&call, chars_max)
+        _ if let Some(chars_max) = shortened
+            && *role != Role::Offending =>
+        {
+            cut(&without_middle(&row.call, chars_max), chars_max + 1)
         }
         "ok" | "committed" => call,
         result => format!("{call} → {}", cut(result, chars_max)),
@@ -318,6 +323,16 @@ fn bar(
         _ => "ok",
     };
     Bar { left, width: width_of(&label), label, tooltip, role: *role, outcome }
+}
+
+/// Keeps the start of a call, which names its operation, and its last arguments, which differ most.
+fn without_middle(call: &str, chars_max: usize) -> String {
+    let chars = Vec::from_iter(call.chars());
+    if chars.len() <= chars_max {
+        return call.to_string();
+    }
+    let end = &chars[chars.len() - (chars_max - CALL_START_CHARS)..];
+    chars[..CALL_START_CHARS].iter().chain(&['…']).chain(end).collect()
 }
 
 /// A time with its unit, if that is known.

@@ -15,7 +15,7 @@ const CALLS_MAX: usize = 10;
 const WIDTH_PX_MAX: u32 = 1_200;
 
 /// The lengths of labels to try until the named calls fit that width; see [`States::label_chars_max`].
-const LABEL_CHARS: [Option<usize>; 3] = [None, Some(48), Some(34)];
+const LABEL_CHARS: [Option<usize>; 4] = [None, Some(48), Some(34), Some(28)];
 const LABEL_CHARS_MIN: usize = 22;
 
 /// The longest legal order, as the template `order.html` shows it.

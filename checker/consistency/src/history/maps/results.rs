@@ -1,4 +1,4 @@
-//! Tells the ignored fields that may be results of operations from those that only describe a call.
+//! Separates the ignored fields that may be results of operations from those that only describe a call.
 
 use std::collections::BTreeSet;
 
@@ -81,7 +81,7 @@ impl Found<'_> {
     }
 }
 
-/// Whether a field of this name is no result, such as a second time or a second name of the client.
+/// Whether a field of this name cannot be a result, such as a second time or a second name of the client.
 fn describes_call(name: &str) -> bool {
     use Role::{Call, Function, Index, Input, Key, Node, Process, Return, Time, Type};
 
