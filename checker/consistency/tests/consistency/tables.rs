@@ -106,7 +106,7 @@ enum Choice {
     Hidden,
 }
 
-const OPS: u8 = 4;
+const OPS: u8 = 7;
 const RESULTS: u8 = 3;
 
 fn model(choice: Choice, random: &mut Rng) -> At {
@@ -346,6 +346,25 @@ fn has_order_by_subsets(initial: &At, calls: &Calls) -> bool {
         }
     }
     false
+}
+
+/// The search tries the most recent kinds of indeterminate calls before the others.
+#[test]
+fn many_kinds_of_indeterminate_calls_are_all_tried() {
+    random::with_both_verdicts(2_000, |seed| {
+        let mut random = Rng::with_seed(seed);
+        let initial = model(Choice::None, &mut random);
+        let mut calls = history(&initial, 5, u8::MAX, &mut random);
+        let mut ops = Vec::from_iter(0..OPS);
+        random.shuffle(&mut ops);
+        let lost =
+            (0..).zip(ops).map(|(invoked, op)| Call { process: 99, op, invoked, completed: None });
+        calls.extend(lost.take(6));
+        let verdict =
+            check(calls.clone(), initial.clone(), &Bounds::default()).expect("it is proven");
+        assert_eq!(verdict.is_valid(), has_order_by_subsets(&initial, &calls), "SEED={seed}");
+        Some(verdict.is_valid())
+    });
 }
 
 /// With little memory, the search frees states, drops levels, and starts again.
