@@ -34,6 +34,9 @@ pub(crate) struct Observation {
     /// Whether a fault has kept the checker from asking the nodes who leads.
     #[serde(default, skip_serializing_if = "crate::plan::is_default")]
     pub is_leader_hidden: bool,
+    /// The node that a user's command was to stop, if the line is untested because it has answered again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub returned_node: Option<u16>,
     /// The outage that has failed the line, unless the first success was late.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outage: Option<ListedOutage>,
@@ -51,6 +54,9 @@ pub(crate) enum LineResult {
 impl Observation {
     /// The measured value in words.
     pub fn measured(&self) -> String {
+        if let Some(node) = self.returned_node {
+            return format!("n{node} answered again before its fault was healed");
+        }
         match self.condition.function() {
             Some(function) => self.of_service(function),
             None => self.of_leader(),

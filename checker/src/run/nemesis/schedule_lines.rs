@@ -112,13 +112,16 @@ impl<'a> ScheduleLines<'a> {
         faults: ActiveFaults,
         act: impl FnOnce(&mut Lines, &mut Service, &View<'_>) -> T,
     ) -> T {
-        let RunContext { load, policy, recorder, .. } = self.context;
+        let RunContext { load, nodes, policy, recorder, .. } = self.context;
         let seen_values = self.seen_values;
         let key_at = &|place| load.workload.key_in_use(place, load.keys, seen_values);
         let leader = self.leaders.current(0);
+        let returned = nodes.returned_node();
         recorder.with_service(|service, now_ns| {
-            let view =
-                View { policy, key_at, leader, is_leader_hidden: faults.hide_leader, now_ns };
+            let returned = returned
+                .map(|(node, elapsed)| (node, now_ns.saturating_sub(elapsed.as_nanos() as u64)));
+            let is_leader_hidden = faults.hide_leader;
+            let view = View { policy, key_at, leader, is_leader_hidden, returned, now_ns };
             act(&mut self.lines, service, &view)
         })
     }

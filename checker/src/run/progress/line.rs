@@ -38,6 +38,8 @@ pub(in crate::run) struct View<'a> {
     pub leader: Option<Leader>,
     /// See [`ActiveFaults::hide_leader`](super::ActiveFaults::hide_leader).
     pub is_leader_hidden: bool,
+    /// The first node that has answered again although a user's command was to stop it, with the time of that.
+    pub returned: Option<(NodeId, u64)>,
     pub now_ns: u64,
 }
 
@@ -173,7 +175,26 @@ impl Line {
             }
             Condition::NewLeaderWithin { .. } => self.poll_new_leader(&count, view)?,
         };
+        if outcome == LineResult::Failed
+            && let Some(node) = self.early_return(&count, view)
+        {
+            let untested = self.observation(LineResult::Untested, &count, view);
+            return Some(Observation { returned_node: Some(node.0), ..untested });
+        }
         Some(self.observation(outcome, &count, view))
+    }
+
+    /// The node whose return explains the failure of a line that needs a fault.
+    fn early_return(&self, count: &Count, view: &View<'_>) -> Option<NodeId> {
+        let (node, returned_ns) = view.returned?;
+        let failed_ns = match self.condition {
+            Condition::NewLeaderWithin { .. } => count.time_ns.end,
+            Condition::NoWrites { .. } | Condition::NoReads { .. } => {
+                count.first_ok_ns.as_ref()?.end
+            }
+            _ => return None,
+        };
+        (returned_ns <= failed_ns).then_some(node)
     }
 
     /// The failure of a line that has held, if its fault has caused too long an outage only afterwards.
@@ -383,6 +404,7 @@ impl Line {
             },
             has_new_leader: is_of_leader && self.has_new_leader(view),
             is_leader_hidden: is_of_leader && view.is_leader_hidden,
+            returned_node: None,
             outage: None,
         }
     }

@@ -54,6 +54,11 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         );
     }
     for observation in load.observations.iter().filter(|one| one.outcome == LineResult::Untested) {
+        if observation.returned_node.is_some() {
+            let remedy = "correct the command, so that the node stays down until `heal`";
+            add(FAULT_MISSING, format!("{observation}; {remedy}"));
+            continue;
+        }
         let remedy = match observation.condition {
             Condition::Writes { .. } => "heal a fault before this line, or wait for a time",
             _ if observation.is_leader_hidden => "heal the fault of the clients before this line",

@@ -153,4 +153,12 @@ impl OwnFaults for RunningSystem {
         let watch = active.get(&(kind, id)).and_then(|running| running.watch.as_ref());
         watch.map_or(CommandEffect::Seen, SilenceWatch::effect)
     }
+
+    fn returned_node(&self) -> Option<(NodeId, Duration)> {
+        let active = lock(&self.active);
+        let returned = active.iter().filter_map(|((_, id), running)| {
+            Some((*id, running.watch.as_ref()?.returned()?.elapsed()))
+        });
+        returned.max_by_key(|(_, elapsed)| *elapsed)
+    }
 }

@@ -32,7 +32,7 @@ pub enum Command {
 pub enum CommandEffect {
     /// The effect was seen, or the exit code is the only evidence for this kind of fault.
     Seen,
-    /// The node was to stop, and no request to the node has ended since the command.
+    /// The node was to stop, and has neither failed a request nor answered its latest one since the command.
     Unknown,
     /// The node was to stop, but has answered all the time.
     Absent,
