@@ -211,12 +211,14 @@ fn verify<S: Object>(
     let is_by_rules = matches!(decision, Decision::Impossible(_));
     let contradictions = match decision {
         Decision::Impossible(contradictions) => contradictions,
-        Decision::WithoutOrder(part) => match search::explain_part(calls, &part)? {
-            Some(found) => {
-                return Ok(ClassifiedVerdict::Invalid { violations: vec![found], omitted: 0 });
+        Decision::WithoutOrder { prefix, part } => {
+            match search::explain_part(calls, prefix, &part)? {
+                Some(found) => {
+                    return Ok(ClassifiedVerdict::Invalid { violations: vec![found], omitted: 0 });
+                }
+                None => vec![Contradiction::without_order(part)],
             }
-            None => vec![Contradiction::without_order(part)],
-        },
+        }
         Decision::Unknown(undecided) => return Ok(ClassifiedVerdict::Unknown(undecided)),
         Decision::Legal(None) => return Ok(ClassifiedVerdict::Valid { witness: None }),
         Decision::Legal(Some(order))

@@ -16,9 +16,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::causes::Cause;
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MAX, unexpected};
+use super::search::impossible_prefix;
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Value, Values};
-use crate::object::{Call, check_order, prefix};
+use crate::object::{Call, check_order};
 use crate::smallest::smallest;
 use crate::specification::SequentialSpec;
 use hashbrown::HashMap;
@@ -131,7 +132,10 @@ impl Object for Queue {
         }
         match order::find(&calls.all) {
             Order::Legal(order) => Decision::Legal(Some(order)),
-            Order::Impossible => Decision::WithoutOrder(impossible_part(&calls.all)),
+            Order::Impossible => {
+                let prefix = impossible_prefix(calls);
+                Decision::WithoutOrder { part: impossible_part(calls, prefix.clone()), prefix }
+            }
             Order::Unknown => Decision::Open,
         }
     }
@@ -471,16 +475,10 @@ impl Search<'_> {
     }
 }
 
-/// Returns a part of `calls` that has no legal order. All of them together must have none.
-fn impossible_part(calls: &[CallOf<Queue>]) -> Vec<CallOf<Queue>> {
+/// Removes calls from `part`, which has no legal order, so that it still has none.
+fn impossible_part(calls: &Calls<'_, Queue>, mut part: Vec<CallOf<Queue>>) -> Vec<CallOf<Queue>> {
     /// Number of calls to search in all attempts together, unless the history is very long.
     const EFFORT_MAX: usize = 2_000_000;
-    let is_impossible = |calls: &[_]| matches!(order::find(calls), Order::Impossible);
-    let completed = |call: &CallOf<Queue>| call.completed.map(|(end, _)| end);
-    let mut ends: Vec<u64> = calls.iter().filter_map(completed).collect();
-    ends.sort_unstable();
-    let first = ends.partition_point(|&end| !is_impossible(&prefix(calls, end)));
-    let mut part = ends.get(first).map_or(calls.to_vec(), |&end| prefix(calls, end));
     // An order of all calls is also legal for the calls of some elements alone. Calls of `dequeue`
     // with an unknown outcome stay, because they may have removed any element.
     let element = |call: &CallOf<Queue>| match call.op {
@@ -489,12 +487,15 @@ fn impossible_part(calls: &[CallOf<Queue>]) -> Vec<CallOf<Queue>> {
     };
     let elements: BTreeSet<Value> = part.iter().filter_map(element).collect();
     let mut effort = EFFORT_MAX.max(16 * part.len());
-    // This ends with an error once the effort is spent. Then the smallest part so far is used.
+    // This ends with an error once the effort or the time is spent. Then the smallest part so far is used.
     let _ = smallest(Vec::from_iter(elements), &mut |fewer| {
         effort = effort.checked_sub(part.len()).ok_or(())?;
+        if calls.is_late() {
+            return Err(());
+        }
         let is_kept = |call: &&_| element(call).is_none_or(|one| fewer.binary_search(&one).is_ok());
         let smaller: Vec<_> = part.iter().filter(is_kept).cloned().collect();
-        let is_impossible = is_impossible(&smaller);
+        let is_impossible = matches!(order::find(&smaller), Order::Impossible);
         if is_impossible {
             part = smaller;
         }

@@ -22,8 +22,9 @@ pub(super) enum Decision<S: SequentialSpec> {
     Legal(Option<Vec<u32>>),
     /// No order is legal. The most important contradictions come first.
     Impossible(Vec<Contradiction<S>>),
-    /// [`Object::has_order`] finds no order of these calls, and no rule names the reason.
-    WithoutOrder(Vec<CallOf<S>>),
+    /// [`Object::has_order`] finds no order of a prefix of the calls, and none of a part of that prefix. No
+    /// rule names the reason.
+    WithoutOrder { prefix: Vec<CallOf<S>>, part: Vec<CallOf<S>> },
     /// The rules cannot decide this history.
     Open,
     /// A search that is made for this object exceeded a bound.
@@ -126,6 +127,11 @@ pub(super) struct Calls<'a, S: SequentialSpec> {
 }
 
 impl<S: Object> Calls<'_, S> {
+    /// Whether the deadline has passed.
+    pub fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|end| Instant::now() > end)
+    }
+
     /// The client of the call at `at`, in a sentence.
     pub fn who(&self, at: usize) -> impl std::fmt::Display {
         self.values.who(self.all[at].process)

@@ -30,16 +30,37 @@ pub(super) fn decide<S: Object>(calls: &Calls<'_, S>) -> Result<ClassifiedVerdic
     })
 }
 
-/// Explains a long `part` of `calls` that has no order, by the longest order of all calls. `None` if the
-/// part is short, or if [`Object::order`] finds no such order.
+/// The shortest prefix of `calls` that is known to have no order at their deadline. All of them must have none.
+pub(super) fn impossible_prefix<S: Object>(calls: &Calls<'_, S>) -> Vec<CallOf<S>> {
+    let mut ends: Vec<u64> = calls.all.iter().filter_map(completion::<S>).collect();
+    ends.sort_unstable();
+
+    let mut shortest = calls.all.clone();
+    let mut open = 0..ends.len();
+    while !open.is_empty() && !calls.is_late() {
+        let middle = open.start.midpoint(open.end);
+        let known = prefix(&calls.all, ends[middle]);
+        if S::has_order(&known) == Some(false) {
+            shortest = known;
+            open.end = middle;
+        } else {
+            open.start = middle + 1;
+        }
+    }
+    shortest
+}
+
+/// Explains a long `part` of the [`impossible_prefix`] `known`, by the longest order. `None` if the part is
+/// short, or if [`Object::order`] finds no such order in time.
 pub(super) fn explain_part<S: Object>(
     calls: &Calls<'_, S>,
+    mut known: Vec<CallOf<S>>,
     part: &[CallOf<S>],
 ) -> Result<Option<Classified>, Unproven> {
     if part.len() <= LISTED_CALLS_MAX {
         return Ok(None);
     }
-    let Some((known, offending, order)) = longest_order::<S>(&calls.all) else { return Ok(None) };
+    let Some((offending, order)) = longest_order(calls, &mut known) else { return Ok(None) };
 
     let budget = &mut budget(calls);
     let machine = &mut Modelled(&known);
@@ -50,30 +71,34 @@ pub(super) fn explain_part<S: Object>(
     classified(calls, machine, &operations, &violation, budget).map(Some)
 }
 
-/// The shortest prefix of `calls` that has no order, the index there of a call that completes last, and
-/// an order without that call.
-fn longest_order<S: Object>(calls: &[CallOf<S>]) -> Option<(Vec<CallOf<S>>, u32, Vec<u32>)> {
-    let completed = |call: &CallOf<S>| call.completed.as_ref().map(|(end, _)| *end);
-    let mut ends: Vec<u64> = calls.iter().filter_map(completed).collect();
-    ends.sort_unstable();
-    let first = ends.partition_point(|&end| S::has_order(&prefix(calls, end)) != Some(false));
-    let end = *ends.get(first)?;
-
-    // The parts of a drain complete together. The first of them that does not fit ends the order.
-    let mut known = prefix(calls, end);
-    while let Some(offending) = known.iter().rposition(|call| completed(call) == Some(end)) {
+/// The index in `known` of a call that completes last, and an order without that call.
+///
+/// The parts of a drain complete together. The first of them that does not fit ends the order, and the
+/// later ones are removed.
+fn longest_order<S: Object>(
+    calls: &Calls<'_, S>,
+    known: &mut Vec<CallOf<S>>,
+) -> Option<(u32, Vec<u32>)> {
+    let end = known.iter().filter_map(completion::<S>).max()?;
+    let is_last = |call: &CallOf<S>| completion::<S>(call) == Some(end);
+    while !calls.is_late() {
+        let offending = known.iter().rposition(is_last)?;
         let call = known.remove(offending);
-        if let Some(order) = S::order(&known) {
+        if let Some(order) = S::order(known) {
             known.insert(offending, call);
             let order = order.into_iter().map(|at| at + u32::from(at as usize >= offending));
-            let is_certain = S::has_order(&known) == Some(false);
-            return is_certain.then(|| (known, offending as u32, order.collect()));
+            let is_certain = S::has_order(known) == Some(false);
+            return is_certain.then(|| (offending as u32, order.collect()));
         }
-        if known.iter().filter(|call| completed(call) == Some(end)).count() > LISTED_CALLS_MAX {
+        if known.iter().filter(|call| is_last(call)).count() > LISTED_CALLS_MAX {
             break;
         }
     }
     None
+}
+
+fn completion<S: Object>(call: &CallOf<S>) -> Option<u64> {
+    call.completed.as_ref().map(|(end, _)| *end)
 }
 
 fn budget<S: Object>(calls: &Calls<'_, S>) -> Budget {

@@ -1,6 +1,7 @@
 //! Histories in which a few values repeat: the shortcuts are exact, and leave little to search.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use fastrand::Rng;
 use quorate_consistency::history::{
@@ -138,6 +139,10 @@ fn queue_calls(count: u32, clients: u64, rarity: u32, random: &mut Rng) -> Vec<C
 
 /// The verdict of the methods for queues alone: the general search gets no configurations.
 fn queue_verdict(calls: &[Call]) -> objects::Verdict {
+    queue_verdict_within(calls, None)
+}
+
+fn queue_verdict_within(calls: &[Call], time: Option<Duration>) -> objects::Verdict {
     let mut events = Vec::new();
     for (process, Call { function, steps, invoked, completed }) in calls.iter().enumerate() {
         let event = |kind, value: &str| {
@@ -154,7 +159,8 @@ fn queue_verdict(calls: &[Call]) -> objects::Verdict {
     events.sort_unstable();
     let text: String = events.into_iter().map(|(_, event)| event).collect();
     let read = history::read(text.as_bytes(), None, &Pairing::default()).expect("a history");
-    let verdict = objects::check(Kind::Queue, &read.objects[0], &read.values, &within(0));
+    let bounds = Bounds { time, ..within(0) };
+    let verdict = objects::check(Kind::Queue, &read.objects[0], &read.values, &bounds);
     verdict.expect("it is a queue").unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
@@ -194,7 +200,9 @@ fn queues_with_a_repeated_element_are_checked_like_exhaustive_search() {
             }
         }
         let expected = has_order(&mut calls, &VecDeque::new());
-        assert_eq!(is_valid(&queue_verdict(&calls)), expected, "SEED={seed}");
+        for time in [None, Some(Duration::ZERO)] {
+            assert_eq!(is_valid(&queue_verdict_within(&calls, time)), expected, "SEED={seed}");
+        }
         Some(expected)
     });
 }
@@ -213,5 +221,12 @@ fn repeated_element_hides_no_violation_of_a_long_queue() {
         }
         let verdict = queue_verdict(&calls);
         assert!(verdict.violations()[0].sentence.contains(words), "{verdict:?}");
+
+        // After the deadline, no further search shortens the counterexample.
+        if words == "no order" {
+            let late = queue_verdict_within(&calls, Some(Duration::ZERO));
+            let length = |verdict: &objects::Verdict| verdict.violations()[0].operations.len();
+            assert!(length(&verdict) <= 10 && length(&late) > 500, "{late:?}");
+        }
     }
 }

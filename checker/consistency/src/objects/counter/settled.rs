@@ -1,8 +1,6 @@
 //! A counter that is consistent in the end, as in Maelstrom's `pn-counter`: each final read returns the
 //! sum of all completed adds and of any with an unknown outcome.
 
-use std::time::Instant;
-
 use super::{Cause, Counter, Search};
 use crate::history::Rank;
 use crate::linearizability::{Limit, Undecided};
@@ -21,7 +19,7 @@ pub(in crate::objects) fn decide(calls: &Calls<'_, Counter>, finals: &[u64]) -> 
         let exceeded = [
             (configurations > calls.bounds.configurations, Limit::Configurations),
             (128 * configurations > calls.bounds.memory_bytes, Limit::Memory),
-            (calls.deadline.is_some_and(|end| Instant::now() > end), Limit::Time),
+            (calls.is_late(), Limit::Time),
         ];
         if let Some((_, limit)) = exceeded.into_iter().find(|(is_exceeded, _)| *is_exceeded) {
             return Decision::Unknown(Undecided { limit, configurations, reached: Rank(0) });
