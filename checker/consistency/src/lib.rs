@@ -4,6 +4,7 @@ pub mod check;
 mod compat;
 mod engine;
 pub mod explain;
+mod hash;
 pub mod history;
 #[doc(hidden)]
 pub mod internal;
@@ -11,6 +12,7 @@ pub mod linearizability;
 pub mod object;
 pub mod objects;
 mod page;
+mod shorten;
 mod smallest;
 mod specification;
 mod trail;

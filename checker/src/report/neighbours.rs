@@ -58,24 +58,15 @@ pub(super) fn around(
     let draw = |entries: &[Entry], among: &[Rank], faults_max: usize| {
         Lanes::of(entries, &faults(history, entries, &marked, faults_max), among, &history.events)
     };
-    let among = invocations(&related);
-    let mut close = draw(&entries, &among, CLOSE_FAULTS_MAX);
-    let lanes_max = close.lanes.len() + CLOSE_LANES_MAX;
-    for one in nearest(&related, &marked, CLOSE_OPERATIONS_MAX) {
-        entries.push(neighbour(one, history));
-        let larger = draw(&entries, &among, CLOSE_FAULTS_MAX);
-        if larger.width > CLOSE_PX_MAX || larger.lanes.len() > lanes_max {
-            entries.pop();
-            break;
-        }
-        close = larger;
-    }
-
-    entries.truncate(rows.len());
-    if let Some(explanation) = &violation.explanation {
+    let close = if let Some(explanation) = &violation.explanation {
         let faults = faults(history, &entries, &marked, CLOSE_FAULTS_MAX);
-        close = page::lanes(explanation, &faults, &invocations(all), &history.events);
-    }
+        page::lanes(explanation, &faults, &invocations(all), &history.events)
+    } else {
+        let among = invocations(&related);
+        let near = nearest(&related, &marked, CLOSE_OPERATIONS_MAX);
+        let neighbours = near.into_iter().map(|one| neighbour(one, history));
+        fill_screen(entries.clone(), neighbours, |entries| draw(entries, &among, CLOSE_FAULTS_MAX))
+    };
 
     let mut near = nearest(&related, &marked, WIDE_OPERATIONS_MAX / 2);
     near.extend(nearest(all, &marked, WIDE_OPERATIONS_MAX));
@@ -85,6 +76,25 @@ pub(super) fn around(
     let wide = (entries.len() > close.operations)
         .then(|| draw(&entries, &invocations(all), WIDE_FAULTS_MAX));
     (close, wide)
+}
+
+/// Draws `entries` with as many of `neighbours` as fit a screen.
+fn fill_screen(
+    mut entries: Vec<Entry>,
+    neighbours: impl Iterator<Item = Entry>,
+    draw: impl Fn(&[Entry]) -> Lanes,
+) -> Lanes {
+    let mut drawn = draw(&entries);
+    let lanes_max = drawn.lanes.len() + CLOSE_LANES_MAX;
+    for neighbour in neighbours {
+        entries.push(neighbour);
+        let larger = draw(&entries);
+        if larger.width > CLOSE_PX_MAX || larger.lanes.len() > lanes_max {
+            break;
+        }
+        drawn = larger;
+    }
+    drawn
 }
 
 /// Of the faults around `entries`, the `count` that are nearest to one of the events `marked`, in

@@ -8,6 +8,7 @@ use hashbrown::{DefaultHashBuilder, HashMap, HashTable};
 
 use super::ActionId;
 use super::states::StateId;
+use crate::hash::spread;
 use crate::history::{Operation, Rank};
 
 /// What a search needs to know about the calls of a history.
@@ -330,9 +331,4 @@ fn row_bytes(words: usize) -> usize {
 
 fn is_subset(part: &[u64], whole: &[u64]) -> bool {
     part.iter().zip(whole).all(|(part, whole)| part & !whole == 0)
-}
-
-/// Extends `hash` to 64 bits whose highest and lowest bits both vary, as a table requires.
-fn spread(hash: u32) -> u64 {
-    u64::from(hash) << 32 | u64::from(hash)
 }

@@ -5,6 +5,8 @@ use std::io;
 
 use quorate_terminal::printable::printable;
 
+use crate::shorten::without_middle;
+
 /// The reason why a history cannot be read.
 #[derive(Debug)]
 pub enum ReadError {
@@ -53,17 +55,6 @@ fn one_line(why: &str) -> String {
     let advice = why.rsplit_once("; ").map(|(_, advice)| advice.chars().count());
     let advice = advice.filter(|count| *count < MESSAGE_CHARS_MAX - 120);
     without_middle(&why, MESSAGE_CHARS_MAX, 80, advice.map_or(60, |count| count + 20))
-}
-
-/// Keeps only the `first` and the `last` characters of `text` if it has more than `chars_max`.
-fn without_middle(text: &str, chars_max: usize, first: usize, last: usize) -> String {
-    let count = text.chars().count();
-    match count > chars_max {
-        true => {
-            text.chars().take(first).chain(['…']).chain(text.chars().skip(count - last)).collect()
-        }
-        false => text.to_string(),
-    }
 }
 
 /// The start of `text`, for an error message.

@@ -7,6 +7,7 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::Value;
 use super::clients::{Clients, Who};
+use crate::hash::spread;
 use quorate_terminal::printable::printable;
 
 /// The bytes of all values of a history, by number. Equal values have equal numbers.
@@ -88,11 +89,6 @@ impl Values {
     pub fn shown(&self, value: Value) -> Shown<'_> {
         Shown(self.bytes(value))
     }
-}
-
-/// Extends `hash` to 64 bits whose highest and lowest bits both vary, as the table requires.
-fn spread(hash: u32) -> u64 {
-    u64::from(hash) << 32 | u64::from(hash)
 }
 
 fn slice<'a>(bytes: &'a [u8], ends: &[usize], value: Value) -> &'a [u8] {

@@ -11,6 +11,7 @@
 use crate::explain::Duration;
 use crate::history::{Events, Fault, Rank};
 use crate::objects::Row;
+use crate::shorten::without_middle;
 use serde::Serialize;
 
 use super::text::cut;
@@ -35,6 +36,7 @@ const TOOLTIP_CHARS_MAX: usize = 400;
 const CALL_START_CHARS: usize = 10;
 
 /// An operation to draw.
+#[derive(Clone)]
 pub struct Entry {
     pub row: Row,
     pub role: Role,
@@ -300,7 +302,9 @@ fn bar(
         _ if let Some(chars_max) = shortened
             && *role != Role::Offending =>
         {
-            cut(&without_middle(&row.call, chars_max), chars_max + 1)
+            // The start names the function, and the last arguments tell similar calls apart.
+            let last = chars_max - CALL_START_CHARS;
+            cut(&without_middle(&row.call, chars_max, CALL_START_CHARS, last), chars_max + 1)
         }
         "ok" | "committed" => call,
         result => format!("{call} → {}", cut(result, chars_max)),
@@ -323,16 +327,6 @@ fn bar(
         _ => "ok",
     };
     Bar { left, width: width_of(&label), label, tooltip, role: *role, outcome }
-}
-
-/// Keeps the start of a call, which names its operation, and its last arguments, which differ most.
-fn without_middle(call: &str, chars_max: usize) -> String {
-    let chars = Vec::from_iter(call.chars());
-    if chars.len() <= chars_max {
-        return call.to_string();
-    }
-    let end = &chars[chars.len() - (chars_max - CALL_START_CHARS)..];
-    chars[..CALL_START_CHARS].iter().chain(&['…']).chain(end).collect()
 }
 
 /// A time with its unit, if that is known.
