@@ -24,8 +24,9 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// A read is late if it takes this much longer than three times the first one.
 const LATENESS: Duration = Duration::from_millis(150);
 
-/// The command waits this long at most for the first read.
-const START_TIMEOUT: Duration = Duration::from_secs(3);
+/// The command waits this long at most for the first read. That read may start a client program, and a watch
+/// that starts after the command can miss all of its effect.
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reads at one node until the watch is dropped, or the node has stopped and returned. The reads are not recorded.
 pub(super) struct SilenceWatch {
