@@ -9,6 +9,7 @@ cases! {
     slow slow_rows_get_their_verdicts,
     slow schedules_and_searches_get_their_verdicts,
     slow running_clusters_get_their_verdicts,
+    slow running_cluster_keeps_its_ports_while_a_node_is_down,
     slow broken_system_that_passes_in_one_way_fails_the_calibration,
     slow each_kind_of_disagreement_fails_the_calibration,
     quick calibration_without_a_complete_row_is_refused,

@@ -116,6 +116,8 @@ class Node:
         self.replica = Replica(switches)
         self.leadership = Leadership(address, nodes, switches)
         self.peer_socket = socket.socket(type=socket.SOCK_DGRAM)
+        # The supervisor holds the port.
+        self.peer_socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self.peer_socket.bind(address)
 
     def run(self) -> None:

@@ -16,15 +16,25 @@ NODE_COUNT = 3
 NODE_PROGRAM = Path(__file__).resolve().with_name("node.py")
 
 
-def free_endpoints(host: str) -> str:
-    """Returns an address for each node, with a port that is free for both TCP and UDP."""
+def reserve_endpoints(host: str, sockets: ExitStack) -> str:
+    """Returns an address for each node. Until `sockets` closes, no other program gets its port for TCP or UDP.
+
+    A port that is merely free can go to a cluster beside this one, and the two would mix. The node can bind its port
+    although it is reserved, because it sets SO_REUSEADDR, too.
+    """
     ports: list[int] = []
-    with ExitStack() as sockets:
-        while len(ports) < NODE_COUNT:
-            port = sockets.enter_context(socket.create_server((host, 0))).getsockname()[1]
-            with suppress(OSError), socket.socket(type=socket.SOCK_DGRAM) as probe:
-                probe.bind((host, port))
-                ports.append(port)
+    while len(ports) < NODE_COUNT:
+        stream = sockets.enter_context(socket.socket())
+        datagram = sockets.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        stream.bind((host, 0))
+        address = stream.getsockname()
+        with suppress(OSError):
+            datagram.bind(address)
+            # A socket that is connected to itself takes none of the node's datagrams.
+            datagram.connect(address)
+            for reserved in stream, datagram:
+                reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            ports.append(address[1])
     return ",".join(f"{host}:{port}" for port in ports)
 
 
@@ -33,7 +43,8 @@ def main(host: str, directory: str, switches: str) -> None:
     for stop_signal in signal.SIGHUP, signal.SIGINT, signal.SIGTERM:
         signal.signal(stop_signal, lambda received, _: stop_signals.append(received))
 
-    endpoints = free_endpoints(host)
+    sockets = ExitStack()
+    endpoints = reserve_endpoints(host, sockets)
     Path(directory, "endpoints").write_text(endpoints)
     nodes: dict[int, subprocess.Popen[bytes]] = {}
     try:
@@ -51,6 +62,7 @@ def main(host: str, directory: str, switches: str) -> None:
         for node in nodes.values():
             node.kill()
             node.wait()
+        sockets.close()
 
 
 if __name__ == "__main__":
