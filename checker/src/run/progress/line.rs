@@ -175,26 +175,16 @@ impl Line {
             }
             Condition::NewLeaderWithin { .. } => self.poll_new_leader(&count, view)?,
         };
+        // A sound system can fail such a line, too, if its fault has ended before the deadline.
         if outcome == LineResult::Failed
-            && let Some(node) = self.early_return(&count, view)
+            && self.condition.needs_fault()
+            && let Some((node, returned_ns)) = view.returned
+            && returned_ns <= count.time_ns.end
         {
             let untested = self.observation(LineResult::Untested, &count, view);
             return Some(Observation { returned_node: Some(node.0), ..untested });
         }
         Some(self.observation(outcome, &count, view))
-    }
-
-    /// The node whose return explains the failure of a line that needs a fault.
-    fn early_return(&self, count: &Count, view: &View<'_>) -> Option<NodeId> {
-        let (node, returned_ns) = view.returned?;
-        let failed_ns = match self.condition {
-            Condition::NewLeaderWithin { .. } => count.time_ns.end,
-            Condition::NoWrites { .. } | Condition::NoReads { .. } => {
-                count.first_ok_ns.as_ref()?.end
-            }
-            _ => return None,
-        };
-        (returned_ns <= failed_ns).then_some(node)
     }
 
     /// The failure of a line that has held, if its fault has caused too long an outage only afterwards.

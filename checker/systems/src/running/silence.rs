@@ -80,7 +80,7 @@ impl SilenceWatch {
         lock(&self.reads).effect(Instant::now())
     }
 
-    /// If the node has stopped and then answered again: the earliest time at which it can have returned.
+    /// If the node has stopped and then answered again: the start of the last read that it did not answer in time.
     pub fn returned(&self) -> Option<Instant> {
         lock(&self.reads).returned()
     }

@@ -171,8 +171,8 @@ fn node_that_returns_early_fails_no_line_that_needs_its_fault() {
     for (condition, events, returned_ms, expected) in [
         (NewLeaderWithin { ms: 1_000 }, write, 1_900, Untested),
         (NewLeaderWithin { ms: 1_000 }, write, 2_100, Failed),
-        (NoWrites { ms: 2_000 }, write, 1_400, Untested),
-        (NoWrites { ms: 2_000 }, write, 1_600, Failed),
+        (NoWrites { ms: 2_000 }, write, 2_900, Untested),
+        (NoWrites { ms: 2_000 }, write, 3_100, Failed),
         (NoWrites { ms: 2_000 }, &outage, 1_400, Held),
         (NoReads { ms: 2_000 }, "1500-1510 read k0 ok", 1_400, Untested),
         (WritesWithin { ms: 1_000 }, &outage, 1_400, Failed),
