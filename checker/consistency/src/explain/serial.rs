@@ -19,7 +19,7 @@ pub fn explain_impasse(
     let calls = std::mem::take(&mut registers.calls);
     let initial = registers.initial();
     let texts = Texts { explainer, members, keys: registers.keys.clone() };
-    // The states of the search lack the values that nobody reads, so its diagnosis cannot be shown.
+    // The states of the search lack unread values, so its diagnosis cannot be shown.
     let violation = engine::diagnose(registers, &initial, &calls, offending, order, budget)?;
     Ok(engine::explain(registers, &texts, &initial, &calls, &violation, budget)?)
 }

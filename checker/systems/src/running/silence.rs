@@ -172,6 +172,22 @@ mod tests {
 
     const HEAL_MS: u64 = 6_000;
 
+    impl Node {
+        /// Returns the duration of a read, and whether it is answered.
+        fn read(&self, now_ms: u64) -> (u64, bool) {
+            if self.busy_ms.contains(&now_ms) {
+                (self.busy_ms.end - now_ms, true)
+            } else if !self.down_ms.contains(&now_ms) {
+                (2, true)
+            } else if self.refuses {
+                (1, false)
+            } else {
+                let wait_ms = self.down_ms.end - now_ms;
+                (wait_ms.min(1_000), wait_ms <= 1_000)
+            }
+        }
+    }
+
     /// Returns the effect at the heal, and the time of the return.
     fn watch(node: &Node) -> (CommandEffect, Option<u64>) {
         let zero = Instant::now();
@@ -179,13 +195,7 @@ mod tests {
         let mut reads = Reads { command_ended: Some(at(node.command_end_ms)), ..Reads::default() };
         let mut now_ms = 0;
         while now_ms < HEAL_MS && !reads.has_returned {
-            let (duration_ms, is_answered) = match node.down_ms.contains(&now_ms) {
-                true if node.refuses => (1, false),
-                true if node.down_ms.end - now_ms > 1_000 => (1_000, false),
-                true => (node.down_ms.end - now_ms, true),
-                false if node.busy_ms.contains(&now_ms) => (node.busy_ms.end - now_ms, true),
-                false => (2, true),
-            };
+            let (duration_ms, is_answered) = node.read(now_ms);
             reads.pending = Some(at(now_ms));
             now_ms += duration_ms;
             if now_ms <= HEAL_MS {
