@@ -1,4 +1,4 @@
-//! Short hashes, which a table stores beside its entries so that it can grow without reading them.
+//! Hashes of 32 bits. A hash table stores one beside each entry, so that growing reads no entry.
 
 /// Extends `hash` to 64 bits whose highest and lowest bits both vary, as a table requires.
 pub(crate) fn spread(hash: u32) -> u64 {

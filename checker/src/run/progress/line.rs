@@ -175,7 +175,7 @@ impl Line {
             }
             Condition::NewLeaderWithin { .. } => self.poll_new_leader(&count, view)?,
         };
-        // A sound system can fail such a line, too, if its fault has ended before the deadline.
+        // If the node has returned before the deadline, even a correct system can fail a line that needs the fault.
         if outcome == LineResult::Failed
             && self.condition.needs_fault()
             && let Some((node, returned_ns)) = view.returned

@@ -53,7 +53,7 @@ impl Maps {
 
 /// What the fields of one map mean.
 struct Reading {
-    /// Whether the map has a whole operation, and not only its invocation or its completion.
+    /// Whether the map describes a whole operation, instead of one invocation or one completion.
     is_record: bool,
     /// The field that names a kind of event, and that kind.
     stated: Option<(Role, Kind)>,
