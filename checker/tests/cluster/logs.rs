@@ -8,6 +8,7 @@ use std::process::Command;
 
 use node::client::Outcome;
 use node::wire::NodeId;
+use rustix::process::{Signal, kill_process};
 use serde_json::json;
 
 use crate::caller::Caller;
@@ -147,4 +148,19 @@ fn log_has_one_json_object_per_line_with_log_format_json() {
     for message in messages.into_iter().chain(["sent", "received", "in use", "prepare b"]) {
         assert!(found.iter().any(|found| found.contains(message)), "{message} is not logged");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn paused_leader_logs_its_replacement() {
+    let cluster = Cluster::start(3, 1);
+    assert_eq!(cluster.client().put(b"k", b"a"), Outcome::Ok(()));
+    let old = cluster.leader();
+    let count = || cluster.log(old).matches("replaced as leader").count();
+    let before = count();
+
+    kill_process(cluster.pid(old), Signal::STOP).expect("it runs");
+    eventually("another node leads", || cluster.client().put(b"k", b"b") == Outcome::Ok(()));
+    kill_process(cluster.pid(old), Signal::CONT).expect("it runs");
+    eventually("the replacement is logged", || count() > before);
 }

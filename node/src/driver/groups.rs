@@ -16,9 +16,10 @@ use super::timers::Timers;
 use super::{Link, Settings, Started};
 use crate::config::Cluster;
 use crate::kv::{Reply, Store};
+use crate::protocol::invariants::Observed;
 use crate::protocol::{
-    Answer, Body, DiskId, Envelope, GroupId, Index, Input, LogRoom, Members, Message, NodeId,
-    Outcome, Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
+    Answer, Ballot, Body, DiskId, Envelope, GroupId, Index, Input, LogRoom, Members, Message,
+    NodeId, Outcome, Output, Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
 use crate::wal::WriteNumber;
 use crate::wal::batcher::Batcher;
@@ -82,6 +83,8 @@ pub struct Group {
     unsaved_pull: Option<Index>,
     /// Whether the nodes of the group lack the room for more data.
     refuses_puts: bool,
+    /// The ballot under which the replica was last elected, until its replacement is logged.
+    led: Option<Ballot>,
     /// The role that was last logged.
     logged: &'static str,
     /// The number of the roster that was last logged.
@@ -116,6 +119,7 @@ impl Group {
             aged: Index::ZERO,
             unsaved_pull: None,
             refuses_puts: false,
+            led: None,
             logged,
             roster,
             room,
@@ -141,6 +145,21 @@ impl Group {
 
     pub fn stall(&self) -> Stall {
         self.stall
+    }
+
+    /// Logs that the replica is elected, or that it has promised to follow a successor.
+    fn log_leadership(&mut self) {
+        if let Some(ballot) = self.output.elected.take() {
+            info!(group = self.id.0, %ballot, "elected");
+            self.led = Some(ballot);
+        }
+        let Some(ballot) = self.led else { return };
+        let promised = Observed::of(&self.replica).promised;
+        if promised.is_raised() && promised.node != ballot.node {
+            let successor = promised.node.0;
+            info!(group = self.id.0, %ballot, successor, %promised, "replaced as leader");
+            self.led = None;
+        }
     }
 
     /// Logs a change of role. Called only with debug logging, because it computes a status in each
@@ -462,6 +481,7 @@ impl Groups {
             if enabled!(Level::DEBUG) {
                 self.groups[at].log_role();
             }
+            self.groups[at].log_leadership();
             let Group {
                 id,
                 replica,
@@ -511,9 +531,6 @@ impl Groups {
             let replaced = output.replaced.take();
             replaced.into_iter().for_each(|state| host.start(Job::Snapshots(Order::Drop(state))));
             output.timers.drain(..).for_each(|timer| self.timers.start(at, timer, self.now));
-            if let Some(ballot) = output.elected.take() {
-                info!(group = id.0, %ballot, "elected");
-            }
             for suspicion in output.suspicions.drain(..) {
                 let NodeId(peer) = suspicion.peer;
                 match suspicion.suspected {
