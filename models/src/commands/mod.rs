@@ -4,6 +4,7 @@
 mod campaign;
 mod check;
 mod explore;
+mod failed_seed;
 pub mod output;
 mod quick;
 mod report;

@@ -2,8 +2,8 @@
 //! cores, until the first violation. `models check walks` runs only the walks.
 
 use super::campaign::campaign;
+use super::failed_seed::FailedSeed;
 use super::output::{self, HOLDS, VIOLATED};
-use super::report::{self};
 use super::searched::{Searched, counterexample_json, print_counterexample};
 use super::simulate::replay_arguments;
 use crate::explore::pages::Section;
@@ -22,9 +22,11 @@ use std::time::{Duration, Instant};
 /// The work is fixed, so that a seed has the same result on every machine. Most bugs show early in each kind
 /// of check, so the kinds take turns, in rounds of this size.
 const ROUNDS: u64 = 10;
-const WALKS_PER_ROUND: u64 = 640;
-const SIMULATIONS_PER_ROUND: u64 = 8;
-const SEARCHES_PER_ROUND: usize = 4;
+const WALKS_PER_ROUND: u64 = 200;
+const SIMULATIONS_PER_ROUND: usize = 44;
+const SEARCHES_PER_ROUND: usize = 3;
+/// The same for `models check walks`.
+const WALKS_PER_ROUND_ALONE: u64 = 640;
 /// A changed protocol may have many more states, or infinitely many.
 const STATES_LIMIT: usize = 1_500_000;
 
@@ -53,11 +55,11 @@ enum Passed {
 enum Failure {
     Walk(u64),
     Search(Box<Searched>),
-    Simulation(u64, String),
+    Simulation(u64),
 }
 
 impl Quick {
-    /// `seed`: that of the first walk and of the first simulation.
+    /// `seed`: that of the first walk, and the lowest of a simulation.
     pub fn start(seed: u64, limits: Limits, is_json: bool) -> Quick {
         if env!("OPT_LEVEL") == "0" {
             eprintln!(
@@ -84,23 +86,24 @@ impl Quick {
     pub fn check_all(mut self) -> (u8, Vec<Section>) {
         let mut searches =
             searches_by_size().into_iter().map(|(model, search)| Job::Search(model, search));
+        let mut simulations = simulation::seeds_in_turn(self.seed).map(Job::Simulation);
         let mut jobs = Vec::new();
         for round in 0..ROUNDS {
             jobs.extend(self.seeds(round, WALKS_PER_ROUND).map(Job::Walk));
             jobs.extend(searches.by_ref().take(SEARCHES_PER_ROUND));
-            jobs.extend(self.seeds(round, SIMULATIONS_PER_ROUND).map(Job::Simulation));
+            jobs.extend(simulations.by_ref().take(SIMULATIONS_PER_ROUND));
         }
         let result = self.run(&jobs);
         self.finish(result)
     }
 
-    /// As [`Quick::check_all`], but runs only walks: for about `time`, or else as many as that does.
+    /// As [`Quick::check_all`], but runs only walks: for about `time`, or else a fixed number.
     pub fn check_walks(mut self, time: Option<Duration>) -> (u8, Vec<Section>) {
         let started = Instant::now();
         let mut rounds =
             (0..).take_while(|round| time.map_or(*round < ROUNDS, |time| started.elapsed() < time));
         let result = rounds.try_for_each(|round| {
-            self.run(&Vec::from_iter(self.seeds(round, WALKS_PER_ROUND).map(Job::Walk)))
+            self.run(&Vec::from_iter(self.seeds(round, WALKS_PER_ROUND_ALONE).map(Job::Walk)))
         });
         self.finish(result)
     }
@@ -134,9 +137,11 @@ impl Quick {
             output::worst(self.searched.iter().map(|searched| searched.code).chain([walks_code]));
         let walks_verdict = if walks_code == HOLDS { SAMPLED } else { "VACUOUS" };
 
-        let mut samples = vec![self.sample(walk::NAME, self.walks.walks, walks_verdict)];
+        let walks = format!("seeds {} to {}", self.seed, self.seed + self.walks.walks - 1);
+        let mut samples = vec![sample(walk::NAME, walks, walks_verdict)];
         if self.simulations.seeds > 0 {
-            samples.push(self.sample(SIMULATOR, self.simulations.seeds, SAMPLED));
+            let seeds = format!("{} seeds from {} on", self.simulations.seeds, self.seed);
+            samples.push(sample(SIMULATOR, seeds, SAMPLED));
         }
         if self.is_json {
             self.searched.iter().for_each(|searched| println!("{}", searched.json()));
@@ -145,11 +150,6 @@ impl Quick {
             self.print_summary(code);
         }
         (code, self.searched.into_iter().map(|searched| searched.section).chain(samples).collect())
-    }
-
-    fn sample(&self, model: &'static str, count: u64, verdict: &str) -> Section {
-        let bounds = format!("seeds {} to {}", self.seed, self.seed + count - 1);
-        Section { model, bounds, verdict: verdict.to_owned(), ..Section::default() }
     }
 
     fn print_summary(&self, code: u8) {
@@ -235,7 +235,7 @@ impl Job {
                 watchdog::set_task(replay_arguments("", seed));
                 match simulation::run(seed, Always::default(), false).result {
                     Ok(passed) => Ok(Passed::Simulation(Box::new(passed.tally))),
-                    Err(violation) => Err(Failure::Simulation(seed, violation)),
+                    Err(_) => Err(Failure::Simulation(seed)),
                 }
             }
         }
@@ -247,7 +247,7 @@ impl Failure {
     fn print(self, is_json: bool) -> Section {
         match self {
             Failure::Walk(seed) => print_walk(seed, is_json),
-            Failure::Simulation(seed, violation) => print_simulation(seed, &violation, is_json),
+            Failure::Simulation(seed) => print_simulation(seed, is_json),
             Failure::Search(searched) => {
                 if is_json {
                     println!("{}", searched.json());
@@ -259,6 +259,10 @@ impl Failure {
             }
         }
     }
+}
+
+fn sample(model: &'static str, bounds: String, verdict: &str) -> Section {
+    Section { model, bounds, verdict: verdict.to_owned(), ..Section::default() }
 }
 
 fn print_walk(seed: u64, is_json: bool) -> Section {
@@ -290,29 +294,21 @@ fn print_walk(seed: u64, is_json: bool) -> Section {
     section
 }
 
-fn print_simulation(seed: u64, violation: &str, is_json: bool) -> Section {
-    let excerpt = simulation::run(seed, Always::default(), true).excerpt();
-    let arguments = replay_arguments("", seed);
+fn print_simulation(seed: u64, is_json: bool) -> Section {
+    let (failed, _) = FailedSeed::shrunk(seed, Always::default(), replay_arguments("", seed));
+    let FailedSeed { violation, explanation, .. } = &failed;
     let section = Section {
-        model: SIMULATOR,
-        bounds: format!("seed {seed}"),
-        verdict: "VIOLATED".into(),
-        trace: Some(format!("{violation}\n\n{}", excerpt.join("\n"))),
-        ..Section::default()
+        trace: Some(format!("{violation}\n\n{}", explanation.join("\n"))),
+        ..sample(SIMULATOR, format!("seed {seed}"), "VIOLATED")
     };
     if is_json {
-        let command = format!("{} {arguments}", output::program());
         let property = violation.lines().next();
-        print_json(
-            &section,
-            seed,
-            &[
-                json!({ "property": property, "detail": violation, "steps": excerpt, "command": command }),
-            ],
-        );
+        let command = failed.command();
+        let violation = json!({ "property": property, "detail": violation, "steps": explanation, "command": command });
+        print_json(&section, seed, &[violation]);
     } else {
         println!("{SIMULATOR}: seed {seed}");
-        report::failure(violation, &arguments, &excerpt);
+        failed.print();
     }
     section
 }

@@ -1,6 +1,5 @@
-//! Prints the results of a simulation: the verdict, its evidence, and how to repeat a failure.
+//! Prints the results of a simulation: the verdict and its evidence.
 
-use super::output;
 use crate::numbers::grouped;
 use crate::simulation::{Case, Fault, Tally};
 use std::time::Duration;
@@ -65,17 +64,6 @@ pub fn table(tally: &Tally, took: Duration, jobs: usize) {
     row("reordered", grouped(tally.reordered));
     row("replayed much later", grouped(tally.replayed));
     println!();
-}
-
-/// Prints a failure: the violation, the command with `arguments` that replays it, and its steps.
-pub fn failure(violation: &str, arguments: &str, excerpt: &[String]) {
-    let replay = format!("{} {arguments}", output::program());
-    println!("violation: {violation}");
-    println!("replay: {replay}");
-    println!();
-    excerpt.iter().for_each(|line| println!("{line}"));
-    println!();
-    println!("write all steps to a file: {replay} --trace trace.txt");
 }
 
 /// Prints the distribution of recovery times, in election timeouts.

@@ -1,14 +1,14 @@
 //! The command `simulate`: its options and its output.
 
 use super::campaign::{campaign, cores};
+use super::failed_seed::{FailedSeed, NO_FAULTS, faults_option};
 use super::output::{self, HOLDS, VIOLATED};
 use super::report;
-use crate::simulation::{self, Always, Run, Scenario, Tally};
+use crate::simulation::{self, Always, Passed, Run, Scenario, Selection, Tally};
 use crate::watchdog;
 use clap::Args;
 use quorate_terminal::counted;
 use serde_json::json;
-use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Instant;
@@ -31,6 +31,9 @@ pub struct Simulate {
     /// the seeds].
     #[arg(long, conflicts_with = "scenario")]
     upgrade: bool,
+    /// Only the faults of the seed with these numbers, as a failed seed prints them; or `none`.
+    #[arg(long, value_name = "N,N", requires = "seed", conflicts_with_all = ["seeds", "scenario"], value_parser = fault_numbers)]
+    faults: Option<FaultNumbers>,
     /// Threads [default: one per core].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     jobs: Option<u16>,
@@ -44,6 +47,10 @@ pub struct Simulate {
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
 }
+
+/// The value of `--faults`.
+#[derive(Clone)]
+struct FaultNumbers(Vec<usize>);
 
 /// The highest first seed and the highest count of seeds, so that no seed exceeds 2^64.
 pub const SEED_MAX: u64 = 1 << 62;
@@ -78,39 +85,69 @@ impl Simulate {
         self.jobs.map_or_else(cores, usize::from)
     }
 
-    /// Runs all seeds with `run`, which takes a seed and whether to trace it, and passes
-    /// the results to `take`. Prints a violation, and the command with `arguments` that repeats it.
-    /// Returns whether no seed led to a violation.
+    /// Runs all seeds with `run`, and passes the results to `take`. `options`: those that repeat a seed.
+    /// Returns the first seed with a violation.
     fn run_seeds<T: Send>(
         &self,
-        arguments: &str,
-        run: impl Fn(u64, bool) -> Run<T> + Sync,
+        options: &str,
+        run: impl Fn(u64) -> Run<T> + Sync,
         take: impl FnMut(u64, T) + Send,
-    ) -> Result<bool, String> {
+    ) -> Option<u64> {
         let (first, count) = self.seeds();
         if !self.json {
             println!("seeds {first} to {}", first + (count - 1));
         }
-        let untraced = |seed| {
-            watchdog::set_task(replay_arguments(arguments, seed));
-            run(seed, false).result
+        let run = |seed| {
+            watchdog::set_task(replay_arguments(options, seed));
+            run(seed).result
         };
-        let failure = campaign((first, count), "seeds", self.jobs(), untraced, take).err();
-
-        // A seed always takes the same steps. This time, the trace is recorded.
-        let seed = failure.as_ref().map_or(first, |(seed, _)| *seed);
-        let traced = LazyCell::new(|| run(seed, true));
+        let failure = campaign((first, count), "seeds", self.jobs(), run, take).err();
         if self.json {
-            let violation = failure.as_ref().map(|(_, text)| json!({ "seed": seed, "text": text }));
+            let violation =
+                failure.as_ref().map(|(seed, text)| json!({ "seed": seed, "text": text }));
             println!("{}", json!({ "seeds": count, "violation": violation }));
-        } else if let Some((_, text)) = &failure {
-            report::failure(text, &replay_arguments(arguments, seed), &traced.excerpt());
         }
-        if let Some(file) = &self.trace {
-            let text: String = traced.trace.iter().map(|line| format!("{line}\n")).collect();
-            output::write("--trace", file, &text)?;
+        failure.map(|(seed, _)| seed)
+    }
+
+    /// Explains the seed that has failed, and writes its trace or else that of the first seed. `run`
+    /// takes the same steps again, and records them.
+    fn explain<T>(
+        &self,
+        options: &str,
+        failed: Option<u64>,
+        run: impl FnOnce(u64) -> Run<T>,
+    ) -> Result<(), String> {
+        let seed = failed.unwrap_or(self.seeds().0);
+        let is_printed = failed.is_some() && !self.json;
+        if !is_printed && self.trace.is_none() {
+            return Ok(());
         }
-        Ok(failure.is_none())
+        let traced = run(seed);
+        if is_printed && let Some(failed) = FailedSeed::of(&traced, replay_arguments(options, seed))
+        {
+            failed.print();
+        }
+        self.write_trace(&traced)
+    }
+
+    fn write_trace<T>(&self, run: &Run<T>) -> Result<(), String> {
+        let Some(file) = &self.trace else { return Ok(()) };
+        let text: String = run.trace.iter().map(|line| format!("{line}\n")).collect();
+        output::write("--trace", file, &text)
+    }
+
+    /// The faults that `--faults` selects.
+    fn selection(&self, always: Always) -> Result<Selection, String> {
+        let Some(FaultNumbers(numbers)) = &self.faults else { return Ok(Selection::default()) };
+        let all = simulation::run(self.seeds().0, always, false).selection;
+        match numbers.iter().find(|number| **number > all.count()) {
+            Some(number) => Err(format!(
+                "--faults names fault {number}, but this seed has {}; copy the whole command that it printed",
+                all.count()
+            )),
+            None => Ok(all.only(numbers)),
+        }
     }
 
     /// Runs seeds with random faults. Returns whether all were clean.
@@ -118,13 +155,30 @@ impl Simulate {
         let (started, mut tally) = (Instant::now(), Tally::default());
         let mut hashes = BTreeMap::new();
         let flags = [(self.members, " --members"), (self.upgrade, " --upgrade")];
-        let arguments: String = flags.iter().filter(|flag| flag.0).map(|flag| flag.1).collect();
+        let mut options: String = flags.iter().filter(|flag| flag.0).map(|flag| flag.1).collect();
+        if let Some(FaultNumbers(numbers)) = &self.faults {
+            options += &faults_option(numbers);
+        }
         let always = Always { changes_members: self.members, upgrades: self.upgrade };
-        let run = |seed, is_traced| simulation::run(seed, always, is_traced);
-        let clean = self.run_seeds(&arguments, run, |seed, passed| {
+        let selection = self.selection(always)?;
+        let run =
+            |seed, is_traced| simulation::run_selected(seed, always, selection.clone(), is_traced);
+        let take = |seed, passed: Passed| {
             tally.add(&passed.tally);
             hashes.insert(seed, passed.trace_hash);
-        })?;
+        };
+        let failed = self.run_seeds(&options, |seed| run(seed, false), take);
+
+        match failed {
+            Some(seed) if self.faults.is_none() && !self.json => {
+                let (failed, traced) =
+                    FailedSeed::shrunk(seed, always, replay_arguments(&options, seed));
+                failed.print();
+                self.write_trace(&traced)?;
+            }
+            _ => self.explain(&options, failed, |seed| run(seed, true))?,
+        }
+        let clean = failed.is_none();
         if clean && !self.json {
             if self.hashes {
                 hashes.iter().for_each(|(seed, hash)| println!("{seed} {hash:016x}"));
@@ -141,13 +195,17 @@ impl Simulate {
         let arguments = format!(" --scenario {}", name.get_name());
         let (started, mut tally) = (Instant::now(), Tally::default());
         let (mut recoveries, mut changes) = (BTreeMap::new(), BTreeMap::new());
-        let run = |seed, is_traced| scenario.run(seed, is_traced);
-        let ran = self.run_seeds(&arguments, run, |seed, measured| {
-            tally.add(&measured.tally);
-            recoveries.insert(seed, measured.recovery_timeouts);
-            changes.insert(seed, measured.leader_changes);
-        })?;
-        if !ran {
+        let failed = self.run_seeds(
+            &arguments,
+            |seed| scenario.run(seed, false),
+            |seed, measured| {
+                tally.add(&measured.tally);
+                recoveries.insert(seed, measured.recovery_timeouts);
+                changes.insert(seed, measured.leader_changes);
+            },
+        );
+        self.explain(&arguments, failed, |seed| scenario.run(seed, true))?;
+        if failed.is_some() {
             return Ok(false);
         }
         report::summary(&tally, started.elapsed(), self.jobs());
@@ -167,4 +225,13 @@ impl Simulate {
         }
         Ok(passed == count)
     }
+}
+
+fn fault_numbers(text: &str) -> Result<FaultNumbers, String> {
+    if text == NO_FAULTS {
+        return Ok(FaultNumbers(Vec::new()));
+    }
+    let numbers = text.split(',').map(|number| number.parse().ok().filter(|number| *number > 0));
+    let numbers = numbers.collect::<Option<_>>().map(FaultNumbers);
+    numbers.ok_or(format!("expected numbers from 1, such as 3,17, or `{NO_FAULTS}`"))
 }

@@ -90,6 +90,7 @@ pub enum Case {
     ExpiryOfFollower,
     Expiry,
     VoidExpiry,
+    LeaseAtRestart,
     EntriesLoaded,
     Offloaded,
     OffloadCrashed,
@@ -110,7 +111,7 @@ impl Default for Cases {
 
 impl Case {
     /// All cases, each with its name in the printed table.
-    pub const ALL: [(Case, &str); 35] = [
+    pub const ALL: [(Case, &str); 36] = [
         (Case::Upgrade, "upgrades"),
         (Case::UpgradeWithKeys, "  of a store with keys"),
         (Case::Premature, "commands decided before them"),
@@ -140,6 +141,7 @@ impl Case {
         (Case::ExpiryOfFollower, "  by a follower"),
         (Case::Expiry, "leases expired"),
         (Case::VoidExpiry, "expiries void after a renewal"),
+        (Case::LeaseAtRestart, "leases at a restart of all"),
         (Case::EntriesLoaded, "reads of entries that had left the memory"),
         (Case::Offloaded, "entries applied in a thread"),
         (Case::OffloadCrashed, "  across a crash"),

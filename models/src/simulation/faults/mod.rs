@@ -21,6 +21,7 @@ pub fn schedule_next(world: &mut World) {
 
 /// Draws a fault by its weight, and injects it.
 fn inject_next(world: &mut World) -> Result<(), Violation> {
+    world.align_draws();
     schedule_next(world);
     let total: u32 = world.plan().faults.iter().map(|(_, weight)| weight).sum();
     if total == 0 {
@@ -34,6 +35,9 @@ fn inject_next(world: &mut World) -> Result<(), Violation> {
     });
     let fault = drawn.expect("the ticket is below the sum").0;
     let for_us = world.draw(|plan| &plan.fault_for_us);
+    if !world.selects_fault(|| fault.name().to_owned()) {
+        return Ok(());
+    }
     inject(world, fault, for_us)
 }
 
@@ -41,7 +45,6 @@ fn inject(world: &mut World, fault: Fault, for_us: u64) -> Result<(), Violation>
     let nodes = world.plan().nodes;
     let victim = world.draw_node();
     world.count_injected(fault);
-    world.note(|| format!("nemesis: {} for {for_us} us, n{}", fault.name(), victim + 1));
     match fault {
         Fault::Crash => crashes::crash_all(world, &[victim], fault, for_us)?,
         Fault::CrashAll => crashes::crash_all(world, &Vec::from_iter(0..nodes), fault, for_us)?,
@@ -54,7 +57,7 @@ fn inject(world: &mut World, fault: Fault, for_us: u64) -> Result<(), Violation>
         Fault::Change => members::draw_members(world)?,
         Fault::Replace => members::replace_disk(world, victim, for_us)?,
         Fault::HandOver => request_hand_over(world)?,
-        Fault::Pause => world.pause(victim, fault, for_us),
+        Fault::Pause => world.pause(victim, fault, Some(for_us)),
         Fault::PauseLeader => pause_leader(world, for_us),
         Fault::FailedSync => world.fail_next_sync(victim, for_us),
         Fault::SlowDisk => world.slow_down_next_sync(victim, for_us),
@@ -108,7 +111,11 @@ fn inject(world: &mut World, fault: Fault, for_us: u64) -> Result<(), Violation>
         | Fault::DiskPause
         | Fault::Burst
         | Fault::BlackHole
-        | Fault::WorseReturn => unreachable!("not drawn in the fault phase"),
+        | Fault::WorseReturn
+        | Fault::AbsentSuccessor
+        | Fault::Silences
+        | Fault::Outage
+        | Fault::LostQuorum => unreachable!("not drawn in the fault phase"),
     }
     Ok(())
 }
@@ -117,7 +124,7 @@ fn pause_leader(world: &mut World, for_us: u64) {
     let Some(leader) = world.leader() else { return };
     let deposed_us = 2 * world.plan().election_timeout_us();
     world.replay_replies(leader, deposed_us + for_us);
-    world.pause(leader, Fault::PauseLeader, deposed_us + for_us / 2);
+    world.pause(leader, Fault::PauseLeader, Some(deposed_us + for_us / 2));
 }
 
 fn request_hand_over(world: &mut World) -> Result<(), Violation> {

@@ -7,7 +7,7 @@
 
 use super::deadlines::{FAIL_BACK_TIMEOUTS, HEALED_TIMEOUTS_MAX, describe, has_moves, serve, wait};
 use super::lasting::repair_disks;
-use crate::simulation::tally::Period;
+use crate::simulation::tally::{Case, Period};
 use crate::simulation::world::{LEASE_US_MAX, Violation, World, position};
 use node::kv::Command;
 use node::protocol::{Index, Replica};
@@ -60,6 +60,7 @@ pub fn converge(world: &mut World) -> Result<(), Violation> {
 
 /// Heals links and nodes. Stuck disks stay stuck.
 pub fn end_faults(world: &mut World) -> Result<(), Violation> {
+    world.note(|| String::from("nemesis: ends the faults of links and nodes"));
     world.end_fault_phase();
     if world.plan().bottleneck.is_some() {
         // A large value takes many round trips of its client, so these delays end, too.
@@ -80,19 +81,41 @@ pub fn end_faults(world: &mut World) -> Result<(), Violation> {
     world.forget_stopped_nodes()
 }
 
-/// Checks that a converged cluster at level 2 ends its leases and completes its watches.
+/// Checks that a converged cluster at level 2 ends its leases, also after a restart, and completes its watches.
 pub fn finish_level_2(world: &mut World) -> Result<(), Violation> {
     if world.plan().level_2.is_none() {
         return Ok(());
     }
+    await_end_of_leases(world)?;
+    if world.is_at_level_2() && world.random().bool() {
+        restart_all_with_lease(world)?;
+        await_end_of_leases(world)?;
+    }
+    serve(world, 0, HEALED_TIMEOUTS_MAX, false)?;
+    world.complete_watches()
+}
+
+fn await_end_of_leases(world: &mut World) -> Result<(), Violation> {
     // Only one client continues. Several could evict each other's sessions, and with them each expiry.
     world.continue_client(0, u64::MAX);
     let timeouts = LEASE_US_MAX.div_ceil(world.plan().deadline_unit_us()) + HEALED_TIMEOUTS_MAX;
-    wait(world, timeouts, |world| {
-        world.has_leases().then_some("an abandoned lease has not ended")
-    })?;
-    serve(world, 0, HEALED_TIMEOUTS_MAX, false)?;
-    world.complete_watches()
+    wait(world, timeouts, |world| world.has_leases().then_some("an abandoned lease has not ended"))
+}
+
+/// Afterwards, no running node has seen the grant of the lease.
+fn restart_all_with_lease(world: &mut World) -> Result<(), Violation> {
+    world.set_client_timeout(20_000);
+    world.request_lease();
+    // In this time, the nodes also record on their disks that the grant is decided.
+    serve(world, 2, STEADY_TIMEOUTS_MAX, false)?;
+    if world.has_leases() {
+        world.count_case(Case::LeaseAtRestart);
+    }
+
+    let running = Vec::from_iter((0..world.plan().nodes).filter(|at| world.nodes()[*at].is_up()));
+    running.iter().try_for_each(|at| world.crash(*at))?;
+    running.iter().try_for_each(|at| world.restart(*at))?;
+    serve(world, 1, 2 * HEALED_TIMEOUTS_MAX, false).map(|_| ())
 }
 
 fn missing_preferred_leader(world: &World) -> Option<&'static str> {

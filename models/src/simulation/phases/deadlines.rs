@@ -106,11 +106,15 @@ pub fn describe(world: &World, what: &str) -> Violation {
             let waits = if node.takes_part() { "" } else { "not admitted, " };
             let status = replica.status();
             let quorum = if status.connected { "a" } else { "no" };
+            let timeouts = replica
+                .peer_timers()
+                .map(|timer| format!("{}: {}", timer.peer, timer.timeout_ticks));
             format!(
-                "\n  {}; {waits}follows {}, reaches {quorum} quorum, suspects [{}]; {}",
+                "\n  {}; {waits}follows {}, reaches {quorum} quorum, suspects [{}], timeouts [{}]; {}",
                 replica_text(replica),
                 status.leader,
                 NodeId::list(&status.suspects),
+                timeouts.collect::<Vec<_>>().join(", "),
                 replica.roster()
             )
         }

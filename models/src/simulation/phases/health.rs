@@ -12,7 +12,7 @@ use node::protocol::Health;
 /// The ticks that `quorate-etcd` adds until a member is cut off.
 const EXTRA_TICKS: u32 = 28;
 /// Longer than the preferred node waits until it takes the lead back.
-const STABLE_US: u64 = 18 * SECOND_US;
+pub const STABLE_US: u64 = 18 * SECOND_US;
 
 /// Ten writes a second, each of several datagrams.
 const TRICKLE: Demand = Demand {

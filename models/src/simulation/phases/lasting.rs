@@ -88,7 +88,6 @@ pub fn check_named_leaders(world: &mut World) -> Result<(), Violation> {
 /// Limits the rate of all links. Meanwhile, `victim` misses some writes, and must catch up.
 fn tolerate_narrow_links(world: &mut World, victim: Option<usize>) -> Result<(), Violation> {
     world.count_injected(Fault::NarrowLinks);
-    world.note(|| "nemesis: limits the rate of all links".to_string());
     limit_links(world, Fault::NarrowLinks, None);
     let longest_us = serve(world, 4, LASTING_TIMEOUTS_MAX, false)?;
     world.record_wait(Period::LastingFaults, longest_us);
@@ -225,7 +224,6 @@ fn tolerate_slow_saves(world: &mut World, victim: usize) -> Result<(), Violation
 fn afflict(world: &mut World, at: usize, fault: Fault, ailment: Ailment) {
     world.set_ailment(at, Some(ailment));
     world.count_injected(fault);
-    world.note(|| format!("nemesis: the disk of n{} is {ailment:?}", at + 1));
 }
 
 /// Cuts some links, each in one direction, if that leaves a hub among `voters`.
@@ -236,7 +234,6 @@ fn cut_links(world: &mut World, voters: &[usize]) {
         let cuts: Vec<_> =
             all.filter(|(a, b)| a != b).filter(|_| world.random().u8(0..10) < tenths).collect();
         if has_hub(world, voters, &cuts) {
-            world.note(|| format!("nemesis: cuts the links {cuts:?}, with nodes counted from 0"));
             return cut(world, Fault::LinkGraph, |a, b| cuts.contains(&(a, b)));
         }
     }

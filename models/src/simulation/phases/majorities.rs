@@ -3,7 +3,8 @@
 
 use super::deadlines::{HEALED_TIMEOUTS_MAX, serve};
 use crate::simulation::plan::Fault;
-use crate::simulation::world::{Violation, World, position};
+use crate::simulation::world::{Violation, World, node_at, position};
+use node::protocol::NodeId;
 
 /// Tries each majority, and leaves the world as it was. All nodes must have been restarted.
 pub fn try_each_majority(world: &mut World) -> Result<(), Violation> {
@@ -27,7 +28,12 @@ pub fn try_each_majority(world: &mut World) -> Result<(), Violation> {
 fn serve_alone(world: &mut World, majority: &[usize]) -> Result<(), Violation> {
     world.count_injected(Fault::Majority);
     world.count_effective(Fault::Majority);
-    world.note(|| format!("nemesis: stops all nodes but {majority:?}, counted from 0"));
+    world.note(|| {
+        format!(
+            "nemesis: stops all nodes but {}",
+            NodeId::list(&Vec::from_iter(majority.iter().copied().map(node_at)))
+        )
+    });
     let members = world.roster().members;
     for at in 0..world.plan().nodes {
         if !majority.contains(&at) {

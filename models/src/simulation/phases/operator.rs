@@ -116,7 +116,7 @@ fn start_older_copy(world: &mut World) -> Result<(), Violation> {
     world.insert_older_disk(victim, disk);
     let unit_us = world.plan().deadline_unit_us();
     let late_us = world.random().u64(0..4 * unit_us);
-    others.iter().for_each(|at| world.pause(*at, Fault::OlderCopy, late_us));
+    others.iter().for_each(|at| world.pause(*at, Fault::OlderCopy, Some(late_us)));
     world.restart(victim)?;
     world.run_for(late_us + HEALED_TIMEOUTS_MAX * unit_us)?;
     match world.nodes()[victim].takes_part() {

@@ -4,7 +4,7 @@
 use crate::simulation::faults::cut;
 use crate::simulation::plan::{Always, Fault, Plan};
 use crate::simulation::tally::Tally;
-use crate::simulation::world::{Run, World};
+use crate::simulation::world::{Run, Selection, World};
 use fastrand::Rng;
 use node::protocol::Ballot;
 
@@ -41,7 +41,9 @@ impl Scenario {
     pub fn run(self, seed: u64, is_traced: bool) -> Run<Measured> {
         let mut random = Rng::with_seed(seed);
         let plan = self.plan(&mut random);
-        Run::of(World::new(plan, random, is_traced), |world| self.measure(world))
+        Run::of(World::new(plan, random, Selection::default(), is_traced), |world| {
+            self.measure(world)
+        })
     }
 
     /// A healthy cluster under steady load. The seed determines the delays.

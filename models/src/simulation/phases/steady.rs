@@ -2,9 +2,9 @@
 //! keep a healthy leader, and fail no write that could succeed in its client's time.
 
 use super::deadlines::{describe, wait};
-use super::health;
 use super::lasting::{check_named_leaders, repair_disks};
 use super::overload::{ONE_AT_A_TIME, SECOND_US, narrow_links};
+use super::{elections, health};
 use crate::simulation::faults::cut;
 use crate::simulation::plan::{Bottleneck, Fault};
 use crate::simulation::world::{Ailment, Demand, LinkFault, Violation, World};
@@ -14,7 +14,7 @@ use node::protocol::Index;
 /// The position of the preferred node.
 pub const PREFERRED: usize = 0;
 /// The promise of the manual, in election timeouts.
-const FAILOVER_TIMEOUTS_MAX: u64 = 4;
+pub const FAILOVER_TIMEOUTS_MAX: u64 = 4;
 /// The round trips for an election, the copy of a log, the search of a client and its write.
 const ROUND_TRIPS_MAX: u64 = 20;
 /// The longest time until the preferred node leads again.
@@ -36,7 +36,12 @@ pub fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> 
     let drawn = world.draw_node();
     let host = match fault {
         Fault::BrokenLinks => PREFERRED,
-        Fault::BlackHole | Fault::WorseReturn => world.plan().nodes - 1,
+        Fault::BlackHole
+        | Fault::WorseReturn
+        | Fault::AbsentSuccessor
+        | Fault::Silences
+        | Fault::Outage
+        | Fault::LostQuorum => world.plan().nodes - 1,
         _ => drawn,
     };
     world.add_load(host, IDLE);
@@ -52,6 +57,10 @@ pub fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> 
         Fault::Burst => send_burst(world)?,
         Fault::BlackHole => health::lose_large_datagrams(world)?,
         Fault::WorseReturn => health::return_worse(world)?,
+        Fault::AbsentSuccessor => elections::hand_over_without_successor(world)?,
+        Fault::Silences => elections::silence_leader(world)?,
+        Fault::Outage => elections::lead_after_outage(world)?,
+        Fault::LostQuorum => elections::take_quorum_from_leader(world)?,
         _ => unreachable!("not a steady trouble"),
     }
     world.check_outcomes()?;
@@ -232,7 +241,7 @@ pub fn check_all_succeed(world: &mut World) -> Result<(), Violation> {
     }
 }
 
-fn put_within(world: &mut World, timeout_us: u64) -> Result<(), Violation> {
+pub fn put_within(world: &mut World, timeout_us: u64) -> Result<(), Violation> {
     world.set_demand(0, Demand { timeout_us, ..ONE_AT_A_TIME });
     while world.loads()[0].started.is_empty() {
         world.next()?;
@@ -250,7 +259,7 @@ fn put_within(world: &mut World, timeout_us: u64) -> Result<(), Violation> {
     ))
 }
 
-fn check_failover(world: &mut World) -> Result<(), Violation> {
+pub fn check_failover(world: &mut World) -> Result<(), Violation> {
     world.crash(present_leader(world)?)?;
     wait(world, FAILOVER_TIMEOUTS_MAX, |world| {
         world.leader().is_none().then_some("a crashed leader has no successor")
@@ -274,7 +283,7 @@ pub fn with_changes_of_leader(
     ))
 }
 
-fn present_leader(world: &World) -> Result<usize, Violation> {
+pub fn present_leader(world: &World) -> Result<usize, Violation> {
     world.leader().ok_or_else(|| describe(world, "no replica leads"))
 }
 

@@ -115,10 +115,18 @@ pub enum Fault {
     BlackHole,
     /// The preferred node returns with longer links or a slower disk than the others have.
     WorseReturn,
+    /// Operators request handovers while the best successor is away.
+    AbsentSuccessor,
+    /// The leader falls silent for a little longer than the election timeout, again and again.
+    Silences,
+    /// A node is away for long, or restarts several times. Later it leads, and crashes.
+    Outage,
+    /// The leader keeps running, but reaches no majority. Another node does.
+    LostQuorum,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 55] = [
+    pub const ALL: [Fault; 59] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -174,6 +182,10 @@ impl Fault {
         Fault::Burst,
         Fault::BlackHole,
         Fault::WorseReturn,
+        Fault::AbsentSuccessor,
+        Fault::Silences,
+        Fault::Outage,
+        Fault::LostQuorum,
     ];
 
     /// The name in the printed table.
@@ -234,6 +246,10 @@ impl Fault {
             Fault::Burst => "steady: burst of writes",
             Fault::BlackHole => "steady: large datagrams lost",
             Fault::WorseReturn => "steady: worse preferred node",
+            Fault::AbsentSuccessor => "steady: successor is away",
+            Fault::Silences => "steady: recurring silences",
+            Fault::Outage => "steady: outage, then the lead",
+            Fault::LostQuorum => "steady: leader loses its quorum",
         }
     }
 }
@@ -248,4 +264,17 @@ pub const TROUBLES: [Fault; 8] = [
     Fault::Burst,
     Fault::BlackHole,
     Fault::WorseReturn,
+];
+
+/// The ordinary troubles that test the failure detectors and the change of leaders.
+pub const ELECTION_TROUBLES: [Fault; 4] =
+    [Fault::AbsentSuccessor, Fault::Silences, Fault::Outage, Fault::LostQuorum];
+
+/// The overloads, each as often as it is drawn.
+pub const OVERLOADS: [Fault; 5] = [
+    Fault::WriteFlood,
+    Fault::WriteFlood,
+    Fault::ReadFlood,
+    Fault::StalledDisks,
+    Fault::Reordering,
 ];

@@ -3,10 +3,13 @@
 //! cluster. Times are microseconds of virtual time.
 
 mod fault;
+mod kind;
 
 use fastrand::Rng;
-pub use fault::{Fault, TROUBLES};
+pub use fault::{Fault, OVERLOADS};
+pub use kind::seeds_in_turn;
 
+use fault::{ELECTION_TROUBLES, TROUBLES};
 use node::config::{self, Cluster, Timing};
 use node::internal::Sizes;
 use node::internal::driver::Settings;
@@ -125,6 +128,8 @@ const BOTTLENECK_EVERY: u8 = 16;
 const OVERLOAD_EVERY: u8 = 32;
 /// The same for a steady trouble.
 const STEADY_EVERY: u8 = 8;
+/// The same for a trouble of elections.
+const ELECTION_TROUBLE_EVERY: u8 = 16;
 /// The maximum number of pieces in which a snapshot is sent.
 const PIECES_MAX: usize = 160;
 /// The size of a session in a snapshot, with the reply to its last request.
@@ -241,14 +246,20 @@ impl Plan {
         if random.bool() || always.upgrades {
             plan = plan.with_upgrade(&mut random);
         }
-        let is_overload = random.u8(0..OVERLOAD_EVERY) == 0;
-        if is_overload && !always.changes_members && !always.upgrades {
+        let may_be_healthy = !always.changes_members && !always.upgrades;
+        if random.u8(0..OVERLOAD_EVERY) == 0 && may_be_healthy {
             return plan.with_overload(&mut random);
         }
-        if random.u8(0..STEADY_EVERY) == 0 && !always.changes_members && !always.upgrades {
-            return plan.with_steady_trouble(&mut random);
+        if random.u8(0..STEADY_EVERY) == 0 && may_be_healthy {
+            return plan.with_steady_trouble(&TROUBLES, &mut random);
         }
-        if random.u8(0..BOTTLENECK_EVERY) == 0 { plan.with_bottleneck(&mut random) } else { plan }
+        if random.u8(0..BOTTLENECK_EVERY) == 0 {
+            return plan.with_bottleneck(&mut random);
+        }
+        if random.u8(0..ELECTION_TROUBLE_EVERY) == 0 && may_be_healthy {
+            return plan.with_steady_trouble(&ELECTION_TROUBLES, &mut random);
+        }
+        plan
     }
 
     /// Returns the plan of a healthy cluster with the default limits, but with a short log, because the oracle compares
@@ -277,16 +288,7 @@ impl Plan {
     }
 
     fn with_overload(self, random: &mut Rng) -> Plan {
-        let fault = *choose(
-            random,
-            &[
-                Fault::WriteFlood,
-                Fault::WriteFlood,
-                Fault::ReadFlood,
-                Fault::StalledDisks,
-                Fault::Reordering,
-            ],
-        );
+        let fault = *choose(random, &OVERLOADS);
         let delay_us =
             if random.bool() { logarithmic(random, 50..2_000) } else { random.u64(2_000..12_000) };
         let mut plan = self.healthy(*choose(random, &[3, 3, 3, 5]), delay_us..delay_us + 1);
@@ -298,9 +300,10 @@ impl Plan {
         plan
     }
 
-    fn with_steady_trouble(self, random: &mut Rng) -> Plan {
-        let fault = TROUBLES[random.usize(0..TROUBLES.len())];
-        let nodes = if fault == Fault::SlowPeer || random.u8(0..4) == 0 { 5 } else { 3 };
+    fn with_steady_trouble(self, troubles: &[Fault], random: &mut Rng) -> Plan {
+        let fault = *choose(random, troubles);
+        let needs_five = matches!(fault, Fault::SlowPeer | Fault::LostQuorum);
+        let nodes = if needs_five || random.u8(0..4) == 0 { 5 } else { 3 };
         let timing = Timing::default();
         Plan {
             only_fault: Some(fault),

@@ -2,6 +2,7 @@
 
 use super::World;
 use super::disk::Disk;
+use super::node::node_at;
 use super::queue::Event;
 use crate::simulation::plan::Fault;
 use std::mem;
@@ -38,18 +39,37 @@ impl Ailment {
 impl World {
     /// Gives a node a lasting fault, or ends it. Events that it has held back wait for [`World::resume`].
     pub fn set_ailment(&mut self, at: usize, ailment: Option<Ailment>) {
+        match (self.nodes[at].ailment, ailment) {
+            (_, Some(ailment)) => {
+                self.note(|| format!("{} gets the fault {ailment:?}", node_at(at)))
+            }
+            (Some(ailment), None) => {
+                self.note(|| format!("the fault {ailment:?} of {} ends", node_at(at)))
+            }
+            (None, None) => {}
+        }
         self.nodes[at].ailment = ailment;
     }
 
-    /// Pauses a node. `fault` counts as effective once the pause delays an event.
-    pub fn pause(&mut self, at: usize, fault: Fault, for_us: u64) {
+    /// Pauses a node: for `for_us`, or until [`World::heal_node`]. `fault` counts as effective once the pause
+    /// delays an event.
+    pub fn pause(&mut self, at: usize, fault: Fault, for_us: Option<u64>) {
+        self.note(|| match for_us {
+            Some(for_us) => format!("{} pauses for {} ms", node_at(at), for_us / 1_000),
+            None => format!("{} pauses", node_at(at)),
+        });
         let node = &mut self.nodes[at];
-        node.paused_until_us = self.queue.now_us() + for_us;
+        node.paused_until_us = for_us.map_or(u64::MAX, |for_us| self.queue.now_us() + for_us);
         node.unnoticed_pause = Some(fault);
-        self.queue.after(for_us, Event::Resume(at));
+        if let Some(for_us) = for_us {
+            self.queue.after(for_us, Event::Resume(at));
+        }
     }
 
     pub fn set_clock_rate(&mut self, at: usize, percent: u64) {
+        if self.nodes[at].clock.percent() != percent {
+            self.note(|| format!("the clock of {} runs at {percent} %", node_at(at)));
+        }
         self.nodes[at].clock.set_percent(percent, self.queue.now_us());
     }
 
@@ -65,11 +85,15 @@ impl World {
 
     /// Slows down the next sync of a node, if it starts within `within_us`.
     pub fn slow_down_next_sync(&mut self, at: usize, within_us: u64) {
+        self.note(|| format!("the next sync of {} is slow", node_at(at)));
         self.nodes[at].slow_disk_until_us = self.queue.now_us() + within_us;
     }
 
     /// Ends the pause of a node, and the faults of its clock and its next sync. An ailment stays.
     pub fn heal_node(&mut self, at: usize) {
+        if self.nodes[at].paused_until_us > self.now_us() {
+            self.note(|| format!("{} resumes", node_at(at)));
+        }
         self.set_clock_rate(at, 100);
         let node = &mut self.nodes[at];
         node.paused_until_us = 0;
@@ -96,12 +120,14 @@ impl World {
     /// Flips a bit on the disk of a stopped node.
     pub fn flip_bit(&mut self, at: usize) {
         self.never_formed |= !self.has_formed();
+        self.note(|| format!("a bit flips on the disk of {}", node_at(at)));
         self.nodes[at].disk.flip_bit(&mut self.random);
     }
 
     /// Formats the disk of a stopped node as that of a founder. The node must never vote again.
     pub fn wipe(&mut self, at: usize) {
         self.never_formed |= !self.has_formed();
+        self.note(|| format!("the disk of {} is wiped", node_at(at)));
         self.nodes[at].wiped = true;
         self.nodes[at].disk = self.new_disk(at, true);
     }
@@ -113,6 +139,7 @@ impl World {
 
     /// Gives a stopped node a new disk, with which it can join as another member.
     pub fn format_for_joining(&mut self, at: usize) {
+        self.note(|| format!("{} gets a new disk", node_at(at)));
         self.nodes[at].disk = self.new_disk(at, false);
     }
 
@@ -125,6 +152,7 @@ impl World {
 
     /// Moves a stopped node to another address. No cluster file changes.
     pub fn set_address(&mut self, at: usize, address: SocketAddr) {
+        self.note(|| format!("{} moves to {address}", node_at(at)));
         self.nodes[at].address = address;
     }
 

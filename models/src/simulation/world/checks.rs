@@ -124,6 +124,7 @@ impl World {
             ));
         }
         let after = Observed::of(replica);
+        self.trace.suspicions(self.queue.now_us(), replica, &output.suspicions);
         self.trace.changes(self.queue.now_us(), node_at(at), (before, after), output.elected);
         self.check_events(at, replica)?;
         if before.applied != after.applied {

@@ -4,6 +4,7 @@ use super::World;
 use super::checks::Violation;
 use super::network::{LinkFault, Links};
 use super::queue::Event;
+use crate::simulation::plan::Network;
 use node::internal::ClusterId;
 use node::protocol::{Envelope, Message};
 use std::net::{IpAddr, SocketAddr};
@@ -147,6 +148,10 @@ impl World {
     /// Starts a fault of links. After `for_us`, it ends; without that, it lasts until all such faults end.
     pub fn start_link_fault(&mut self, fault: LinkFault, for_us: Option<u64>) {
         let id = self.ids.next();
+        self.note(|| match for_us {
+            Some(for_us) => format!("links, for {} ms: {fault}", for_us / 1_000),
+            None => format!("links: {fault}"),
+        });
         self.links.start(id, fault);
         if let Some(for_us) = for_us {
             self.queue.after(for_us, Event::EndFault(id));
@@ -154,13 +159,23 @@ impl World {
     }
 
     pub fn end_link_faults(&mut self) {
-        self.links.end_all();
+        if self.links.end_all() {
+            self.note(|| String::from("links: all faults end"));
+        }
     }
 
     /// Ends all faults of links. From now on, the links between hosts have a delay of `delay_us`, lose `loss` of
     /// 1000 datagrams, and repeat none.
     pub fn heal_links(&mut self, delay_us: Range<u64>, loss: u64) {
-        self.links.heal(delay_us, loss);
+        self.end_link_faults();
+        self.links.set_behaviour(Network { delay_us, loss, duplicate: 0, replay: 0 });
+    }
+
+    /// From now on, no link loses, repeats or replays a datagram by chance, not even that of a client.
+    pub fn make_links_reliable(&mut self) {
+        let delay_us = self.plan.network.delay_us.clone();
+        self.plan.network = Network { delay_us, loss: 0, duplicate: 0, replay: 0 };
+        self.links.set_behaviour(self.plan.network.clone());
     }
 
     /// Sets the delay of datagrams from and to clients.

@@ -22,6 +22,8 @@ pub struct Dispute {
 const LINES_MAX: usize = 60;
 /// Of a longer excerpt, the number of first lines that stay. They show where the entry or ballot came from.
 const FIRST_LINES: usize = 20;
+/// The number of lines if nothing is disputed.
+const LAST_LINES: usize = 20;
 
 /// Returns a heading, and the lines that concern the dispute. The last step is always among them.
 pub fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
@@ -50,7 +52,7 @@ pub fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
             let mut lines: Vec<&Line> =
                 earlier.iter().filter(|line| line.subject != Subject::Routine).collect();
             lines.drain(
-                ..(lines.len() + last_step.len()).saturating_sub(LINES_MAX).min(lines.len()),
+                ..(lines.len() + last_step.len()).saturating_sub(LAST_LINES).min(lines.len()),
             );
             (String::from("the last steps, without heartbeats and timers:"), lines)
         }
@@ -100,13 +102,14 @@ fn about_entry(trace: &[Line], entry: Index) -> Vec<&Line> {
     let mut lines: Vec<&Line> = trace[start..].iter().collect();
     lines.retain(|line| match &line.subject {
         Subject::Fault => true,
-        Subject::Election(_) => texts.insert(&line.text),
+        Subject::Election(_) | Subject::Leadership(_) => texts.insert(&line.text),
         Subject::Entries(..) => content(line, entry).is_some() && texts.insert(&line.text),
         Subject::Indexes(_, indexes) => indexes.contains(&entry) && texts.insert(&line.text),
         Subject::Accepted(ballot, node, end) => {
             entry < *end && acknowledgements.insert((ballot, node))
         }
         Subject::Routine
+        | Subject::Suspicion
         | Subject::NewCluster
         | Subject::Client
         | Subject::Key(..)
@@ -119,12 +122,14 @@ fn about_entry(trace: &[Line], entry: Index) -> Vec<&Line> {
 fn about_ballot(trace: &[Line], ballot: Ballot) -> Vec<&Line> {
     let has_ballot = |line: &Line| match line.subject {
         Subject::Election(other)
+        | Subject::Leadership(other)
         | Subject::Confirmation(other)
         | Subject::Entries(other, ..)
         | Subject::Indexes(other, _)
         | Subject::Accepted(other, ..) => other == ballot,
         Subject::Routine
         | Subject::Fault
+        | Subject::Suspicion
         | Subject::NewCluster
         | Subject::Client
         | Subject::Key(..) => false,
@@ -215,7 +220,10 @@ mod tests {
     #[test]
     fn invalid_history_shows_the_steps_before_its_end() {
         let lines = texts(Dispute { until_us: Some(99), ..Dispute::default() });
-        assert_eq!(lines[LINES_MAX - 2..], ["n2 -> n1 accepted b1.1 ..100", "n2 sends heartbeats"]);
+        assert_eq!(
+            lines[LAST_LINES - 2..],
+            ["n2 -> n1 accepted b1.1 ..100", "n2 sends heartbeats"]
+        );
         assert_eq!(lines.iter().filter(|line| line.contains("heartbeats")).count(), 1);
     }
 }

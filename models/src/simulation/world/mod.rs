@@ -12,7 +12,7 @@
 //! | the network | `datagrams.rs`, `network.rs` |
 //! | clients | `client.rs`, `link.rs`, `operations.rs`; many requests at once: `load.rs` |
 //! | checks | `checks.rs`; transactions, watches and leases: `level_2/` |
-//! | results | `run.rs`, `trace.rs`, `excerpt.rs` |
+//! | results | `run.rs`, `trace.rs`, `excerpt.rs`, `history.rs`; runs with fewer faults: `selection.rs` |
 
 mod ailments;
 mod checks;
@@ -21,6 +21,7 @@ mod datagrams;
 mod disk;
 mod events;
 mod excerpt;
+mod history;
 mod host;
 mod level_2;
 mod link;
@@ -32,6 +33,7 @@ mod node;
 mod operations;
 mod queue;
 mod run;
+mod selection;
 mod starts;
 mod trace;
 mod turns;
@@ -46,9 +48,10 @@ pub use load::{Demand, Load};
 pub use network::LinkFault;
 pub use node::{Node, node_at, position};
 pub use run::Run;
+pub use selection::Selection;
 
 use crate::simulation::plan::{Fault, Plan};
-use crate::simulation::tally::{Period, Tally};
+use crate::simulation::tally::{Case, Period, Tally};
 use ::node::config::Cluster;
 use ::node::kv::Store;
 use ::node::protocol::Members;
@@ -72,6 +75,7 @@ use trace::{Subject, Trace};
 pub struct World {
     plan: Plan,
     random: Rng,
+    selection: Selection,
     queue: Queue<Event>,
     nodes: Vec<Node>,
     links: Links,
@@ -108,7 +112,7 @@ pub struct World {
 
 impl World {
     /// Creates a cluster whose nodes have not started yet. `is_traced`: whether to record its steps as text.
-    pub fn new(mut plan: Plan, random: Rng, is_traced: bool) -> World {
+    pub fn new(mut plan: Plan, random: Rng, selection: Selection, is_traced: bool) -> World {
         let founders = plan.limits.members.count();
         plan.known = (0..founders).collect();
         let (file, epoch): (File, _) =
@@ -144,6 +148,7 @@ impl World {
             never_formed: false,
             plan,
             random,
+            selection,
         };
         let nodes = (0..world.plan.nodes).map(|at| world.new_node(at, node_address(at, 0), &file));
         world.nodes = nodes.collect();
@@ -224,6 +229,10 @@ impl World {
     /// Counts a fault that had an effect. Call it once for each fault.
     pub fn count_effective(&mut self, fault: Fault) {
         self.tally.effective(fault);
+    }
+
+    pub fn count_case(&mut self, case: Case) {
+        self.tally.cases.count(case);
     }
 
     /// Records the longest wait of a client in a period.

@@ -3,7 +3,7 @@
 use crate::simulation::plan::{Bottleneck, Fault, Network};
 use crate::simulation::tally::Tally;
 use fastrand::Rng;
-use std::ops::Range;
+use std::fmt;
 
 /// The links between all ordered pairs of nodes, and their current faults.
 #[derive(Clone)]
@@ -60,6 +60,50 @@ impl LinkFault {
     }
 }
 
+impl fmt::Display for LinkFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut effects = Vec::new();
+        if !self.cuts.is_empty() {
+            effects.push(format!("{} cut", links_text(&self.cuts)));
+        }
+        if !self.black_holes.is_empty() {
+            effects.push(format!("{} lose large datagrams", links_text(&self.black_holes)));
+        }
+        if self.loss > 0 {
+            effects.push(format!("{} of 1000 datagrams are lost", self.loss));
+        }
+        if self.delay_us > 0 {
+            effects.push(format!("datagrams take up to {} us longer", self.delay_us));
+        }
+        if let Some(latency_us) = self.latencies_us.iter().map(|(_, latency_us)| latency_us).max() {
+            let pairs = Vec::from_iter(self.latencies_us.iter().map(|(pair, _)| *pair));
+            effects.push(format!("{} take {latency_us} us longer", links_text(&pairs)));
+        }
+        if let Some(Bottleneck { rate_mbit, queue_bytes }) = self.bottleneck {
+            effects
+                .push(format!("each carries {rate_mbit} Mbit/s, and queues {queue_bytes} bytes"));
+        }
+        if effects.is_empty() {
+            f.write_str("none is affected")
+        } else {
+            f.write_str(&effects.join("; "))
+        }
+    }
+}
+
+/// Writes `n1-n2` for both directions of a link, and `n1->n2` for one.
+fn links_text(pairs: &[(usize, usize)]) -> String {
+    let mut links = Vec::new();
+    for &(from, to) in pairs {
+        if !pairs.contains(&(to, from)) {
+            links.push(format!("n{}->n{}", from + 1, to + 1));
+        } else if from < to {
+            links.push(format!("n{}-n{}", from + 1, to + 1));
+        }
+    }
+    links.join(" ")
+}
+
 impl Link {
     /// Returns the time until a datagram has left the queue; none if it does not fit.
     fn enqueue(&mut self, size_bytes: usize, bottleneck: Bottleneck, now_us: u64) -> Option<u64> {
@@ -84,11 +128,9 @@ impl Links {
         Links { nodes, links, active: Vec::new(), behaviour }
     }
 
-    /// Ends all faults. From now on, all links have a delay of `delay_us` and lose `loss` of 1000
-    /// datagrams.
-    pub fn heal(&mut self, delay_us: Range<u64>, loss: u64) {
-        self.active.clear();
-        self.behaviour = Network { delay_us, loss, duplicate: 0, replay: 0 };
+    /// Sets how links behave between faults.
+    pub fn set_behaviour(&mut self, behaviour: Network) {
+        self.behaviour = behaviour;
     }
 
     /// Sets of how many of 1000 datagrams a copy arrives much later. Returns the previous number.
@@ -115,8 +157,9 @@ impl Links {
         self.active.retain(|(other, _)| *other != id);
     }
 
-    pub fn end_all(&mut self) {
-        self.active.clear();
+    /// Ends all faults. Returns whether there was one.
+    pub fn end_all(&mut self) -> bool {
+        !std::mem::take(&mut self.active).is_empty()
     }
 
     /// Sends a datagram. Calls `arrives` with a delay for each copy that arrives, if any.

@@ -3,6 +3,8 @@
 use super::World;
 use super::checks::Violation;
 use super::excerpt::{self, Dispute};
+use super::history::history;
+use super::selection::Selection;
 use super::trace::Line;
 use crate::guard::guarded;
 
@@ -12,6 +14,8 @@ pub struct Run<T> {
     pub result: Result<T, Violation>,
     /// All steps, if they were requested.
     pub trace: Vec<Line>,
+    /// The faults that it has had.
+    pub selection: Selection,
     dispute: Dispute,
 }
 
@@ -22,12 +26,17 @@ impl<T> Run<T> {
             // The driver finishes its turn after a violation, and may fail on that.
             Err(world.violation.take().unwrap_or(panic.to_string()))
         });
-        Run { result, dispute: world.dispute, trace: world.trace.into_lines() }
+        let World { trace, selection, dispute, .. } = world;
+        Run { result, trace: trace.into_lines(), selection, dispute }
     }
 
-    /// A heading, and the steps that concern the violation.
-    pub fn excerpt(&self) -> Vec<String> {
+    /// The steps that concern the violation, and then the faults, suspicions and elections of the whole
+    /// run. Each part has a heading.
+    pub fn explanation(&self) -> Vec<String> {
         // The text of an entry comes from the core, which may be the cause of the violation.
-        guarded(|| excerpt::excerpt(&self.trace, self.dispute)).unwrap_or_default()
+        let mut lines = guarded(|| excerpt::excerpt(&self.trace, self.dispute)).unwrap_or_default();
+        lines.push(String::new());
+        lines.extend(history(&self.trace));
+        lines
     }
 }

@@ -6,7 +6,8 @@ use crate::hash::WordHasher;
 use node::kv::{Command, Operation, Store};
 use node::protocol::invariants::Observed;
 use node::protocol::{
-    Ballot, Body, Entries, Envelope, Index, Input, Message, NodeId, Record, Request, Timer,
+    Ballot, Body, Entries, Envelope, Index, Input, Message, NodeId, Record, Replica, Request,
+    Suspicion, Timer,
 };
 use quorate_core::oracle::entry_text;
 use std::fmt;
@@ -42,8 +43,12 @@ pub enum Subject {
     Client,
     /// A copy of a write, a reply to it, or the outcome of an operation: with its key and its value.
     Key(u8, Option<u64>),
-    /// The start or the end of a leadership.
+    /// A message or a record that starts or ends a leadership.
     Election(Ballot),
+    /// A node starts to prepare or to lead.
+    Leadership(Ballot),
+    /// A node suspects a peer, or trusts it again.
+    Suspicion,
     /// The confirmation of a leadership for reads.
     Confirmation(Ballot),
     /// Entries that are sent or written, with the index of the first.
@@ -78,13 +83,32 @@ impl Trace {
         (before, after): (Observed, Observed),
         elected: Option<Ballot>,
     ) {
+        let promised = after.promised;
+        if before.promised != promised && promised.node == node {
+            self.note(at_us, Subject::Leadership(promised), || {
+                format!("{node} prepares {promised}")
+            });
+        }
         if let Some(ballot) = elected {
-            self.note(at_us, Subject::Election(ballot), || format!("{node} leads {ballot}"));
+            self.note(at_us, Subject::Leadership(ballot), || format!("{node} leads {ballot}"));
         }
         if before.decided < after.decided {
             let subject = Subject::Indexes(after.accepted_ballot, before.decided..after.decided);
             self.note(at_us, subject, || {
                 format!("{node} decides {}..{}", before.decided, after.decided)
+            });
+        }
+    }
+
+    /// Records the suspicions that a step of `replica` has changed, with the timeouts of their detectors.
+    pub fn suspicions(&mut self, at_us: u64, replica: &Replica<Store>, changed: &[Suspicion]) {
+        let node = replica.config().node;
+        for &Suspicion { peer, suspected } in changed {
+            self.note(at_us, Subject::Suspicion, || {
+                let verb = if suspected { "suspects" } else { "trusts" };
+                let timer = replica.peer_timers().find(|timer| timer.peer == peer);
+                let ticks = timer.map_or(0, |timer| timer.timeout_ticks);
+                format!("{node} {verb} {peer}, with a timeout of {ticks} ticks")
             });
         }
     }

@@ -56,7 +56,6 @@ fn flood_narrow_links(world: &mut World, fault: Fault) -> Result<(), Violation> 
     let value_bytes = world.random().usize(500..2_000);
     (0..world.loads().len()).for_each(|load| set_value_size(world, load, value_bytes));
     world.run_for(SECOND_US / 5)?;
-    world.note(|| format!("links carry {rate_mbit} Mbit/s, and queue {queue_bytes} bytes"));
     narrow_links(world, fault, Bottleneck { rate_mbit, queue_bytes });
 
     let per_second = 10 * bytes_per_second / value_bytes as u64;

@@ -56,8 +56,8 @@ impl World {
             let write = Write { operation, tickets: Vec::new(), has_parts: false, is_premature };
             (Started::Write(write), call)
         };
-        let (started, call) = match (self.callers.expiries.pop_front(), self.random.u8(0..12)) {
-            (Some(expiry), _) => write(expiry),
+        let (started, call) = match (self.callers.proposals.pop_front(), self.random.u8(0..12)) {
+            (Some(proposal), _) => write(proposal),
             (_, 0..4) => return false,
             (_, 4..9) if revision == 0 => {
                 (Started::Upgrade, Call::Upgrade(Upgrade { history_bytes }))

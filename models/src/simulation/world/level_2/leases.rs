@@ -4,7 +4,7 @@ use super::calls::TTL_S_MAX;
 use crate::simulation::tally::Case;
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
-use node::kv::mvcc::{Operation, Timers};
+use node::kv::mvcc::{LeaseId, Operation, Timers};
 
 /// How much faster the time of leases passes, so that many of them end within a run.
 const SPEED: u64 = 10;
@@ -26,6 +26,12 @@ pub struct Clock {
 }
 
 impl World {
+    /// Lets the next idle client request a lease that no other operation names.
+    pub fn request_lease(&mut self) {
+        let grant = Operation::Grant { lease: LeaseId(i64::MAX), ttl_s: TTL_S_MAX };
+        self.callers.proposals.push_back(grant);
+    }
+
     /// Lets a node count the time since its last tick, and propose expiries.
     pub(super) fn count_lease_time(&mut self, at: usize) -> Result<(), Violation> {
         let (now_us, node) = (self.queue.now_us(), &mut self.nodes[at]);
@@ -55,7 +61,7 @@ impl World {
                 lost.push(expiry);
                 continue;
             }
-            let expiries = &mut self.callers.expiries;
+            let expiries = &mut self.callers.proposals;
             if expiries.len() < EXPIRIES_MAX && !expiries.contains(&expiry) {
                 expiries.push_back(expiry);
             }

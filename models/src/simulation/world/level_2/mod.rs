@@ -56,8 +56,8 @@ pub struct Callers {
     calls: Vec<Option<calls::Started>>,
     /// The result of the latest call that the reference does not check.
     pub unchecked: Option<Result<Receipt, Unfinished>>,
-    /// Expiries that nodes have proposed, and that no client has sent yet.
-    expiries: VecDeque<Operation<'static>>,
+    /// Operations on leases that nodes or a phase have proposed, and that no client has sent yet.
+    proposals: VecDeque<Operation<'static>>,
     /// Whether the first proposal of each expiry by each node fails.
     loses_expiries: bool,
     watchers: Vec<watches::Watcher>,
