@@ -43,6 +43,8 @@ pub struct Bounds {
     pub unreachable: Option<NodeId>,
     /// Whether each message of the fair phase takes a round, except heartbeats.
     pub has_slow_links: bool,
+    /// Whether a search runs the fair phase from each of its states.
+    pub checks_progress: bool,
     /// Whether a user takes the walk. It then has fewer kinds of actions, and messages can be dropped.
     pub is_free_play: bool,
 }
@@ -141,6 +143,7 @@ impl Bounds {
             preferred: None,
             unreachable: None,
             has_slow_links: false,
+            checks_progress: false,
             is_free_play: false,
         }
     }
@@ -149,8 +152,8 @@ impl Bounds {
         (1..=self.nodes).map(NodeId)
     }
 
-    /// Whether these are the bounds of a walk. Only walks have batches, handovers, compactions on request, reads at
-    /// any node and a fair phase.
+    /// Whether these are the bounds of a walk. Only walks have batches, handovers, compactions on request, and reads
+    /// at any node.
     pub fn is_walk(&self) -> bool {
         self.elections == Elections::Both
     }
@@ -170,6 +173,12 @@ impl Bounds {
         let exist = 1 <= one && other <= self.nodes;
         let is_added = other > self.nodes - self.added_nodes;
         exist && (is_added || self.links.is_empty() || self.links.contains(&(one, other)))
+    }
+
+    /// Whether `from` can exchange messages with `to` in the fair phase, or is `to`.
+    pub fn reaches(&self, from: NodeId, to: NodeId) -> bool {
+        let is_cut_off = self.unreachable.is_some_and(|node| node == from || node == to);
+        !is_cut_off && (from == to || self.linked(from, to))
     }
 
     /// Whether the network of this model carries a message.

@@ -28,7 +28,7 @@ pub fn legend(bounds: &Bounds) -> Legend {
     if bounds.is_free_play {
         legend.push(("confirm", "before a read, the leader checks that it still leads"));
         legend.push(("s1#2", "the second write of the session s1"));
-    } else if bounds.is_walk() {
+    } else if bounds.is_walk() || bounds.checks_progress {
         legend.push(("fair phase", "old messages are lost; then timers fire, a client writes and reads, and new messages arrive"));
     }
     legend

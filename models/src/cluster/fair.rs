@@ -1,12 +1,13 @@
-//! The fair phase at the end of a walk, in which the cluster must make progress.
+//! The fair phase, in which the cluster must make progress. It ends each walk, and follows each state of the
+//! small searches of elections.
 //!
 //! The messages in transit are lost, and all nodes restart. Then rounds follow, in which each timer fires, each
-//! message arrives and each write completes. Elections are by heartbeat. The members must first agree on a
-//! leader and a log without a new request, and then serve a write and a read. Last, the leader must complete
-//! the next change of members, or else hand over.
+//! message arrives and each write completes. Elections are by heartbeat. A leader and the members that it reaches
+//! must first agree on a log without a new request, and then serve a write and a read. Last, the leader must
+//! complete the next change of members, or else hand over: to any node, and then to a named one.
 
 use super::reductions::Reductions;
-use super::{Action, Bounds, Machine, Network, World, is_heartbeat};
+use super::{Action, Bounds, Budget, Elections, Machine, Network, World, is_heartbeat};
 use crate::hash::hash_of;
 use node::protocol::{Ballot, Member, NodeId, Outcome, Status};
 use quorate_core::oracle::{Violation, replica_text};
@@ -18,14 +19,16 @@ pub const PROGRESS: &str = "a connected quorum makes progress";
 
 /// The limit of the phase: 100 election timeouts.
 const ROUNDS_MAX: usize = 200;
+/// In a search, the rounds for which a leader must stay: four election timeouts.
+const STABLE_ROUNDS: usize = 8;
 /// The limit of the actions that one timer or request may cause.
 const CONSEQUENCES_MAX: usize = 5_000;
 /// The number of requests and messages that a violation lists.
 const SHOWN_ACTIONS_MAX: usize = 8;
 
 /// A fair phase.
-pub struct FairPhase<'a, M: Machine> {
-    bounds: &'a Bounds,
+pub struct FairPhase<M: Machine> {
+    bounds: Bounds,
     /// The present state. Its network is empty: the phase has a queue instead.
     pub world: World<M>,
     /// The actions so far that had an effect.
@@ -38,10 +41,10 @@ pub struct FairPhase<'a, M: Machine> {
 }
 
 /// Runs the fair phase until it has made progress, or its world is broken.
-pub fn run<'a, M: Machine>(world: &World<M>, bounds: &'a Bounds) -> FairPhase<'a, M> {
-    let world = World { network: Network::default(), ..world.clone() };
+pub fn run<M: Machine>(world: &World<M>, bounds: &Bounds) -> FairPhase<M> {
+    let world = World { network: Network::default(), left: Budget::UNLIMITED, ..world.clone() };
     let mut phase = FairPhase {
-        bounds,
+        bounds: Bounds { elections: Elections::Both, ..bounds.clone() },
         world,
         actions: Vec::new(),
         replies: 0,
@@ -52,8 +55,12 @@ pub fn run<'a, M: Machine>(world: &World<M>, bounds: &'a Bounds) -> FairPhase<'a
     phase
 }
 
-impl<M: Machine> FairPhase<'_, M> {
+impl<M: Machine> FairPhase<M> {
     fn make_progress(&mut self) -> Result<(), Arc<Violation>> {
+        // A user may have chosen such bounds.
+        if !self.bounds.ids().any(|node| self.reaches_quorum(node)) {
+            return Ok(());
+        }
         for node in self.bounds.ids() {
             if !self.world.is_up(node) {
                 self.settle(Action::Restart(node))?;
@@ -63,30 +70,64 @@ impl<M: Machine> FairPhase<'_, M> {
         let replies = self.replies;
         self.request(Action::Propose, |phase, _| phase.replies > replies, "no write succeeds")?;
         let replies = self.replies;
-        let leader =
+        let mut leader =
             self.request(Action::Read, |phase, _| phase.replies > replies, "no read succeeds")?;
+        if self.bounds.checks_progress {
+            leader = self.await_stable_leader()?;
+        }
 
-        let is_reachable = |member: &Member| Some(member.node) != self.bounds.unreachable;
-        let is_successor =
-            |member: &&Member| member.votes && member.node != leader.node && is_reachable(member);
+        let is_reachable = |member: &Member| self.bounds.reaches(leader.node, member.node);
         let next_members = self.bounds.members(leader.roster() + 1);
         if next_members.is_some_and(|members| members.iter().all(is_reachable)) {
-            self.request(
-                Action::Change,
-                |_, ballot| ballot.roster() > leader.roster(),
-                "the members do not change",
-            )?;
-        } else if let Some(&Member { node, .. }) =
-            self.world.oracle.members().iter().find(is_successor)
-        {
-            let failure = format!("the leader does not hand over to {node}");
-            self.request(
-                |from| Action::HandOver(from, Some(node)),
-                |_, ballot| ballot.node == node,
-                &failure,
-            )?;
+            let is_done = |_: &Self, ballot: Ballot| ballot.roster() > leader.roster();
+            return self.request(Action::Change, is_done, "the members do not change").map(drop);
         }
-        Ok(())
+        self.hand_over(leader.node)
+    }
+
+    /// Drains the leader, and then lets its successor hand over to a named node, if such nodes exist.
+    fn hand_over(&mut self, leader: NodeId) -> Result<(), Arc<Violation>> {
+        if self.successor(leader).is_none() {
+            return Ok(());
+        }
+        let drain = |from| Action::HandOver(from, None);
+        let failure = format!("{leader} is drained, but keeps the lead");
+        let next = self.request(drain, |_, ballot| ballot.node != leader, &failure)?;
+
+        let Some(named) = self.successor(next.node) else { return Ok(()) };
+        let appoint = |from| Action::HandOver(from, Some(named));
+        let failure = format!("the leader does not hand over to {named}");
+        self.request(appoint, |_, ballot| ballot.node == named, &failure).map(drop)
+    }
+
+    /// A voter that `leader` reaches, and that could lead.
+    fn successor(&self, leader: NodeId) -> Option<NodeId> {
+        let mut peers = self.voters().filter(|node| *node != leader);
+        peers.find(|node| self.bounds.reaches(leader, *node) && self.reaches_quorum(*node))
+    }
+
+    fn reaches_quorum(&self, node: NodeId) -> bool {
+        let reached = self.voters().filter(|voter| self.bounds.reaches(node, *voter));
+        2 * reached.count() > self.voters().count()
+    }
+
+    fn voters(&self) -> impl Iterator<Item = NodeId> {
+        self.world.oracle.members().iter().filter(|member| member.votes).map(|member| member.node)
+    }
+
+    /// Returns the first leader that stays for [`STABLE_ROUNDS`].
+    fn await_stable_leader(&mut self) -> Result<Ballot, Arc<Violation>> {
+        let mut leader = self.await_agreement()?;
+        let mut since_round = self.rounds;
+        while self.rounds < since_round + STABLE_ROUNDS {
+            self.round("the leader still changes")?;
+            let latest = self.await_agreement()?;
+            if latest != leader {
+                leader = latest;
+                since_round = self.rounds;
+            }
+        }
+        Ok(leader)
     }
 
     /// Repeats a request to the leader in each round, until the members agree on a ballot with which it is done.
@@ -116,16 +157,17 @@ impl<M: Machine> FairPhase<'_, M> {
         }
     }
 
-    /// The leader's ballot, if all members have applied its whole log and answered all requests. Otherwise what is missing.
+    /// The leader's ballot, if all members that it reaches have applied its whole log and answered all requests. Otherwise what is missing.
     fn agreed_leader(&self) -> Result<Ballot, String> {
         let members = self.world.oracle.members().iter().map(|member| member.node);
         let status = |node| Some((node, self.world.node(node).replica.as_ref()?.status()));
-        let members: Vec<(NodeId, Status)> = members
+        let mut members: Vec<(NodeId, Status)> = members
             .filter(|node| Some(*node) != self.bounds.unreachable)
             .filter_map(status)
             .collect();
         let ballot =
             members.iter().filter_map(|(_, status)| status.leads).max().ok_or("no member leads")?;
+        members.retain(|(node, _)| self.bounds.reaches(ballot.node, *node));
 
         let decided = self.world.oracle.decided().len() as u64;
         for (node, status) in &members {
@@ -171,7 +213,7 @@ impl<M: Machine> FairPhase<'_, M> {
                 continue;
             }
 
-            let stepped = self.world.step(self.bounds, &Reductions::default(), &action);
+            let stepped = self.world.step(&self.bounds, &Reductions::default(), &action);
             for envelope in stepped.sent() {
                 let arrival = Action::Deliver(envelope.clone());
                 if !self.bounds.has_slow_links || is_heartbeat(envelope) {

@@ -125,7 +125,7 @@ impl<M: Machine> World<M> {
             return Stepped { next: Some(next), transition: None };
         }
         let Some(id) = action.node() else {
-            return Stepped { next: Some(fair::run(self, bounds).world), transition: None };
+            return Stepped { next: self.after_fair_phase(bounds, reductions), transition: None };
         };
         let at = usize::from(id.0) - 1;
         let node = &self.nodes[at];
@@ -158,6 +158,20 @@ impl<M: Machine> World<M> {
             transition.violation.clone().or_else(|| next.check(id, &transition.events).err());
         next.broken = violation.map(Arc::new);
         Stepped { next: Some(next), transition: Some(transition) }
+    }
+
+    /// A search does not continue after a fair phase, so there it leads to a state only if it fails.
+    fn after_fair_phase(
+        &self,
+        bounds: &Bounds,
+        reductions: &Reductions<Transition<M>>,
+    ) -> Option<World<M>> {
+        let run = || fair::run(self, bounds).world;
+        if !bounds.checks_progress {
+            return Some(run());
+        }
+        let cluster = (&self.nodes, &self.oracle);
+        reductions.failure(cluster, || Some(run()).filter(|world| world.broken.is_some()))
     }
 
     /// Passes the events of the node `id` to the oracle.

@@ -5,7 +5,7 @@ use super::overrides::Overrides;
 use crate::cluster::reductions::Reductions;
 use crate::cluster::{
     self, Action, Bounds, Chain, Choice, NO_SETUP, Setup, Stepped, Transition, WalkedModel, World,
-    display,
+    display, fair,
 };
 use crate::search::model::{
     ActionKind, CheckedModel, Control, INVARIANTS, Legend, NodeRow, Selection,
@@ -57,6 +57,9 @@ impl Model for AppendModel {
         if !self.control.is_stopped() && state.broken.is_none() {
             state.local_actions(&self.bounds, actions);
             state.deliveries(&self.bounds, actions);
+            if self.bounds.checks_progress {
+                actions.push(Action::FairPhase);
+            }
         }
     }
 
@@ -91,7 +94,10 @@ impl CheckedModel for AppendModel {
     }
 
     fn invariants(&self) -> Vec<&'static str> {
-        cluster::invariants::<Chain>(self.bounds.is_walk())
+        let checks_progress = self.bounds.checks_progress;
+        let mut names = cluster::invariants::<Chain>(self.bounds.is_walk() || checks_progress);
+        names.extend(checks_progress.then_some(fair::PROGRESS));
+        names
     }
 
     fn broken<'a>(&self, state: &'a World<Chain>) -> Option<&'a Violation> {

@@ -1,13 +1,14 @@
 //! Model of leader election alone: ticks and heartbeats on fixed topologies, with loss, delay and
-//! duplication.
+//! duplication. In the searches, no leader completes its prepare phase, and followers learn of it only from
+//! heartbeats. But the fair phase follows each state of a small search: then a leader must be elected,
+//! serve, stay, and hand over.
 //!
-//! Not covered: replication, so no leader completes its prepare phase and followers learn of it
-//! only from heartbeats; preferred replicas; stalled disks. `models simulate --scenario` checks
-//! that a leader is elected *in time* and stays.
+//! Not covered: preferred replicas; stalled disks; timeouts that adapt, because no path is long enough for
+//! two silences. The simulator checks those, and that a leader is elected *in time*.
 
 use super::append::{ModelProperty, search, search_after};
 use super::overrides::Overrides;
-use crate::cluster::Move::{Elect, Exchange, Propose, Tick};
+use crate::cluster::Move::{Elect, Exchange, Propose, Settle, Tick};
 use crate::cluster::{Bounds, Budget, Elections, Setup};
 use crate::search::{Search, Size};
 use node::protocol::{Ballot, Message, NodeId, Replica, StateMachine};
@@ -111,25 +112,71 @@ const MISSED_LEADER: Setup = Setup {
 
 const OUTDATED_HUB: &[(u16, u16)] = &[(1, 2), (1, 3)];
 
+/// Three nodes, of which n1 leads. Each knows that the others reach a quorum.
+const THREE_WITH_LEADER: Setup = Setup {
+    summary: "n1 led",
+    moves: &[
+        Elect(1),
+        Settle(1, 2),
+        Settle(1, 3),
+        Tick(2),
+        Tick(3),
+        Settle(1, 2),
+        Settle(1, 3),
+        Settle(2, 3),
+        Tick(2),
+        Tick(3),
+        Tick(1),
+        Settle(1, 2),
+        Settle(1, 3),
+        Settle(2, 3),
+    ],
+};
+
+/// Four nodes, of which n1 leads.
+const FOUR_WITH_LEADER: Setup = Setup {
+    summary: "n1 led",
+    moves: &[Elect(1), Settle(1, 2), Settle(1, 3), Settle(1, 4), Settle(1, 2)],
+};
+
+/// Properties of searches that start with a leader, and then lose links or nodes.
+fn troubled() -> Vec<ModelProperty> {
+    vec![ModelProperty::sometimes("a replica suspects a peer", |_, world| {
+        world.replicas().any(|replica| !replica.status().suspects.is_empty())
+    })]
+}
+
 pub fn searches(overrides: &Overrides) -> Vec<Search> {
-    let bounds = |nodes, links: &[(u16, u16)], heartbeats, duplicates| {
-        let budget = Budget { heartbeats, duplicates, ..Budget::default() };
-        let candidates = (1..=nodes).collect();
-        let elections = Elections::ByHeartbeat;
-        Bounds { nodes, candidates, elections, links: links.to_vec(), ..Bounds::new(budget) }
+    let bounds = |nodes, links: &[(u16, u16)], heartbeats, duplicates| Bounds {
+        nodes,
+        candidates: (1..=nodes).collect(),
+        elections: Elections::ByHeartbeat,
+        links: links.to_vec(),
+        checks_progress: true,
+        ..Bounds::new(Budget { heartbeats, duplicates, ..Budget::default() })
     };
     let outdated_hub = Bounds {
         elections: Elections::ByHeartbeatAndNack,
         candidates: vec![1],
         ..bounds(4, OUTDATED_HUB, 4, 0)
     };
+    let without_follower = bounds(3, &[(1, 2)], 3, 0);
+    let without_leader = bounds(3, &[(2, 3)], 3, 0);
+    let leader_without_quorum = Bounds { candidates: vec![1], ..bounds(4, HUB, 4, 0) };
+    let mut with_crash = Bounds { candidates: vec![2], ..bounds(3, FULL, 3, 0) };
+    with_crash.budget.crashes = 1;
+    let longest = Bounds { checks_progress: false, ..bounds(3, CHAIN, 5, 0) };
     vec![
         search(overrides, Size::Small, bounds(3, CHAIN, 3, 0), elected),
+        search_after(THREE_WITH_LEADER, overrides, Size::Small, without_follower, troubled),
+        search_after(THREE_WITH_LEADER, overrides, Size::Small, without_leader, troubled),
+        search_after(FOUR_WITH_LEADER, overrides, Size::Small, leader_without_quorum, troubled),
+        search_after(THREE_WITH_LEADER, overrides, Size::Small, with_crash, troubled),
         search(overrides, Size::Small, bounds(3, CHAIN, 4, 0), rivals),
         search(overrides, Size::Small, bounds(4, HUB, 3, 0), elected),
         search_after(MISSED_LEADER, overrides, Size::Small, outdated_hub, missed),
         search(overrides, Size::Small, bounds(3, FULL, 4, 0), rivals),
         search(overrides, Size::Small, bounds(3, CHAIN, 4, 1), rivals),
-        search(overrides, Size::Full, bounds(3, CHAIN, 5, 0), rivals),
+        search(overrides, Size::Full, longest, rivals),
     ]
 }
