@@ -14,7 +14,7 @@
 #   Visible:   outside, if clients can observe the bug: then `checker run` must detect it, if it is among
 #              the checks; else inside
 #   Checks:    in the order in which they run, some of
-#     scenarios   node/core/tests/scenarios         disk    node/tests/wal_crash, with simulated disks
+#     scenarios   models/scenarios                  disk    node/tests/wal_crash, with simulated disks
 #     simulate    models simulate                   models  models check --small
 #     quick       plain models check, whose counterexample must also open in the explorer
 #     run         checker run, with real processes  nodes   checker/tests/cluster, the tests in `Nodes:`

@@ -17,7 +17,6 @@ from pathlib import Path
 from playwright.sync_api import Page, expect, sync_playwright
 
 ROOT = Path(__file__).resolve().parent.parent
-DELIVER = "Deliver all messages"
 
 
 @contextmanager
@@ -26,7 +25,6 @@ def explorer(page: Page, programs: Path, arguments: str) -> Iterator[None]:
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         try:
             page.goto(next(url[0] for line in server.stdout or [] if (url := re.search(r"http://\S+", line))))
-            expect(page.locator("#path li")).to_have_count(1)
             yield
         finally:
             server.kill()
@@ -34,10 +32,14 @@ def explorer(page: Page, programs: Path, arguments: str) -> Iterator[None]:
 
 def capture_explorer(page: Page, programs: Path) -> None:
     with explorer(page, programs, "walks"):
-        for step in ["c0 -> n1", "drop", DELIVER, "n1 crashes", "n2 is elected", DELIVER, "c1 -> n2", DELIVER]:
-            count = page.locator("#diagram .svg-event-label").count()
-            page.locator("#next").get_by_text(step).first.click()
-            expect(page.locator("#diagram .svg-event-label")).not_to_have_count(count)
+        page.locator("#speed").select_option(label="fast")
+        page.locator("#lessons").select_option(label="3. A split of 1 and 2")
+        for caption in range(1, 4):
+            expect(page.locator("#progress")).to_contain_text(f"{caption} of")
+            expect(page.locator("#play")).to_have_text("Play")
+            page.locator("#next-caption").click()
+        expect(page.locator("#progress")).to_contain_text("4 of")
+        page.locator("#speed").select_option(label="normal")
         page.screenshot(path=ROOT / "docs/pictures/free-play.png")
     with explorer(page, programs, "course --bug suffix"):
         page.locator("#counterexample").click()

@@ -119,18 +119,126 @@ def take(page, *steps):
         expect(page.locator("#path li")).not_to_have_count(count)
 
 
-def value_survives_its_leader_in_free_play(page, directory):
+def link_of_release_0_7_opens_its_steps(page, directory):
+    link = (Path(__file__).parents[2] / "models/tests/releases/b8027e3/link.txt").read_text().strip()
     with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
-        page.goto(address)
-        expect(page.locator("#headline")).to_contain_text("not a proof")
-        expect(page.locator("#search")).to_be_hidden()
-        expect(page.locator("#path li")).to_have_count(1)
-        take(page, "c0 -> n1", "drop", None)
-        expect(page.locator("#nodes tr", has_text="put")).to_have_count(2)
-        take(page, "n1 crashes", "n2 is elected", None, "c1 -> n2", None)
+        page.goto(address + link)
+        expect(page.locator("#notice")).to_have_text("all steps of the link are possible")
         expect(page.locator("#path .chosen")).to_have_text(re.compile(r"c1 receives .*\ba\b"))
         expect(page.locator("#nodes td:nth-of-type(1)")).to_have_text(["down", "leader", "follower"])
-        look(page, "free-play")
+        page.locator("#watch").click()
+        expect(page.locator("#n1 .role")).to_have_text("leader")
+
+
+def button(page, node, label):
+    return page.locator(f"#{node}").get_by_role("button", name=label)
+
+
+def split_with_writes_on_both_sides_heals_in_six_clicks(page, directory):
+    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
+        page.goto(address)
+        page.get_by_role("button", name="cut n1 n2").click()
+        page.get_by_role("button", name="cut n1 n3").click()
+        button(page, "n1", "put").click()
+        expect(page.locator("#requests .waiting")).to_contain_text("2 of 3 voters must accept it in b1.1; only n1 has")
+        page.locator("#play").click()
+        expect(page.locator(".card .role")).to_have_text(["leader without a majority", "follower", "leader"])
+        expect(page.locator("#n2 .suspected")).to_have_text("suspects n1")
+        button(page, "n3", "put").click()
+        expect(page.locator("#requests .replied")).to_contain_text("put k=b acknowledged")
+        expect(page.locator("#log-table td:nth-of-type(2)")).to_have_text(["put k=a", "put k=b", "put k=b"])
+        look(page, "split")
+        page.locator("#heal").click()
+        expect(page.locator("#log-table td:nth-of-type(2) .decided")).to_have_text(["put k=b"] * 3)
+        expect(page.locator("#requests .refused")).to_contain_text("put k=a not acknowledged")
+        expect(page.locator("#oracle")).to_have_text("all invariants have held")
+
+
+def each_lesson_plays_to_its_end(page, directory):
+    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
+        page.goto(address)
+        page.locator("#speed").select_option(label="fast")
+        titles = page.locator("#lessons option").all_inner_texts()[1:]
+        assert len(titles) == len(list((Path(__file__).parents[2] / "models/scenarios/lessons").iterdir()))
+        for number, title in enumerate(titles, 1):
+            page.locator("#lessons").select_option(index=number)
+            expect(page.locator("#title")).to_have_text(title.removeprefix(f"{number}. "))
+            count = int(page.locator("#progress").inner_text().removeprefix("1 of "))
+            for caption in range(2, count + 1):
+                page.locator("#next-caption").click()
+                expect(page.locator("#progress")).to_have_text(f"{caption} of {count}")
+                expect(page.locator("#play")).to_have_text("Play")
+                for part in ["#caption", "#log-table tr >> nth=-1", ".card >> nth=-1"]:
+                    expect(page.locator(part)).to_be_in_viewport(ratio=0.99)
+                look(page, f"lesson-{number}-{caption}")
+            expect(page.locator("#next-caption")).to_be_disabled()
+            expect(page.locator("#notice")).to_be_hidden()
+
+
+def lesson_is_left_saved_and_opened_again(page, directory):
+    with serving(directory, "models", "explore", "walks", "--nodes", "5", "127.0.0.1:0") as address:
+        page.goto(address)
+        expect(page.locator(".card")).to_have_count(5)
+        page.locator("#lessons").select_option(index=1)
+        page.locator("#step").click()
+        page.get_by_role("button", name="In transit").click()
+        page.locator("#messages li", has_text="n1 -> n2").get_by_text("drop").click()
+        expect(page.locator("#caption")).to_contain_text("Click a link")
+        button(page, "n3", "pause").click()
+        page.locator("#step").click()
+        expect(page.locator("#clock")).to_have_text("tick 1")
+        with page.expect_download() as download:
+            page.locator("#save").click()
+        download.value.save_as(directory / "saved.txt")
+        subprocess.run([PROGRAMS / "models", "scenario", "saved.txt"], cwd=directory, check=True, capture_output=True)
+
+        expect(page).to_have_url(re.compile("play.1"))
+        page.reload()
+        expect(page.locator("#n3.paused")).to_be_visible()
+    with serving(directory, "models", "explore", "walks", "--scenario", "saved.txt", "127.0.0.1:0") as address:
+        page.goto(address)
+        page.locator("#play").click()
+        expect(page.locator("#n3.paused")).to_be_visible()
+        expect(page.locator("#play")).to_have_text("Play")
+        expect(page.locator("#log-table .entry:not(.decided)")).to_have_count(1)
+
+
+def scenario_stays_text_and_its_wrong_line_is_named(page, directory):
+    markup = "<img/src=x>"
+    (directory / "wrong.txt").write_text(f"cluster 3\n\ncut n1 {markup}\n")
+    text = f"# {markup}\ngiven cluster 3; elect n1; settle; open c1 n1; settle\n# {markup}\nput c1 n1 k {markup}\n"
+    (directory / "markup.txt").write_bytes(text.replace("\n", "\r\n").encode("utf-8-sig"))
+    with serving(directory, "models", "explore", "walks", "--scenario", "markup.txt", "127.0.0.1:0") as address:
+        page.goto(address)
+        page.locator("#step").click()
+        for part in ["#title", "#caption", "#requests", "#notes", "#log-table", "#drawing"]:
+            expect(page.locator(part)).to_contain_text(markup)
+        page.locator("#file").set_input_files(directory / "wrong.txt")
+        expect(page.locator("#notice")).to_have_text(f"line 3: there is no node `{markup}`; use n1 to n3")
+        expect(page.locator("#requests")).to_contain_text(markup)
+        expect(page.locator("img")).to_have_count(0)
+        page.goto("about:blank")
+        page.goto(address + "#scenario=cluster+3%0Acut+n")
+        expect(page.locator("#notice")).to_contain_text("the link is damaged")
+
+
+def stateright_runs_a_search_to_its_end(page, directory):
+    with serving(directory, "models", "explore", "replication", "--elections", "1", "--entries", "1", "127.0.0.1:0") as address:
+        page.goto(address + "stateright")
+        expect(page.get_by_text("not searched yet")).to_be_visible()
+        expect(page.get_by_text("Safety holds")).to_have_count(0)
+        page.get_by_role("button", name="Run to completion").click()
+        expect(page.locator("li", has_text="Progress:")).to_contain_text("Done")
+        expect(page.locator("li", has_text="Unique States:")).to_have_text(re.compile(r"\d\d\d"))
+        expect(page.locator("li", has_text="a decided entry never changes")).to_contain_text("Safety holds")
+        page.get_by_role("link", name="Sometimes an entry is decided").click()
+        expect(page.locator(".main-flex-right")).to_contain_text("decides a")
+        look(page, "stateright")
+    with serving(directory, "models", "explore", "course", "--bug", "index", "127.0.0.1:0") as address:
+        page.goto(address + "stateright")
+        page.get_by_role("link", name="never decided differently").click()
+        expect(page.locator(".main-flex-right")).to_contain_text("CONTRADICTION")
+        expect(page.get_by_text("Safety holds")).to_have_count(0)
 
 
 def link_opens_after_the_repair_up_to_where_the_paths_part(page, directory):
@@ -152,6 +260,7 @@ def damaged_link_gets_one_line(page, directory):
     with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
         for link, cause in [
             ("?steps=<img>#/steps/0/1", "damaged"),
+            ("?steps=5e1f03a7c4", "damaged"),
             ("#/steps/0/<img src=x>", "damaged"),
             ("#/steps/0/999", "does not have step 1"),
             ("#/steps/0" + "/0" * 5000, "more than 2000 steps"),
@@ -279,7 +388,12 @@ with sync_playwright() as playwright:
         other_bounds_are_searched_on_request,
         link_opens_the_counterexample_at_its_faulty_step,
         printed_command_opens_the_last_step_of_a_counterexample,
-        value_survives_its_leader_in_free_play,
+        link_of_release_0_7_opens_its_steps,
+        split_with_writes_on_both_sides_heals_in_six_clicks,
+        each_lesson_plays_to_its_end,
+        lesson_is_left_saved_and_opened_again,
+        scenario_stays_text_and_its_wrong_line_is_named,
+        stateright_runs_a_search_to_its_end,
         link_opens_after_the_repair_up_to_where_the_paths_part,
         damaged_link_gets_one_line,
         long_link_opens_in_few_requests_and_can_branch,

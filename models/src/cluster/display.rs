@@ -277,6 +277,16 @@ fn changes<M: Machine>(node: NodeId, old: &Node<M>, new: &Node<M>, lines: &mut V
     } else if from.decided < to.decided {
         lines.push(format!("{node} installs a snapshot of {}", to.decided));
     }
+    let (suspected, suspects) = (was.status().suspects, is.status().suspects);
+    for peer in suspects.iter().filter(|peer| !suspected.contains(peer)) {
+        lines.push(format!("{node} suspects {peer}"));
+    }
+    for peer in suspected.iter().filter(|peer| !suspects.contains(peer)) {
+        lines.push(format!("{node} no longer suspects {peer}"));
+    }
+    if was.status().connected && !is.status().connected {
+        lines.push(format!("{node} hears no majority, and takes no requests"));
+    }
     if was.status().phase != is.status().phase {
         lines.push(format!("{node} is now {}", Phase(is)));
     }

@@ -3,8 +3,57 @@
 use super::display::log_text;
 use super::{Action, Machine, Node, World};
 use crate::search::model::{ActionKind, NodeRow};
-use ::node::protocol::{Ballot, Index};
+use ::node::protocol::{Ballot, Index, Replica};
 use quorate_terminal::counted;
+use serde::Serialize;
+
+/// What a node does for the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Role {
+    Down,
+    Recovering,
+    /// A spare node, or one that was removed.
+    Outside,
+    Learner,
+    Follower,
+    Preparing,
+    Leader,
+    LeaderWithoutQuorum,
+}
+
+impl Role {
+    /// `replica`: none while the node is down.
+    pub fn of<M: Machine>(replica: Option<&Replica<M>>) -> Role {
+        let Some(replica) = replica else { return Role::Down };
+        let status = replica.status();
+        let config = replica.config();
+        match status.phase {
+            "recover" => Role::Recovering,
+            "prepare" => Role::Preparing,
+            "leader" if status.connected => Role::Leader,
+            "leader" => Role::LeaderWithoutQuorum,
+            _ if replica.votes() => Role::Follower,
+            _ if config.members.position_of_disk(config.node, config.disk).is_some() => {
+                Role::Learner
+            }
+            _ => Role::Outside,
+        }
+    }
+
+    pub fn text(self) -> &'static str {
+        match self {
+            Role::Down => "down",
+            Role::Recovering => "recovering",
+            Role::Outside => "not a member",
+            Role::Learner => "learner",
+            Role::Follower => "follower",
+            Role::Preparing => "preparing",
+            Role::Leader => "leader",
+            Role::LeaderWithoutQuorum => "leader without a majority",
+        }
+    }
+}
 
 impl<M: Machine> World<M> {
     pub fn rows(&self) -> Vec<NodeRow> {
@@ -33,7 +82,7 @@ fn row<M: Machine>(node: &Node<M>) -> NodeRow {
     let Some(replica) = &node.replica else {
         let (ballot, accepted) = node.disk.durable.accepted();
         return NodeRow {
-            role: "down",
+            role: Role::Down.text(),
             promised: text(node.disk.durable.promise()),
             accepted_in: text(ballot),
             note: format!("{} on disk", counted(accepted.0, "entry")),
@@ -46,11 +95,7 @@ fn row<M: Machine>(node: &Node<M>) -> NodeRow {
     let unsynced = (node.disk.unsynced.len() + node.disk.saving.len()) as u64;
     NodeRow {
         name: String::new(),
-        role: match status.phase {
-            "prepare" => "preparing",
-            "recover" => "recovering",
-            phase => phase,
-        },
+        role: Role::of(Some(replica)).text(),
         leads: status.leads.is_some(),
         candidate: replica.candidate_ballot().and_then(text),
         promised: text(status.promised),

@@ -5,9 +5,10 @@
 //! arrives, which node is elected, when a write becomes durable, which node crashes. In a search, choices
 //! that could be repeated forever have a budget, so that every path ends. The oracle checks each action.
 //!
-//! Reading order: this file, `action.rs`, `bounds.rs`, `transition.rs`, `network.rs`, `display.rs`.
+//! Reading order: this file, `action.rs`, `bounds.rs`, `transition.rs`, `active_node.rs`, `network.rs`, `display.rs`.
 
 mod action;
+mod active_node;
 mod bounds;
 mod chain;
 pub mod display;
@@ -24,13 +25,15 @@ mod transition;
 
 pub use ::node::memory::Node;
 pub use action::{Action, ClientRequest};
+pub use active_node::{ActiveNode, WRITES_MAX, endless_writes};
 pub use bounds::{Bounds, Budget, Elections, Writes};
 pub use chain::Chain;
+pub use explorer::Role;
 pub use model::{Choice, WalkedModel};
 pub use network::{Addressed, Network, is_heartbeat};
 pub use setup::{Move, NO_SETUP, Setup};
 pub use shared::Shared;
-pub use transition::{KEY, Transition};
+pub use transition::{KEY, Transition, entry_name};
 
 use crate::guard::{NO_ASSERTION_FAILS, guarded};
 use crate::watchdog;

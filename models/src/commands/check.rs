@@ -180,7 +180,7 @@ impl Check {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
         bar.set_style(ProgressStyle::with_template("  {msg}").expect("a valid template"));
         let mut watch = |progress: &Progress| {
-            let Progress { states, depth, elapsed } = progress;
+            let Progress { states, depth, elapsed, .. } = progress;
             let rate = *states as f64 / elapsed.as_secs_f64().max(0.001);
             let (states, rate) = (grouped(*states as u64), grouped(rate as u64));
             bar.set_message(format!("{states} states, depth {depth}, {rate} states/s"));

@@ -2,7 +2,8 @@
 
 use super::MEMORY_MIB;
 use super::campaign::cores;
-use crate::explore;
+use super::scenario;
+use crate::explore::{self, Start, play};
 use crate::memory;
 use crate::models;
 use crate::models::overrides::Overrides;
@@ -11,12 +12,13 @@ use crate::search::check::Limits;
 use crate::walk::{self, PathArgument};
 use clap::Args;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 /// Step through a model in a browser.
 #[derive(Args)]
 pub struct Explore {
-    /// A model from `models list`. `paxos` is another name of `replication`, and `walks` is free play
-    /// with crashes, timers and lost messages.
+    /// A model from `models list`. `paxos` is another name of `replication`, and `walks` is a
+    /// cluster that runs, with lessons.
     model: String,
     /// The address to listen on.
     #[arg(default_value = "127.0.0.1:3000", value_parser = node::internal::address_argument)]
@@ -29,6 +31,9 @@ pub struct Explore {
     /// `models check` prints the whole command.
     #[arg(long)]
     path: Option<String>,
+    /// For `walks`: open this scenario, such as a path that you have saved.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["path", "nodes"])]
+    scenario: Option<PathBuf>,
     #[command(flatten)]
     overrides: Overrides,
 }
@@ -42,19 +47,36 @@ impl Explore {
         } else {
             self.search(path.as_ref())?
         };
-        let opened = path.map(|argument| search.model.reopen(&argument.path)).transpose()?;
+        let start = match (path, &self.scenario) {
+            (Some(argument), _) => Start::Steps(Some(search.model.reopen(&argument.path)?)),
+            (None, Some(_)) if name != walk::NAME => {
+                return Err(format!(
+                    "a scenario has its own cluster; write `walks` in place of `{}`",
+                    self.model
+                ));
+            }
+            (None, Some(file)) => Start::Play(scenario::read(file)?.0),
+            (None, None) if name == walk::NAME => {
+                Start::Play(play::free_play(self.overrides.nodes.unwrap_or(3)))
+            }
+            (None, None) => Start::Steps(None),
+        };
         let memory_bytes = memory::available_bytes(MEMORY_MIB << 20);
         // With one thread, a known bug always has the same counterexample.
         let threads = if search.expected_violation.is_some() { 1 } else { cores() };
         let limits = Limits { threads, states: None, time: None, memory_bytes, depth: None };
-        explore::serve(name, &search, opened, self.address, &limits)
+        explore::serve(name, &search, start, self.address, &limits)
     }
 
     fn walk(&self, path: Option<&PathArgument>) -> Result<Search, String> {
-        if self.only.is_some() || !self.overrides.is_empty() {
-            return Err("`walks` takes no bounds; leave them out".into());
+        if self.only.is_some() || !(Overrides { nodes: None, ..self.overrides.clone() }).is_empty()
+        {
+            return Err("`walks` takes no bounds but --nodes; leave them out".into());
         }
-        Ok(path.and_then(|path| path.walk).map_or_else(walk::free_play, walk::search))
+        if path.is_some() && self.overrides.nodes.is_some() {
+            return Err("--path has its own nodes; leave --nodes out".into());
+        }
+        Ok(path.and_then(|path| path.walk).map_or_else(walk::of_released_links, walk::search))
     }
 
     fn search(&self, path: Option<&PathArgument>) -> Result<(&'static str, Search), String> {

@@ -8,11 +8,13 @@ mod failed_seed;
 pub mod output;
 mod quick;
 mod report;
+mod scenario;
 mod searched;
 mod simulate;
 
 pub use check::Check;
 pub use explore::Explore;
+pub use scenario::Scenarios;
 pub use simulate::Simulate;
 
 use crate::models::MODELS;

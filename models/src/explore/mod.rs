@@ -1,33 +1,49 @@
-//! Serves a model to a browser, with stateright's explorer. Works offline. The input is a [`Search`], and
-//! possibly a saved path; the outputs are pages and JSON. No search or model depends on this module.
+//! Serves a model to a browser, with stateright's explorer, and a cluster that runs. Works offline. The input is a
+//! [`Search`], and possibly a saved path or a scenario; the outputs are pages and JSON. No search or model depends
+//! on this module.
 //!
 //! ```text
 //!   browser ──► this server ──► stateright's server: its own page, and the script of ours
-//!                 └─ our page, with its steps, the table of nodes, the examples, and the search
+//!                 ├─ /steps: the steps of the model, the table of nodes, the examples, and the search
+//!                 └─ /play: a cluster that runs, and the lessons
 //! ```
-//! The search is that of `models check`. The one of stateright's server rebuilds the path of each state
-//! that it visits, and has no limit on memory.
+//! The search is that of `models check`, also on stateright's page. The one of stateright's server rebuilds the
+//! path of each state that it visits, and has no limit on memory.
 
+mod http;
 pub mod pages;
+pub mod play;
 mod result;
+mod stateright_page;
 
 use crate::models::course::{self, Bug};
 use crate::models::overrides::Overrides;
+use crate::scenario::TEXT_BYTES_MAX;
 use crate::search::check::{Limits, Progress};
 use crate::search::path::Reopened;
 use crate::search::{Search, Size};
 use crate::walk::{self, PathArgument};
+use http::{Reply, ask};
+use play::Replays;
 use result::{SearchResult, Status};
 use serde_json::json;
-use std::io::{self, Read, Write};
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Mutex, MutexGuard};
 use std::thread::{self, Scope};
 use std::time::Duration;
-use tiny_http::{Header, Method, Request, Response, Server};
+use tiny_http::{Method, Request, Server};
 
 /// A correct protocol has no counterexample. So below this path, each explorer also has one with a bug.
 const WITH_BUG: &str = "/bug";
+
+/// What the first page shows.
+pub enum Start {
+    /// The steps of the model, at the end of a saved path if there is one. It is then not searched.
+    Steps(Option<Reopened>),
+    /// The cluster of this scenario.
+    Play(String),
+}
 
 /// One model in the browser.
 struct Explorer<'a> {
@@ -43,12 +59,11 @@ struct Explorer<'a> {
     url: Option<String>,
 }
 
-/// Serves the explorer of a search until the process ends. With `opened`, it shows the end of that path,
-/// and does not search. The error is one line.
+/// Serves the explorer of a search until the process ends. The error is one line.
 pub fn serve(
     name: &str,
     search: &Search,
-    opened: Option<Reopened>,
+    start: Start,
     address: SocketAddr,
     limits: &Limits,
 ) -> Result<(), String> {
@@ -56,10 +71,18 @@ pub fn serve(
     let server = Server::http(address).map_err(refused)?;
     let url = format!("http://{}/", server.server_addr());
 
+    let (opened, scenario) = match start {
+        Start::Steps(opened) => (opened, None),
+        Start::Play(text) => (None, Some(text)),
+    };
+    let play_page = pages::play(scenario.as_deref());
+    let mut replays = Replays::default();
     let explorer = Explorer::new(name, search, opened.as_ref(), limits, Some(url.clone()))?;
     let faulty = course::searches(&Overrides { bug: vec![Bug::Index], ..Overrides::default() });
     let with_bug = Explorer::new("course", &faulty[0], None, limits, None)?;
-    println!("exploring {name}: {}", search.bounds);
+    let subject =
+        if scenario.is_some() { "a cluster that runs, and lessons" } else { &search.bounds };
+    println!("exploring {name}: {subject}");
     println!("open {url} in a browser; stop with Ctrl-C");
     println!("protocol: {}", search.model.protocol());
 
@@ -76,19 +99,34 @@ pub fn serve(
         } else {
             println!("{}; the page has a button to search them", explorer.result());
         }
-        for request in server.incoming_requests() {
+        for mut request in server.incoming_requests() {
             let url = request.url().split('?').next().unwrap_or_default().to_string();
-            // A browser may close its connection at any time.
-            let _ = match url.strip_prefix(WITH_BUG) {
-                Some(path) => {
+            let method = request.method().clone();
+            let reply = match url.as_str() {
+                "/" if scenario.is_some() => Reply::page(&play_page),
+                "/play" => Reply::page(&play_page),
+                "/.play" => Reply::json(play_frame(&mut request, &mut replays)),
+                "/.save" => Reply::json(
+                    http::body(&mut request, TEXT_BYTES_MAX).and_then(|text| play::saved(&text)),
+                ),
+                _ if let Some(path) = url.strip_prefix(WITH_BUG) => {
                     with_bug.start_search(scope);
-                    with_bug.respond(request, path, scope)
+                    with_bug.reply(&method, path, scope)
                 }
-                None => explorer.respond(request, &url, scope),
+                _ => explorer.reply(&method, &url, scope),
             };
+            // A browser may close its connection at any time.
+            let _ = reply.send(request);
         }
     });
     Ok(())
+}
+
+fn play_frame(request: &mut Request, replays: &mut Replays) -> Result<play::Frame, String> {
+    let body = http::body(request, TEXT_BYTES_MAX)?;
+    let request =
+        serde_json::from_str(&body).map_err(|_| "the request is damaged; reload the page")?;
+    play::frame(&request, replays)
 }
 
 impl<'a> Explorer<'a> {
@@ -127,12 +165,11 @@ impl<'a> Explorer<'a> {
         if self.result().status != Status::NotStarted {
             return;
         }
-        *self.result() = SearchResult::searching(0, *states);
+        *self.result() = SearchResult::searching(&Progress::default(), *states);
 
         scope.spawn(move || {
-            let mut show = |progress: &Progress| {
-                *self.result() = SearchResult::searching(progress.states, *states)
-            };
+            let mut show =
+                |progress: &Progress| *self.result() = SearchResult::searching(progress, *states);
             let result = SearchResult::of(model.check(self.limits, *expected_violation, &mut show));
             if let Some(url) = &self.url {
                 println!("{result}");
@@ -165,38 +202,25 @@ impl<'a> Explorer<'a> {
         })
     }
 
-    fn respond<'scope>(
+    fn reply<'scope>(
         &'scope self,
-        request: Request,
+        method: &Method,
         path: &str,
         scope: &'scope Scope<'scope, '_>,
-    ) -> io::Result<()> {
-        let (status, body) = match path {
-            "/" => (200, self.page.clone().into()),
-            "/.result" => {
-                if *request.method() == Method::Post {
-                    self.start_search(scope);
-                }
-                (200, json!(*self.result()).to_string().into())
-            }
-            "/stateright" => ask(self.inner, "GET", "/")?,
-            // That search has no limit on memory.
-            "/.runtocompletion" => (404, Vec::new()),
-            _ => match self.query(path) {
-                Some(Ok(reply)) => (200, reply.to_string().into()),
-                Some(Err(cause)) => (404, json!(cause).to_string().into()),
-                None => ask(self.inner, request.method().as_str(), path)?,
-            },
-        };
-        let kind = match path.rsplit('.').next() {
-            Some("/" | "/stateright") => "text/html",
-            Some("css") => "text/css",
-            Some("js") => "text/javascript",
-            _ => "application/json",
-        };
-        let kind =
-            Header::from_bytes("Content-Type", format!("{kind}; charset=utf-8")).expect("ASCII");
-        request.respond(Response::from_data(body).with_status_code(status).with_header(kind))
+    ) -> Reply {
+        if *method == Method::Post && matches!(path, "/.result" | "/.runtocompletion") {
+            self.start_search(scope);
+        }
+        let properties = || stateright_page::properties(self.search, &self.result());
+        match path {
+            "/" | "/steps" => Reply::page(&self.page),
+            "/.result" | "/.runtocompletion" => Reply::json(Ok(&*self.result())),
+            "/.status" => Reply::json(Ok(stateright_page::status(self.search, &self.result()))),
+            "/stateright" => ask(self.inner, "/"),
+            _ if path.starts_with("/.states") => ask(self.inner, path)
+                .map_json(|states| stateright_page::set_properties(states, &properties())),
+            _ => self.query(path).map_or_else(|| ask(self.inner, path), Reply::json),
+        }
     }
 }
 
@@ -213,19 +237,4 @@ fn start(search: &Search) -> io::Result<SocketAddr> {
             }
         }
     }
-}
-
-/// Returns the status and the body of the reply. In HTTP 1.0, the body ends with the connection.
-fn ask(inner: SocketAddr, method: &str, url: &str) -> io::Result<(u16, Vec<u8>)> {
-    let mut server = TcpStream::connect(inner)?;
-    server.write_all(format!("{method} {url} HTTP/1.0\r\nContent-Length: 0\r\n\r\n").as_bytes())?;
-    let mut reply = Vec::new();
-    server.read_to_end(&mut reply)?;
-    let status = reply
-        .split(|byte| *byte == b' ')
-        .nth(1)
-        .and_then(|it| str::from_utf8(it).ok()?.parse().ok());
-    let head_bytes = reply.windows(4).position(|it| it == b"\r\n\r\n").map(|at| at + 4);
-    let (status, head_bytes) = status.zip(head_bytes).ok_or(io::ErrorKind::InvalidData)?;
-    Ok((status, reply.split_off(head_bytes)))
 }

@@ -1,7 +1,7 @@
 //! The result of the explorer's search, for its page and for the terminal.
 
 use crate::numbers::grouped;
-use crate::search::check::Report;
+use crate::search::check::{Progress, Report};
 use crate::search::counterexample::Counterexample;
 use quorate_terminal::counted;
 use serde::Serialize;
@@ -10,11 +10,14 @@ use std::fmt;
 #[derive(Serialize)]
 pub struct SearchResult {
     pub status: Status,
-    headline: String,
+    pub headline: String,
+    /// Whether all states were visited.
+    pub is_complete: bool,
+    pub counts: Counts,
     /// What must hold in every state.
     properties: Vec<Property>,
     /// What must hold in some state.
-    goals: Vec<Property>,
+    pub goals: Vec<Property>,
     pub violation: Option<Counterexample>,
 }
 
@@ -30,13 +33,21 @@ pub enum Status {
     Unknown,
 }
 
+/// The size of the search so far.
+#[derive(Default, Serialize)]
+pub struct Counts {
+    pub states: usize,
+    pub transitions: usize,
+    pub depth: usize,
+}
+
 #[derive(Serialize)]
-struct Property {
-    name: &'static str,
+pub struct Property {
+    pub name: &'static str,
     status: Status,
     word: &'static str,
     /// The path of its counterexample, or of a goal's example.
-    address: Option<String>,
+    pub address: Option<String>,
 }
 
 impl SearchResult {
@@ -56,16 +67,16 @@ impl SearchResult {
         SearchResult::pending(Status::Unbounded, headline.to_owned())
     }
 
-    pub fn searching(visited: usize, all: Option<usize>) -> SearchResult {
+    pub fn searching(progress: &Progress, all: Option<usize>) -> SearchResult {
+        let Progress { states, transitions, depth, .. } = *progress;
         // A changed protocol may have more states than were recorded.
         let all = all
-            .filter(|all| visited <= *all)
+            .filter(|all| states <= *all)
             .map(|all| format!(" of {}", grouped(all as u64)))
             .unwrap_or_default();
-        SearchResult::pending(
-            Status::Searching,
-            format!("searching: {}{all} states so far", grouped(visited as u64)),
-        )
+        let headline = format!("searching: {}{all} states so far", grouped(states as u64));
+        let counts = Counts { states, transitions, depth };
+        SearchResult { counts, ..SearchResult::pending(Status::Searching, headline) }
     }
 
     /// The result for a counterexample that was found earlier.
@@ -88,6 +99,12 @@ impl SearchResult {
         SearchResult {
             status,
             headline,
+            is_complete: report.truncated.is_none() && report.violations.is_empty(),
+            counts: Counts {
+                states: report.states,
+                transitions: report.transitions,
+                depth: report.depth,
+            },
             properties,
             goals,
             violation: report.violations.into_iter().next(),
@@ -98,6 +115,8 @@ impl SearchResult {
         SearchResult {
             status,
             headline,
+            is_complete: false,
+            counts: Counts::default(),
             properties: Vec::new(),
             goals: Vec::new(),
             violation: None,

@@ -1,7 +1,7 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
 use super::counterexample::Counterexample;
-use super::model::{CheckedModel, Control, INVARIANTS, Selection};
+use super::model::{CheckedModel, Control, INVARIANTS, Selection, property_names};
 use super::path::address_of;
 use crate::memory::{held_bytes, peak_bytes};
 use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Property};
@@ -52,8 +52,10 @@ pub struct Report {
 }
 
 /// The progress of a running search.
+#[derive(Default)]
 pub struct Progress {
     pub states: usize,
+    pub transitions: usize,
     pub depth: usize,
     pub elapsed: Duration,
 }
@@ -133,6 +135,7 @@ fn finish<M: CheckedModel>(
         let elapsed = started.elapsed();
         watch(&Progress {
             states: checker.unique_state_count(),
+            transitions: checker.state_count(),
             depth: checker.max_depth().saturating_sub(1),
             elapsed,
         });
@@ -181,18 +184,15 @@ fn report<M: CheckedModel>(
     (took, grown_bytes): (Duration, u64),
 ) -> Report {
     let mut discoveries = checker.discoveries();
-    let mut properties = Vec::new();
+    let (properties, goals) = property_names(checker.model());
     let mut violations = Vec::new();
-    let mut goals = Vec::new();
     let mut examples = BTreeMap::new();
     for Property { expectation, name, .. } in checker.model().properties() {
         let path = discoveries.remove(name);
         if expectation == Expectation::Sometimes {
-            goals.push(name);
             examples.extend(path.map(|path| (name, address_of(model, &path.into_vec()))));
             continue;
         }
-        properties.extend(if name == INVARIANTS { model.invariants() } else { vec![name] });
         if let Some(path) = path {
             violations.push(
                 Counterexample::of(model, &path.into_actions()).expect("reductions keep the paths"),

@@ -82,6 +82,8 @@ pub trait Runnable: Send + Sync {
     fn deliver_all(&self, address: &str) -> Result<String, String>;
     #[cfg(test)]
     fn compare(&self, selection: Selection) -> (usize, usize);
+    /// What must hold in every state, and in some state.
+    fn property_names(&self) -> (Vec<&'static str>, Vec<&'static str>);
     fn legend(&self) -> Legend;
     fn protocol(&self) -> &'static str;
     fn examples(&self) -> Examples;
@@ -118,6 +120,10 @@ impl<M: CheckedModel> Runnable for M {
     #[cfg(test)]
     fn compare(&self, selection: Selection) -> (usize, usize) {
         comparison::compare(self, selection)
+    }
+
+    fn property_names(&self) -> (Vec<&'static str>, Vec<&'static str>) {
+        model::property_names(self)
     }
 
     fn legend(&self) -> Legend {

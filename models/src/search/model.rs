@@ -83,6 +83,20 @@ pub trait CheckedModel:
 
 pub type Legend = Vec<(&'static str, &'static str)>;
 
+/// The names of what must hold in every state, and of what must hold in some state.
+pub fn property_names<M: CheckedModel>(model: &M) -> (Vec<&'static str>, Vec<&'static str>) {
+    let mut always = Vec::new();
+    let mut sometimes = Vec::new();
+    for Property { expectation, name, .. } in model.properties() {
+        match expectation {
+            Expectation::Sometimes => sometimes.push(name),
+            _ if name == INVARIANTS => always.extend(model.invariants()),
+            _ => always.push(name),
+        }
+    }
+    (always, sometimes)
+}
+
 /// The names of the invariants and other properties that `state` violates.
 pub fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static str> {
     let mut names = Vec::from_iter(model.broken(state).map(|violation| violation.property));

@@ -87,8 +87,8 @@ pub fn search(walk: WalkId) -> Search {
     }
 }
 
-/// The model in which a user of the explorer walks.
-pub fn free_play() -> Search {
+/// The model of the paths that name no walk. Release 0.7 made such links in its free play.
+pub fn of_released_links() -> Search {
     Search::new(Size::Full, store_model(Plan::of_free_play()))
 }
 

@@ -65,7 +65,9 @@ async function openLink() {
   notice(opened.parting ?? (link.has("steps") ? "all steps of the link are possible" : ""));
   location.replace(`#/steps/${opened.address}${opened.parting ? "" : linkedOffset}`);
 }
-addEventListener("load", () => linkedAddress && openLink().catch((error) => notice(error.message)));
+// A link that was cut before its address is damaged, too.
+const hasLink = linkedAddress || link.has("steps");
+addEventListener("load", () => hasLink && openLink().catch((error) => notice(error.message)));
 
 // app.js fails like this at an address that a user has edited.
 addEventListener("unhandledrejection", () => notice("this path cannot be shown; start again, or reload the page"));

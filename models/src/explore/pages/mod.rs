@@ -1,5 +1,7 @@
-//! Fills the templates of this directory: the page of the explorer, and that of counterexamples.
+//! Fills the templates of this directory: the pages of the explorer, and that of counterexamples.
 
+use super::play::{self, lessons::LESSONS};
+use crate::scenario::language::{COMMANDS, LINES};
 use crate::search::Search;
 use crate::search::counterexample::Counterexample;
 use crate::search::model::Legend;
@@ -64,6 +66,22 @@ pub fn explorer(
         script => Value::from_safe_string(include_str!("explorer.js").into()),
     };
     render("explorer.html", include_str!("explorer.html"), variables)
+}
+
+/// The page on which a cluster runs. `start`: the scenario that it opens; none for free play.
+pub fn play(start: Option<&str>) -> String {
+    let title =
+        |text: &'static str| text.lines().next().unwrap_or_default().trim_start_matches("# ");
+    let variables = context! {
+        start => start.map_or_else(|| play::free_play(3), str::to_owned),
+        clusters => Serde([3, 4, 5].map(|nodes| (nodes, play::free_play(nodes)))),
+        lessons => Serde(LESSONS.map(|text| (title(text), text))),
+        lines => LINES,
+        commands => Serde(&COMMANDS[..]),
+        own_style => Value::from_safe_string(include_str!("play.css").into()),
+        script => Value::from_safe_string([include_str!("drawing.js"), include_str!("play.js")].concat()),
+    };
+    render("play.html", include_str!("play.html"), variables)
 }
 
 /// One page with the counterexamples of these searches. It needs no other file.

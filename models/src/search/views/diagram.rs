@@ -11,7 +11,13 @@ pub struct Event {
     pub label: String,
 }
 
-const COLUMN: usize = 60;
+/// The distance between two lines, and the number of the first step.
+#[derive(Clone, Copy)]
+pub struct Layout {
+    pub column_px: usize,
+    pub first_number: usize,
+}
+
 const ROW: usize = 24;
 const MARGIN: usize = 30;
 /// Maximum width of a character, in pixels.
@@ -19,7 +25,13 @@ const CHARACTER_WIDTH: usize = 8;
 
 /// Returns the diagram as SVG, with the CSS classes of the explorer's page. Step N has the class `step-N`.
 pub fn draw(lines: &[String], events: &[Event]) -> String {
-    let x = |line: usize| MARGIN + line * COLUMN;
+    draw_with(Layout { column_px: 60, first_number: 1 }, lines, events)
+}
+
+/// As [`draw`], for the end of a path, or a narrow place.
+pub fn draw_with(layout: Layout, lines: &[String], events: &[Event]) -> String {
+    let Layout { column_px, first_number } = layout;
+    let x = |line: usize| MARGIN + line * column_px;
     let y = |step: usize| MARGIN + step * ROW;
     let longest = events.iter().map(|event| event.label.chars().count()).max().unwrap_or(0);
     let wide = x(lines.len()) + (longest + 4) * CHARACTER_WIDTH;
@@ -48,8 +60,10 @@ pub fn draw(lines: &[String], events: &[Event]) -> String {
             ),
             None => format!("<circle cx='{x2}' cy='{y2}' r='6' class='svg-event-shape' />"),
         };
-        let (x, y, label) = (x(lines.len()) - COLUMN / 2, y2 + 4, escaped(&event.label));
-        svg += &format!("<text x='{x}' y='{y}' class='svg-event-label'>{step}. {label}</text></g>");
+        let (x, y, label) = (x(lines.len()) - column_px / 2, y2 + 4, escaped(&event.label));
+        let number = first_number + step - 1;
+        svg +=
+            &format!("<text x='{x}' y='{y}' class='svg-event-label'>{number}. {label}</text></g>");
     }
     svg + "</svg>"
 }

@@ -1,0 +1,109 @@
+//! The command `scenario`: runs scenarios as tests.
+
+use super::output::{HOLDS, VIOLATED};
+use crate::scenario::check::{self, Failed};
+use crate::scenario::language::{COMMANDS, LINES, OPTIONS};
+use crate::scenario::{Scenario, TEXT_BYTES_MAX};
+use clap::Args;
+use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+#[derive(Args)]
+#[command(after_long_help = help())]
+pub struct Scenarios {
+    /// The files of the scenarios.
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+    /// Replace the expected traces in the files by the actual ones.
+    #[arg(long)]
+    rewrite: bool,
+    /// Also require that the nodes send nothing but heartbeats in the end.
+    #[arg(long)]
+    silence: bool,
+}
+
+impl Scenarios {
+    /// Runs the scenarios, and prints those that fail. Returns the exit code.
+    pub fn run(&self) -> Result<u8, String> {
+        let all = self.files.iter().map(|file| Ok((file, read(file)?)));
+        let all: Vec<_> = all.collect::<Result<_, String>>()?;
+
+        let mut failed_count = 0;
+        for (file, (text, scenario)) in &all {
+            let failure = match check::run(scenario, self.silence) {
+                Ok(actual) if self.rewrite => {
+                    rewrite(file, text, &actual)?;
+                    None
+                }
+                Ok(actual) => check::difference(text, &actual),
+                Err(failure) => Some(failure),
+            };
+            if let Some(Failed { line_number, text }) = failure {
+                failed_count += 1;
+                print!("{}:{line_number}: ", name(file));
+                text.lines().for_each(|line| println!("{}", printable(line)));
+                println!();
+            }
+        }
+
+        let count = counted(all.len() as u64, "scenario");
+        if failed_count > 0 {
+            println!("{failed_count} of {count} failed");
+            return Ok(VIOLATED);
+        }
+        println!("{count} passed");
+        Ok(HOLDS)
+    }
+}
+
+/// Returns the text of a file, and its scenario. The error is one line.
+pub fn read(file: &Path) -> Result<(String, Scenario), String> {
+    let name = name(file);
+    let mut bytes = Vec::new();
+    let read = File::open(file)
+        .and_then(|file| file.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
+    read.map_err(|error| format!("{name}: {error}; name the file of a scenario"))?;
+    if bytes.len() > TEXT_BYTES_MAX {
+        return Err(format!("{name} has more than {} MiB; shorten it", TEXT_BYTES_MAX >> 20));
+    }
+    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
+    let text = text.ok_or(format!("{name} is not text in UTF-8; save it in that encoding"))?;
+    let scenario = Scenario::parse(&text)
+        .map_err(|wrong| format!("{name}:{}: {}", wrong.number, wrong.cause))?;
+    Ok((text, scenario))
+}
+
+fn rewrite(file: &Path, text: &str, actual: &str) -> Result<(), String> {
+    if check::difference(text, actual).is_none() {
+        return Ok(());
+    }
+    // A full disk must not leave half of the scenario.
+    let replace = || -> io::Result<()> {
+        let target = fs::canonicalize(file)?;
+        let new = target.with_added_extension("new");
+        fs::write(&new, actual)
+            .and_then(|()| fs::rename(&new, &target))
+            .inspect_err(|_| _ = fs::remove_file(&new))
+    };
+    replace().map_err(|error| {
+        format!("{}: {error}; --rewrite needs a directory that can be written", name(file))
+    })
+}
+
+fn name(file: &Path) -> String {
+    printable(&file.to_string_lossy()).into_owned()
+}
+
+fn help() -> String {
+    let commands: String =
+        COMMANDS.iter().map(|(form, meaning)| format!("  {form:<30} {meaning}\n")).collect();
+    format!(
+        "{LINES}\n\nCommands:\n{commands}\nOptions of cluster: {OPTIONS}.\n\n\
+         The oracle checks every step, also with --rewrite. After the last command, all faults end. Then the \
+         members must agree, and decide another write.\n\n\
+         Exit codes: 0 all have passed; 1 a scenario has failed; 254 a wrong line, or bad arguments."
+    )
+}

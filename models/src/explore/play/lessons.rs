@@ -1,0 +1,14 @@
+//! The lessons: scenarios whose comments explain Paxos. The tests run them like all other scenarios.
+
+/// The texts, in the order in which to play them.
+pub const LESSONS: [&str; 9] = [
+    include_str!("../../../scenarios/lessons/normal_round.txt"),
+    include_str!("../../../scenarios/lessons/election.txt"),
+    include_str!("../../../scenarios/lessons/split_1_2.txt"),
+    include_str!("../../../scenarios/lessons/split_2_2.txt"),
+    include_str!("../../../scenarios/lessons/replaced_leaders_read.txt"),
+    include_str!("../../../scenarios/lessons/duelling_leaders.txt"),
+    include_str!("../../../scenarios/lessons/old_entry_on_a_majority.txt"),
+    include_str!("../../../scenarios/lessons/change_of_members.txt"),
+    include_str!("../../../scenarios/lessons/partial_partition.txt"),
+];

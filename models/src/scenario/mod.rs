@@ -1,0 +1,28 @@
+//! Scenarios: runs of a cluster that are written as commands. They are the protocol's hand-written
+//! tests, the lessons of the explorer, and the path that a user of the explorer plays. The input is
+//! text; the outputs are a [`Cluster`] and its events. The oracle checks every step.
+//!
+//! ```text
+//! text.rs ─► command.rs ─► execute.rs ─► cluster.rs ─► event.rs
+//!  lines      one command   what it does   nodes.rs, network.rs, clients.rs
+//! ```
+//! `language.rs` lists the commands. `check.rs` runs a scenario as a test.
+
+pub mod check;
+mod clients;
+mod cluster;
+mod command;
+mod event;
+mod execute;
+pub mod language;
+mod network;
+mod nodes;
+mod text;
+
+pub use clients::{Asked, Fate};
+pub use cluster::{Cluster, Failure};
+pub use event::Event;
+pub use execute::{HOPS_PER_TICK, execute};
+pub use network::Flying;
+pub use nodes::Member;
+pub use text::{Scenario, Step, TEXT_BYTES_MAX};
