@@ -32,6 +32,7 @@ def explorer(page: Page, programs: Path, arguments: str) -> Iterator[None]:
 
 def capture_explorer(page: Page, programs: Path) -> None:
     with explorer(page, programs, "walks"):
+        expect(page.locator("#n1")).to_be_visible()
         page.locator("#speed").select_option(label="fast")
         page.locator("#lessons").select_option(label="3. A split of 1 and 2")
         for caption in range(1, 4):

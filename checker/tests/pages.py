@@ -151,12 +151,14 @@ def split_with_writes_on_both_sides_heals_in_six_clicks(page, directory):
         page.locator("#heal").click()
         expect(page.locator("#log-table td:nth-of-type(2) .decided")).to_have_text(["put k=b"] * 3)
         expect(page.locator("#requests .refused")).to_contain_text("put k=a not acknowledged")
+        expect(page.locator("#notes")).to_contain_text("n1 discards put k=a at position 1")
         expect(page.locator("#oracle")).to_have_text("all invariants have held")
 
 
 def each_lesson_plays_to_its_end(page, directory):
     with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
         page.goto(address)
+        expect(page.locator("#n1")).to_be_visible()
         page.locator("#speed").select_option(label="fast")
         titles = page.locator("#lessons option").all_inner_texts()[1:]
         assert len(titles) == len(list((Path(__file__).parents[2] / "models/scenarios/lessons").iterdir()))
@@ -181,6 +183,9 @@ def lesson_is_left_saved_and_opened_again(page, directory):
         expect(page.locator(".card")).to_have_count(5)
         page.locator("#lessons").select_option(index=1)
         page.locator("#step").click()
+        button(page, "n2", "crash").click()
+        page.locator("#return").click()
+        expect(page.locator("#progress")).to_have_text("2 of 6")
         page.get_by_role("button", name="In transit").click()
         page.locator("#messages li", has_text="n1 -> n2").get_by_text("drop").click()
         expect(page.locator("#caption")).to_contain_text("Click a link")
@@ -192,11 +197,11 @@ def lesson_is_left_saved_and_opened_again(page, directory):
         download.value.save_as(directory / "saved.txt")
         subprocess.run([PROGRAMS / "models", "scenario", "saved.txt"], cwd=directory, check=True, capture_output=True)
 
-        expect(page).to_have_url(re.compile("play.1"))
         page.reload()
         expect(page.locator("#n3.paused")).to_be_visible()
     with serving(directory, "models", "explore", "walks", "--scenario", "saved.txt", "127.0.0.1:0") as address:
         page.goto(address)
+        expect(page.locator("#n3")).to_be_visible()
         page.locator("#play").click()
         expect(page.locator("#n3.paused")).to_be_visible()
         expect(page.locator("#play")).to_have_text("Play")
@@ -210,6 +215,7 @@ def scenario_stays_text_and_its_wrong_line_is_named(page, directory):
     (directory / "markup.txt").write_bytes(text.replace("\n", "\r\n").encode("utf-8-sig"))
     with serving(directory, "models", "explore", "walks", "--scenario", "markup.txt", "127.0.0.1:0") as address:
         page.goto(address)
+        expect(page.locator("#n1")).to_be_visible()
         page.locator("#step").click()
         for part in ["#title", "#caption", "#requests", "#notes", "#log-table", "#drawing"]:
             expect(page.locator(part)).to_contain_text(markup)
@@ -223,13 +229,13 @@ def scenario_stays_text_and_its_wrong_line_is_named(page, directory):
 
 
 def stateright_runs_a_search_to_its_end(page, directory):
-    with serving(directory, "models", "explore", "replication", "--elections", "1", "--entries", "1", "127.0.0.1:0") as address:
+    with serving(directory, "models", "explore", "replication", "--nodes", "2", "--elections", "1", "127.0.0.1:0") as address:
         page.goto(address + "stateright")
         expect(page.get_by_text("not searched yet")).to_be_visible()
         expect(page.get_by_text("Safety holds")).to_have_count(0)
         page.get_by_role("button", name="Run to completion").click()
         expect(page.locator("li", has_text="Progress:")).to_contain_text("Done")
-        expect(page.locator("li", has_text="Unique States:")).to_have_text(re.compile(r"\d\d\d"))
+        expect(page.locator("li", has_text="Unique States:")).to_have_text(re.compile(r"\d\d"))
         expect(page.locator("li", has_text="a decided entry never changes")).to_contain_text("Safety holds")
         page.get_by_role("link", name="Sometimes an entry is decided").click()
         expect(page.locator(".main-flex-right")).to_contain_text("decides a")

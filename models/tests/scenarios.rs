@@ -55,8 +55,8 @@ fn missing_trace_fails_until_it_is_rewritten() {
     let (code, printed, _) = run_text(text, &[]);
     assert!(code == 1 && printed.starts_with("own.txt:4: another trace\n"), "{printed}");
     let (code, _, rewritten) = run_text(text, &["--rewrite"]);
-    assert!(code == 0 && rewritten.contains("state n3\n    n3 leader b1.3"), "{rewritten}");
-    assert_eq!(run_text(&rewritten.replace('\n', "\r\n"), &[]).0, 0);
+    assert!(code == 0 && rewritten.contains("state n3\r\n    n3 leader b1.3"), "{rewritten}");
+    assert_eq!(run_text(&rewritten.replace("    ", "\t"), &[]).0, 0);
 }
 
 #[test]
@@ -70,5 +70,21 @@ fn wrong_or_failing_line_is_named_and_nothing_is_rewritten() {
         let (code, printed, after) = run_text(&text, &["--rewrite"]);
         assert!(code == expected_code && printed.starts_with(words), "{code}: {printed}");
         assert!(after == text && !printed.contains('\u{1b}'), "{printed}");
+    }
+}
+
+#[test]
+fn odd_scenarios_of_a_correct_protocol_pass() {
+    let long = "x".repeat(200);
+    for text in [
+        "cluster 3; elect n1; settle; change n1 2,3; retire n2",
+        "cluster 5; elect n1; settle; change n1 2,5; crash n5; replace n5",
+        "cluster 3; crash n2; retire n2",
+        &format!(
+            "cluster 3 log-bytes=600; elect n1; settle; open c1 n1; settle\nrepeat 9: cas c1 n1 {long} {long} {long}"
+        ),
+    ] {
+        let (code, printed, _) = run_text(text, &["--rewrite"]);
+        assert_eq!(code, 0, "{text}: {printed}");
     }
 }

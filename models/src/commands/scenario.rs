@@ -8,8 +8,9 @@ use clap::Args;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
+use tempfile::NamedTempFile;
 
 #[derive(Args)]
 #[command(after_long_help = help())]
@@ -80,13 +81,17 @@ fn rewrite(file: &Path, text: &str, actual: &str) -> Result<(), String> {
     if check::difference(text, actual).is_none() {
         return Ok(());
     }
+    let mark = if text.starts_with('\u{feff}') { "\u{feff}" } else { "" };
+    let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let content = format!("{mark}{}", actual.replace('\n', line_end));
     // A full disk must not leave half of the scenario.
     let replace = || -> io::Result<()> {
         let target = fs::canonicalize(file)?;
-        let new = target.with_added_extension("new");
-        fs::write(&new, actual)
-            .and_then(|()| fs::rename(&new, &target))
-            .inspect_err(|_| _ = fs::remove_file(&new))
+        let mut new = NamedTempFile::new_in(target.parent().expect("it is a file"))?;
+        new.write_all(content.as_bytes())?;
+        new.as_file().set_permissions(target.metadata()?.permissions())?;
+        new.persist(target)?;
+        Ok(())
     };
     replace().map_err(|error| {
         format!("{}: {error}; --rewrite needs a directory that can be written", name(file))
@@ -104,6 +109,7 @@ fn help() -> String {
         "{LINES}\n\nCommands:\n{commands}\nOptions of cluster: {OPTIONS}.\n\n\
          The oracle checks every step, also with --rewrite. After the last command, all faults end. Then the \
          members must agree, and decide another write.\n\n\
-         Exit codes: 0 all have passed; 1 a scenario has failed; 254 a wrong line, or bad arguments."
+         Exit codes: 0 all have passed; 1 a scenario has failed, also at a command that is not possible in its state; \
+         254 a line that is no command, or bad arguments."
     )
 }

@@ -143,7 +143,7 @@ impl Simulate {
         let all = simulation::run(self.seeds().0, always, false).selection;
         match numbers.iter().find(|number| **number > all.count()) {
             Some(number) => Err(format!(
-                "--faults names fault {number}, but this seed has {}; copy the whole command that it printed",
+                "--faults names fault {number}, but this seed has {}; use the numbers that `--trace` shows",
                 all.count()
             )),
             None => Ok(all.only(numbers)),

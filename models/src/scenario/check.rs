@@ -6,10 +6,10 @@ use super::command::{NodeCommand, Request, UNTIL_TICKS};
 use super::event::Event;
 use super::execute::execute;
 use super::nodes::Member;
-use super::text::{INDENT, Scenario, lines_of};
+use super::text::{INDENT, Scenario, is_trace, lines_of};
 use crate::cluster::is_heartbeat;
 use crate::guard::guarded;
-use node::protocol::NodeId;
+use node::protocol::{NodeId, Roster};
 use std::mem;
 
 /// A scenario that has run.
@@ -26,6 +26,9 @@ pub struct Failed {
     pub line_number: usize,
     pub text: String,
 }
+
+/// The last lines of its trace that a failure shows.
+const SHOWN_LINES_MAX: usize = 40;
 
 /// Runs all steps, or those up to a failure.
 pub fn trace(scenario: &Scenario) -> Traced {
@@ -45,7 +48,9 @@ pub fn trace(scenario: &Scenario) -> Traced {
                 shown += &lines;
             }
             if let Err(failure) = executed {
-                let text = format!("{failure}\n{shown}").trim_end().to_owned();
+                let lines = Vec::from_iter(shown.lines());
+                let last = lines[lines.len().saturating_sub(SHOWN_LINES_MAX)..].join("\n");
+                let text = format!("{failure}\n{last}").trim_end().to_owned();
                 traced.failure = Some(Failed { line_number: line.number, text });
                 traced.cluster = None;
             }
@@ -76,19 +81,34 @@ pub fn run(scenario: &Scenario, awaits_silence: bool) -> Result<String, Failed> 
 
 /// Returns the first difference between the traces of two texts, with the command above it.
 pub fn difference(expected: &str, actual: &str) -> Option<Failed> {
-    let expected = Vec::from_iter(lines_of(expected));
-    let actual = Vec::from_iter(lines_of(actual));
+    let normal = |line: &str| {
+        if is_trace(line) { format!("{INDENT}{}", line.trim_start()) } else { line.to_owned() }
+    };
+    let expected = Vec::from_iter(lines_of(expected).map(normal));
+    let actual = Vec::from_iter(lines_of(actual).map(normal));
     if expected == actual {
         return None;
     }
     let same = expected.iter().zip(&actual).take_while(|(one, other)| one == other).count();
-    let is_trace = |line: &&&str| line.starts_with(INDENT);
-    let command = expected[..same].iter().rposition(|line| !line.starts_with(INDENT));
+    let command = expected[..same].iter().rposition(|line| !is_trace(line));
+    let is_trace = |line: &&String| is_trace(line);
 
     let mut lines = vec![String::from("another trace")];
     lines.extend(expected[command.unwrap_or(0)..same].iter().map(|line| format!("  {line}")));
-    lines.extend(expected[same..].iter().take_while(is_trace).map(|line| format!("- {line}")));
-    lines.extend(actual[same..].iter().take_while(is_trace).map(|line| format!("+ {line}")));
+    lines.extend(
+        expected[same..]
+            .iter()
+            .take_while(is_trace)
+            .take(SHOWN_LINES_MAX)
+            .map(|line| format!("- {line}")),
+    );
+    lines.extend(
+        actual[same..]
+            .iter()
+            .take_while(is_trace)
+            .take(SHOWN_LINES_MAX)
+            .map(|line| format!("+ {line}")),
+    );
     lines.push(String::from("--rewrite accepts it, once you can explain it"));
     Some(Failed { line_number: same + 1, text: lines.join("\n") })
 }
@@ -104,14 +124,12 @@ impl Cluster {
     /// Does nothing but end the faults if too few disks are left for a quorum.
     fn end(&mut self, awaits_silence: bool) -> Result<(), Failure> {
         self.end_faults()?;
-        let Some(roster) = self.roster() else { return Ok(()) };
-        let left = self.nodes.iter().filter(|node| !node.is_gone);
-        let left = left
-            .filter_map(|node| roster.members.position_of_disk(node.config.node, node.config.disk));
-        if !roster.members.is_quorum(left.collect()) {
+        // A pending change of members may still take the quorum away.
+        let is_over = |cluster: &Cluster| !cluster.has_quorum() || cluster.agrees();
+        self.wait_until("the members do not agree", UNTIL_TICKS, is_over)?;
+        if !self.has_quorum() {
             return Ok(());
         }
-        self.wait_until("the members do not agree", UNTIL_TICKS, Cluster::agrees)?;
 
         let leadership = |node: &Member| node.replica()?.status().leads;
         let leader =
@@ -119,6 +137,15 @@ impl Cluster {
         self.request(u64::MAX, leader, &Request::Open)?;
         self.wait_until("another write is not decided", UNTIL_TICKS, Cluster::agrees)?;
         if awaits_silence { self.await_silence() } else { Ok(()) }
+    }
+
+    /// Whether the running nodes are a quorum of the latest roster.
+    fn has_quorum(&self) -> bool {
+        let Some(Roster { members, .. }) = self.roster() else { return false };
+        let left = self.nodes.iter().filter(|node| !node.is_gone);
+        let left =
+            left.filter_map(|node| members.position_of_disk(node.config.node, node.config.disk));
+        members.is_quorum(left.collect())
     }
 
     /// Ends all faults of links, nodes and disks. A node that is gone stays down.

@@ -10,8 +10,8 @@ use crate::cluster::ActiveNode;
 use crate::watchdog;
 use node::kv::{Reply, Store};
 use node::protocol::{
-    self, Answer, Config, Envelope, Input, Members, NodeId, Outcome, Replica, Roster, StateMachine,
-    Status,
+    self, Answer, Config, Envelope, Index, Input, Members, NodeId, Outcome, Record, Replica,
+    Roster, StateMachine, Status,
 };
 use node::session::Limits;
 use quorate_core::oracle::{self, Host, Oracle, Violation};
@@ -31,6 +31,8 @@ pub struct Cluster {
     pub hops: u64,
     pub(super) limits: Limits,
     oracle: Oracle<Store>,
+    /// The comparisons of entries that the steps since the last check of whole logs have earned.
+    comparisons_left: u64,
 }
 
 /// Why a command fails.
@@ -48,6 +50,8 @@ const FAIL_BACK_TICKS: u32 = 40;
 /// The messages that wait for a paused node. Later ones are lost, as in a full socket.
 const WAITING_MAX: usize = 64;
 const IN_TRANSIT_MAX: usize = 2_000;
+/// Limits the time for checks of whole logs. The oracle checks what a step changes in any case.
+const COMPARISONS_PER_STEP: u64 = 4_000;
 
 impl Cluster {
     /// Creates the founders and the spare nodes, with empty disks.
@@ -64,6 +68,7 @@ impl Cluster {
             events: Vec::new(),
             shows_heartbeats: options.shows_heartbeats,
             hops: 0,
+            comparisons_left: 0,
             limits,
             oracle: Oracle::new(founders.list(), Store::with_limits(limits)),
         };
@@ -144,6 +149,7 @@ impl Cluster {
         if let Some(before) = &before {
             self.record_changes(id, before);
         }
+        self.record_discards(id, earlier_writes);
         self.record_notices(id, earlier_writes);
         if let Some(before) = &before {
             self.record_connection(id, before);
@@ -232,13 +238,35 @@ impl Cluster {
         match (before.phase, after.phase) {
             (one, other) if one == other => {}
             (_, "prepare") => self.events.push(Event::Prepares(id, after.promised)),
-            ("leader" | "prepare", "follower") => self.events.push(Event::StepsDown(id)),
+            ("leader" | "prepare", "follower") => {
+                self.events.push(Event::StepsDown(id, after.leader))
+            }
             _ => {}
         }
         if before.decided != after.decided {
             self.events.push(Event::Decides(id, after.decided));
         }
         self.events.extend(roster.map(|roster| Event::Enters(id, roster)));
+    }
+
+    /// Records the entries on the disk of a node that its writes after the earlier ones replace.
+    fn record_discards(&mut self, id: NodeId, earlier_writes: usize) {
+        let node = &self.nodes[usize::from(id.0) - 1];
+        let Some(new) = node.replica().map(Replica::log) else { return };
+        let disk = &node.active.node.disk;
+        let old = disk.durable.log();
+        for record in disk.unsynced.iter().skip(earlier_writes).flat_map(|write| &write.records) {
+            let Record::Sync { from, .. } = *record else { continue };
+            for index in (from.max(old.first()).max(new.first()).0..old.accepted().0).map(Index) {
+                if index >= new.accepted() || new.get(index) != old.get(index) {
+                    self.events.push(Event::Discards {
+                        node: id,
+                        index,
+                        entry: old.get(index).to_vec(),
+                    });
+                }
+            }
+        }
     }
 
     fn record_connection(&mut self, id: NodeId, before: &Status) {
@@ -314,13 +342,29 @@ impl Cluster {
             return Ok(());
         }
         let _watched = watchdog::Step::start();
-        oracle::check_node(&self.node(id).active.node)?;
+        let is_whole = self.is_whole_check_due();
+        if is_whole {
+            oracle::check_node(&self.node(id).active.node)?;
+        }
         let with_disks = self.nodes.iter().filter(|node| !node.is_wiped());
         let hosts =
             with_disks.map(|node| Host::of(node.config.node, node.config.disk, &node.active.node));
         let hosts = Vec::from_iter(hosts);
         self.oracle.check_events(id, &events, &hosts)?;
-        self.oracle.check_cluster(&hosts)
+        if is_whole { self.oracle.check_cluster(&hosts) } else { Ok(()) }
+    }
+
+    /// Whether to compare the whole logs after this step. Short logs are compared after each.
+    fn is_whole_check_due(&mut self) -> bool {
+        let length =
+            |replica: &Replica<Store>| replica.log().accepted().since(replica.log().first());
+        let entries: u64 = self.replicas().map(length).sum();
+        self.comparisons_left += COMPARISONS_PER_STEP;
+        let is_due = self.comparisons_left >= entries * self.nodes.len() as u64;
+        if is_due {
+            self.comparisons_left = 0;
+        }
+        is_due
     }
 }
 

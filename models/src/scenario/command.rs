@@ -3,6 +3,7 @@
 use super::language::{self, MESSAGES, OPTIONS};
 use node::protocol::NodeId;
 use quorate_terminal::printable::printable;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 #[derive(Clone, PartialEq, Hash, Debug)]
@@ -114,6 +115,8 @@ pub enum View {
 /// The number of ticks after which `until` fails by default.
 pub const UNTIL_TICKS: u32 = 60;
 const NODES_MAX: u16 = 9;
+/// The smallest log has room for the longest command, and the largest is the default.
+const LOG_BYTES: RangeInclusive<u64> = 600..=512 << 20;
 /// The longest key or value.
 const WORD_BYTES_MAX: usize = 200;
 /// The characters of a wrong word that an error repeats.
@@ -138,8 +141,15 @@ pub fn parse(text: &str, nodes: Option<u16>) -> Result<(Command, u32), String> {
     let Some((verb, arguments)) = words.split_first() else {
         return Err("a command is missing; remove the `;` or `given`, or add one".into());
     };
+    if *verb == "given" {
+        return Err("write `given` at the start of the line".into());
+    }
     let Some(forms) = language::forms(verb) else {
-        return Err(format!("unknown command {}; use one of {}", shown(verb), language::verbs()));
+        return Err(format!(
+            "unknown command {}; use one of {}",
+            shown(&verb.escape_default().to_string()),
+            language::verbs()
+        ));
     };
     let parsed = match (*verb, nodes) {
         ("cluster", None) => {
@@ -382,7 +392,23 @@ fn parse_cluster(words: &[&str]) -> Result<Option<Options>, String> {
         return Err(format!("a cluster has at most {NODES_MAX} nodes, with its spares; use fewer"));
     }
     for (node, priority) in priorities {
-        options.priorities.push((Parser { nodes }.node(node)?, number(priority)?));
+        let priority =
+            priority.parse().map_err(|_| "this priority is not possible; write 0 to 255")?;
+        options.priorities.push((Parser { nodes }.node(node)?, priority));
+    }
+    let log_bytes = options.log_bytes.unwrap_or(*LOG_BYTES.end());
+    if !LOG_BYTES.contains(&log_bytes) {
+        return Err(format!(
+            "this log-bytes is not possible; write {} to {}",
+            LOG_BYTES.start(),
+            LOG_BYTES.end()
+        ));
+    }
+    if options.snapshot_bytes.is_some_and(|size| size > log_bytes / 4) {
+        return Err(format!(
+            "snapshot-bytes is above a quarter of log-bytes; write at most {}",
+            log_bytes / 4
+        ));
     }
     Ok(Some(options))
 }

@@ -8,7 +8,8 @@ use node::protocol::{Ballot, Envelope, Index, NodeId, Record, Roster, Suspicion}
 pub enum Event {
     Prepares(NodeId, Ballot),
     Leads(NodeId, Ballot),
-    StepsDown(NodeId),
+    /// With the ballot that the node now takes for that of the leader.
+    StepsDown(NodeId, Ballot),
     /// The node has gained or lost the replies of a quorum.
     Connected(NodeId, bool),
     Suspicion(NodeId, Suspicion),
@@ -33,6 +34,14 @@ pub enum Event {
     Lost(Envelope),
     Requested(Asked),
     Answered(Asked),
+    /// The log of a new leader replaces an entry of the node.
+    Discards {
+        node: NodeId,
+        index: Index,
+        entry: Vec<u8>,
+    },
+    /// A line of `state`, `log` or `network`.
+    Shown(String),
     /// Anything else that a trace shows.
     Remark(String),
 }
@@ -43,7 +52,7 @@ impl Event {
         Some(match self {
             Event::Prepares(node, ballot) => format!("{node} prepares {ballot}"),
             Event::Leads(node, ballot) => format!("{node} leads {ballot}"),
-            Event::StepsDown(node) => format!("{node} steps down"),
+            Event::StepsDown(node, _) => format!("{node} steps down"),
             Event::Suspicion(node, Suspicion { peer, suspected }) => {
                 format!("{node} {} {peer}", if *suspected { "suspects" } else { "trusts" })
             }
@@ -63,8 +72,11 @@ impl Event {
             Event::Sent { envelope, is_lost: false, .. } => envelope.to_string(),
             Event::Sent { envelope, .. } | Event::Lost(envelope) => format!("{envelope} (lost)"),
             Event::Answered(asked) => asked.trace_line()?,
-            Event::Remark(text) => text.clone(),
-            Event::Connected(..) | Event::Arrived { .. } | Event::Requested(_) => return None,
+            Event::Shown(text) | Event::Remark(text) => text.clone(),
+            Event::Connected(..)
+            | Event::Discards { .. }
+            | Event::Arrived { .. }
+            | Event::Requested(_) => return None,
         })
     }
 }

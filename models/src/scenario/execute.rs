@@ -19,13 +19,7 @@ const SETTLE_MESSAGES_MAX: usize = 5_000;
 pub fn execute(cluster: &mut Option<Cluster>, command: &Command) -> Result<(), Failure> {
     match (command, &mut *cluster) {
         (Command::Cluster(options), None) => {
-            let refused = |panic: quorate_core::oracle::Violation| {
-                Failure::Impossible(format!(
-                    "the core refuses these options; change them: {}",
-                    panic.detail
-                ))
-            };
-            *cluster = Some(guarded(|| Cluster::create(options)).map_err(refused)??);
+            *cluster = Some(guarded(|| Cluster::create(options))??);
             Ok(())
         }
         (_, Some(cluster)) => guarded(|| cluster.execute(command))?,
@@ -238,7 +232,7 @@ impl Cluster {
                 self.network.flying.iter().map(|flying| flying.envelope.to_string()).collect()
             }
         };
-        self.events.extend(lines.into_iter().map(Event::Remark));
+        self.events.extend(lines.into_iter().map(Event::Shown));
         Ok(())
     }
 

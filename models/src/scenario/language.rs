@@ -2,8 +2,8 @@
 
 /// The lines of a scenario.
 pub const LINES: &str = "\
-A line that starts with # is a comment, which the explorer shows as a caption. Commands start at the \
-margin, and their expected trace is indented by four spaces below them. `;` separates commands. `given` \
+A line that starts with # is a comment, which the explorer shows as a caption. The expected trace of a \
+command is indented below it. `;` separates commands. `given` \
 at the start of a line hides its trace, and `repeat 5:` executes the line five times.";
 
 /// Each form of a command, with its meaning. The first word is its verb.

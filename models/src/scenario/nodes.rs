@@ -34,11 +34,14 @@ impl Member {
     pub(super) fn new(id: NodeId, founders: &Members, options: &Options) -> Member {
         let default = Config::new(GroupId(0), id, founders.clone());
         let priority = options.priorities.iter().rfind(|(node, _)| *node == id);
+        let log_bytes_max = options.log_bytes.unwrap_or(default.log_bytes_max);
         let config = Config {
             priority: priority.map_or(default.priority, |(_, priority)| *priority),
             snapshot_every: options.snapshot_every,
-            snapshot_bytes: options.snapshot_bytes.unwrap_or(default.snapshot_bytes),
-            log_bytes_max: options.log_bytes.unwrap_or(default.log_bytes_max),
+            snapshot_bytes: options
+                .snapshot_bytes
+                .unwrap_or(default.snapshot_bytes.min(log_bytes_max / 4)),
+            log_bytes_max,
             keep: options.keep.unwrap_or(default.keep),
             message_bytes: options
                 .message_bytes
@@ -80,8 +83,9 @@ impl Member {
     /// Fails if the node is down.
     pub(super) fn running(&self) -> Result<&Replica<Store>, Failure> {
         let id = self.config.node;
+        let start = if self.is_gone { "replace" } else { "restart" };
         self.replica()
-            .ok_or_else(|| Failure::Impossible(format!("{id} is down; write `restart {id}` first")))
+            .ok_or_else(|| Failure::Impossible(format!("{id} is down; write `{start} {id}` first")))
     }
 
     pub(super) fn check_not_paused(&self) -> Result<(), Failure> {
@@ -107,8 +111,17 @@ impl Cluster {
         id: NodeId,
         command: &NodeCommand,
     ) -> Result<(), Failure> {
-        if !matches!(command, NodeCommand::Crash { .. } | NodeCommand::Retire | NodeCommand::Resume)
-        {
+        let needs_steps = matches!(
+            command,
+            NodeCommand::Elect
+                | NodeCommand::Pause
+                | NodeCommand::Disk { .. }
+                | NodeCommand::Saves { .. }
+                | NodeCommand::Sync { .. }
+                | NodeCommand::Change { .. }
+                | NodeCommand::HandOver(_)
+        );
+        if needs_steps {
             self.node(id).check_not_paused()?;
         }
         match *command {
@@ -124,8 +137,11 @@ impl Cluster {
             NodeCommand::Wipe => self.wipe(id),
             NodeCommand::Replace => self.replace(id),
             NodeCommand::Retire => {
+                if self.node(id).replica().is_some() {
+                    self.crash(id, 0)?;
+                }
                 self.node_mut(id).is_gone = true;
-                self.crash(id, 0)
+                Ok(())
             }
             NodeCommand::Disk { is_slow } => {
                 if !is_slow {
@@ -240,6 +256,11 @@ impl Cluster {
     /// Starts a node from its disk, or records why it refuses to start.
     fn restart(&mut self, id: NodeId) -> Result<(), Failure> {
         self.node(id).check_down()?;
+        if self.node(id).is_gone && !self.node(id).is_wiped() {
+            return Err(Failure::Impossible(format!(
+                "{id} has retired; write `crash` for that, or `replace {id}`"
+            )));
+        }
         let config = self.node(id).config.clone();
         let store = Store::with_limits(self.limits);
         if let Some(refusal) = self.act(id, None, |active| active.restart(config, store))? {

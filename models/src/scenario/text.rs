@@ -7,10 +7,11 @@ use std::fmt;
 /// The indentation of a trace.
 pub const INDENT: &str = "    ";
 pub const TEXT_BYTES_MAX: usize = 4 << 20;
+const LINES_MAX: usize = 100_000;
 /// The most steps of a scenario: at the highest speed, the explorer needs 100 minutes for them. A
 /// command `until` counts as the ticks that it may wait.
 const STEPS_MAX: u64 = 50_000;
-/// The most requests of clients. The oracle reads all logs at each step.
+/// The most requests of clients.
 const REQUESTS_MAX: u64 = 10_000;
 
 /// A scenario without its traces. Invariant: the first step creates the cluster, and no other does.
@@ -73,14 +74,19 @@ impl Scenario {
     pub fn parse(text: &str) -> Result<Scenario, WrongLine> {
         let mut scenario = Scenario { lines: Vec::new(), steps: Vec::new() };
         let mut totals = Totals::default();
+        if text.bytes().filter(|byte| *byte == b'\n').count() > LINES_MAX {
+            let cause =
+                format!("a scenario has at most {} lines; shorten it", grouped(LINES_MAX as u64));
+            return Err(WrongLine { number: LINES_MAX + 1, cause });
+        }
         for (text, number) in lines_of(text).zip(1..) {
-            if !text.starts_with(INDENT) {
+            if !is_trace(text) {
                 let added = scenario.add_line(text, number, &mut totals);
                 added.map_err(|cause| WrongLine { number, cause })?;
             }
         }
         if scenario.steps.is_empty() {
-            let cause = "there is no command; write `cluster 3` at the margin".to_owned();
+            let cause = "there is no command; start with `cluster 3`".to_owned();
             return Err(WrongLine { number: 1, cause });
         }
         Ok(scenario)
@@ -170,7 +176,7 @@ impl Scenario {
 impl Line {
     /// The text after `#`, if the line has nothing else.
     pub fn comment(&self) -> Option<&str> {
-        self.text.trim_start().strip_prefix('#').map(str::trim)
+        Some(self.text.trim_start().strip_prefix('#')?.trim_start_matches('#').trim())
     }
 }
 
@@ -211,6 +217,15 @@ pub fn lines_of(text: &str) -> impl Iterator<Item = &str> {
     text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim_end)
 }
 
+/// Whether a line belongs to a trace. Such a line is indented, and starts with a node, a client or a
+/// position, as no command does.
+pub fn is_trace(line: &str) -> bool {
+    let text = line.trim_start();
+    let is_numbered =
+        text.trim_start_matches(['n', 'c']).starts_with(|digit: char| digit.is_ascii_digit());
+    text.len() < line.len() && is_numbered
+}
+
 /// A comment starts a line, or follows a space.
 fn without_comment(line: &str) -> &str {
     let starts_comment = |at: &usize| *at == 0 || line[..*at].ends_with(char::is_whitespace);
@@ -228,6 +243,9 @@ fn repetitions(code: &str) -> Result<(u32, &str), String> {
     let Some(rest) = strip_word("repeat", code) else { return Ok((1, code)) };
     let (times, commands) =
         rest.split_once(':').ok_or("a colon is missing; write `repeat 5: COMMANDS`")?;
+    if commands.trim().is_empty() {
+        return Err("nothing is repeated; write the commands on this line, as in `repeat 5: tick n1; settle`".into());
+    }
     Ok((number(times.trim())?, commands))
 }
 
@@ -242,7 +260,7 @@ mod tests {
 
     #[test]
     fn each_prefix_has_a_text_with_the_same_steps() {
-        let text = "# a\ngiven cluster 3; wait 3\n\nrepeat 2: play 3; cut n1 n2; wait 2 slowly\n    trace\n\
+        let text = "# a\ngiven cluster 3; wait 3\n\nrepeat 2: play 3; cut n1 n2; wait 2 slowly\n    n1 leads\n\
             repeat 3: tick n1 # b\nwait 0\ngiven repeat 2: wait 2\n# c";
         let whole = Scenario::parse(text).unwrap();
         assert_eq!(whole.step_count(), 23);
@@ -250,6 +268,14 @@ mod tests {
             let part = Scenario::parse(&whole.text_until(done)).unwrap();
             assert_eq!(commands(&part, part.step_count()), commands(&whole, done), "{done}");
         }
+    }
+
+    #[test]
+    fn indentation_hides_no_command_and_no_comment() {
+        let scenario =
+            Scenario::parse("cluster 3\n    crash n1\n\tn1 down\n    # a\n  0 open\n").unwrap();
+        let lines = Vec::from_iter(scenario.lines().iter().map(|line| line.text.trim()));
+        assert_eq!(lines, ["cluster 3", "crash n1", "# a"]);
     }
 
     #[test]
@@ -270,6 +296,9 @@ mod tests {
             ("put n1 k v", "write `put c1 n1 KEY VALUE`"),
             ("wait soon", "write one such as 2"),
             ("drop n1->n2 acept", "use one of prepare,"),
+            ("repeat 2:", "write the commands on this line"),
+            ("repeat 2: given heal", "`given` at the start"),
+            ("\u{200b}heal", "unknown command `\\u{200b}heal`"),
             ("heal;", "remove the `;`"),
             ("cluster 5", "remove this command"),
             ("repeat 5 heal", "write `repeat 5: COMMANDS`"),
@@ -278,7 +307,7 @@ mod tests {
             ("until n1 leads within 4000000000", "at most 50,000 steps"),
             ("repeat 10001: get c1 n1 k", "at most 10,000 requests"),
         ] {
-            let text = format!("\u{feff}# a\r\ncluster 3\r\n    trace\r\n\r\n{line}\r\nheal");
+            let text = format!("\u{feff}# a\r\ncluster 3\r\n    n1 leads\r\n\r\n{line}\r\nheal");
             let error = Scenario::parse(&text).err().expect(line).to_string();
             assert!(error.starts_with("line 5: ") && error.contains(words), "{error}");
         }

@@ -195,12 +195,15 @@ function drawPath(path) {
   const item = (line) =>
     tag("li", {}, tag("a", { "data-at": line.end, class: classes({ chosen: line === current, later: !line.is_started }) }, line.text));
   patch(byId("path"), path.map(item));
+  if (!byId("scenario").querySelector("details").open) byId("path").querySelector(".chosen")?.scrollIntoView({ block: "nearest" });
 }
 
-function drawCaption({ title, caption, positions, at }) {
-  const hasSeveral = caption.count > 1;
+/** `hasLeft`: whether the user has left the steps that the captions describe. */
+function drawCaption({ title, caption, positions, at }, hasLeft) {
+  const hasSeveral = caption.count > 1 && !hasLeft;
   byId("title").textContent = title;
-  byId("caption").textContent = caption.text;
+  patch(byId("caption"), caption.text.split("`").map((text, index) => (index % 2 ? tag("code", {}, text) : text)));
+  byId("return").hidden = !hasLeft;
   byId("progress").textContent = hasSeveral ? `${caption.number} of ${caption.count}` : "";
   byId("captions").hidden = !hasSeveral;
   byId("previous-caption").disabled = at === positions.start;
@@ -208,11 +211,11 @@ function drawCaption({ title, caption, positions, at }) {
   byId("back").disabled = positions.previous === null;
 }
 
-function draw(frame) {
+function draw(frame, hasLeft) {
   const { requests, notes, messages, diagram } = frame.cluster;
   // A list follows its end, unless the user has scrolled up in it.
   const atEnd = [...document.querySelectorAll(".follows")].filter((list) => list.scrollTop + list.clientHeight >= list.scrollHeight - 30);
-  drawCaption(frame);
+  drawCaption(frame, hasLeft);
   drawCluster(frame.cluster);
   drawLogs(frame.cluster);
   const request = ({ text, outcome, status }) => tag("li", { class: status }, tag("b", {}, text), " ", tag("span", {}, outcome));
@@ -228,7 +231,7 @@ function draw(frame) {
   const isViolated = Boolean(frame.failure?.is_violation);
   byId("oracle").textContent = isViolated ? "the next step breaks an invariant" : "all invariants have held";
   byId("oracle").className = isViolated ? "violation" : "";
-  showNotice(frame.failure?.text, isViolated);
+  if (frame.failure) showNotice(frame.failure.text, isViolated);
 }
 
 function showNotice(text, isViolation = false) {

@@ -6,6 +6,8 @@ const FILE_BYTES_MAX = 4 << 20;
 const LINK_INTERVAL_MS = 500;
 
 let frame = null;
+/** The frame at which the user has left a scenario with captions; null while inside it. */
+let departure = null;
 
 // --- Requests ---
 
@@ -26,9 +28,13 @@ function show(request) {
     try {
       const wanted = request(frame);
       if (!wanted) return false;
+      const before = frame;
       frame = await post("/.play", JSON.stringify(wanted));
-      draw(frame);
-      updateLinkSoon();
+      if (wanted.command && before.caption.count > 1 && before.positions.next !== null) departure ??= before;
+      if (wanted.isNew) departure = null;
+      draw(frame, departure !== null);
+      drawNextLesson();
+      updateLink();
       return !frame.failure;
     } catch (error) {
       showNotice(error.message);
@@ -49,7 +55,21 @@ const step = () =>
 
 function openScenario(text, at = null) {
   stop();
-  return show(() => ({ text, at }));
+  return show(() => ({ text, at, isNew: true }));
+}
+
+// --- Lessons ---
+
+function openLesson(index) {
+  byId("lessons").selectedIndex = index;
+  return openScenario(byId("lessons").value);
+}
+
+function drawNextLesson() {
+  const { options, selectedIndex } = byId("lessons");
+  const isOffered = selectedIndex > 0 && selectedIndex + 1 < options.length && frame.positions.next === null;
+  byId("next-lesson").hidden = !isOffered;
+  byId("next-caption").hidden = isOffered;
 }
 
 // --- Playing ---
@@ -85,6 +105,7 @@ function stop() {
   playing = null;
   byId("play").textContent = "Play";
   document.body.classList.remove("running");
+  if (frame) updateLink();
 }
 
 /** A scenario stops at its end. From there, time passes without end. */
@@ -103,14 +124,13 @@ function nextCaption() {
 
 // --- Links and files ---
 
-let linkTimer = null;
+let linkedAt = 0;
 
-function updateLinkSoon() {
-  linkTimer ??= setTimeout(() => {
-    linkTimer = null;
-    // With the position last, a link that was cut short is noticed.
-    history.replaceState(null, "", `${location.pathname}#${new URLSearchParams({ scenario: frame.text, at: frame.at })}`);
-  }, LINK_INTERVAL_MS);
+function updateLink() {
+  if (playing && performance.now() < linkedAt + LINK_INTERVAL_MS) return;
+  linkedAt = performance.now();
+  // With the position last, a link that was cut short is noticed.
+  history.replaceState(null, "", `${location.pathname}#${new URLSearchParams({ scenario: frame.text, at: frame.at })}`);
 }
 
 async function openLink() {
@@ -119,6 +139,7 @@ async function openLink() {
     return location.replace(`/steps${location.search}${location.hash}`);
   }
   const link = new URLSearchParams(location.hash.slice(1));
+  const hasLink = location.hash.length > 1;
   let cause = "the link is damaged; copy all of it";
   if (link.has("scenario") && /^\d{1,9}$/.test(link.get("at"))) {
     const before = frame;
@@ -126,7 +147,6 @@ async function openLink() {
     if (frame !== before) return;
     cause = byId("notice").textContent;
   }
-  const hasLink = location.hash.length > 1;
   if (!frame) await openScenario(document.body.dataset.start);
   if (!frame) {
     cause = byId("notice").textContent;
@@ -147,7 +167,10 @@ async function openFile(input) {
   const [file] = input.files;
   input.value = "";
   if (file.size > FILE_BYTES_MAX) return showNotice(`the file has more than ${FILE_BYTES_MAX >> 20} MiB; choose a scenario`);
-  openScenario(await file.text());
+  const text = await file.text();
+  if (/[\0\uFFFD]/.test(text)) return showNotice(`${file.name} is not text in UTF-8; choose a scenario`);
+  byId("lessons").selectedIndex = 0;
+  if (await openScenario(text)) showNotice(`${file.name} is at its start. Play replays it, and Scenario lists its lines.`);
 }
 
 // --- The user ---
@@ -176,15 +199,19 @@ const BUTTONS = {
   "previous-caption": paused(() =>
     goTo(({ at, caption, positions }) => (at > caption.start ? caption.start : (caption.previous ?? positions.start))),
   ),
+  "next-lesson": () => openLesson(byId("lessons").selectedIndex + 1),
+  return: () => openScenario(departure.text, departure.at),
   save: () => save().catch((error) => showNotice(error.message)),
   open: () => byId("file").click(),
-  notice: () => getSelection().isCollapsed && showNotice(null),
 };
 
 function activate(target) {
   const element = target.closest("[data-command], [data-scenario], [data-at], [data-tab], button, #notice");
   if (!element || !frame) return;
   const { command, scenario, at, tab } = element.dataset;
+  // A notice stays until the user does something else than to copy it.
+  if (getSelection().isCollapsed || element.id !== "notice") showNotice(null);
+  if (scenario) byId("lessons").selectedIndex = 0;
   if (command) run(command);
   else if (scenario) openScenario(scenario);
   else if (at) paused(() => goTo(() => Number(at)))();
@@ -196,18 +223,22 @@ addEventListener("click", ({ target }) => activate(target));
 addEventListener("keydown", (event) => {
   if (!frame || event.target.closest("input, select") || event.altKey || event.ctrlKey || event.metaKey) return;
   const actions = { ArrowLeft: stepBack, ArrowRight: BUTTONS.step };
-  if (event.target.closest(".link")) actions.Enter = () => activate(event.target);
-  // After a click with the mouse, the space bar would repeat that button.
-  if (!event.target.matches("button:focus-visible, summary") || event.target.id === "play") actions[" "] = togglePlay;
+  if (event.target.matches(".link:focus-visible")) actions.Enter = actions[" "] = () => activate(event.target);
+  else if (!event.target.matches("button, summary")) actions[" "] = togglePlay;
   if (!actions[event.key]) return;
   event.preventDefault();
+  showNotice(null);
   actions[event.key]();
 });
-addEventListener("pointerup", ({ target }) => target.closest("button")?.blur());
+// After a click with the mouse, the keys control time, and not the element that was clicked.
+let usesMouse = false;
+addEventListener("keydown", () => (usesMouse = false), { capture: true });
+addEventListener("pointerdown", () => (usesMouse = true));
+addEventListener("pointerup", ({ target }) => target.closest("button, .link")?.blur());
+addEventListener("change", ({ target }) => usesMouse && target.matches("select") && target.blur());
 byId("lessons").addEventListener("change", ({ target }) => {
-  if (target.value) openScenario(target.value);
-  target.selectedIndex = 0;
-  target.blur();
+  showNotice(null);
+  if (target.value) openLesson(target.selectedIndex);
 });
 byId("file").addEventListener("change", ({ target }) => openFile(target));
 byId("typed").addEventListener("submit", async (event) => {

@@ -1,11 +1,12 @@
 //! The latest events of a cluster, in plain words and as a diagram. Older ones are forgotten.
 
 use super::replay::push_bounded;
-use super::view::fate_text;
+use super::view::{fate_text, short_entry_text};
 use crate::cluster::is_heartbeat;
 use crate::scenario::{Cluster, Event, Fate, HOPS_PER_TICK, Step};
 use crate::search::views::diagram::{self, Layout};
-use node::protocol::{Envelope, Index, NodeId, Record, Suspicion};
+use node::kv::Reply;
+use node::protocol::{Envelope, Index, Message, NodeId, Record, Suspicion};
 use serde::Serialize;
 use std::collections::VecDeque;
 
@@ -121,6 +122,12 @@ impl Journal {
                 if self.lost.len() < LOST_MAX {
                     self.lost.push(envelope.clone());
                 }
+                let label = format!("✕ {} to {} is lost", envelope.message.name(), envelope.to);
+                if !is_heartbeat(envelope)
+                    && self.rows.iter().rev().take(8).all(|row| row.label != label)
+                {
+                    self.add_row(line_of(envelope.from), None, label);
+                }
             }
             Event::Sent { envelope, number, .. } if !is_heartbeat(envelope) => {
                 push_bounded(&mut self.sendings, (*number, self.row_count), SENDINGS_MAX);
@@ -128,17 +135,17 @@ impl Journal {
             Event::Arrived { envelope, number } if !is_heartbeat(envelope) => {
                 let sending = self.sendings.iter().find(|(sent, _)| sent == number);
                 let from = (line_of(envelope.from), sending.map_or(0, |(_, rows)| *rows));
-                self.add_row(line_of(envelope.to), Some(from), envelope.message.to_string());
+                self.add_row(line_of(envelope.to), Some(from), label(&envelope.message));
             }
             Event::Requested(asked) => {
                 let label = format!("c{}: {}", asked.client, asked.text);
                 self.add_row(line_of(asked.node), Some((clients, self.row_count)), label);
             }
             Event::Answered(asked) if asked.fate != Fate::NodeWasDown => {
-                let label = asked.trace_line().unwrap_or_default();
+                let label = format!("to c{}: {}", asked.client, reply_label(&asked.fate));
                 self.add_row(clients, Some((line_of(asked.node), self.row_count)), label);
             }
-            Event::Prepares(node, _) | Event::Leads(node, _) | Event::StepsDown(node) => {
+            Event::Prepares(node, _) | Event::Leads(node, _) | Event::StepsDown(node, _) => {
                 self.add_row(line_of(*node), None, event.trace_line(false).unwrap_or_default());
             }
             _ => {}
@@ -164,7 +171,22 @@ fn sentence(event: &Event, cluster: &Cluster) -> Option<(String, Kind)> {
         Event::Leads(node, ballot) => {
             (format!("{node} has the promises of a majority, and leads {ballot}"), Kind::Leadership)
         }
-        Event::StepsDown(node) => (format!("{node} steps down"), Kind::Leadership),
+        Event::StepsDown(node, leader) if leader.is_raised() && leader.node != *node => {
+            (format!("{node} steps down: it has seen the higher ballot {leader}"), Kind::Leadership)
+        }
+        Event::StepsDown(node, _) => (format!("{node} steps down"), Kind::Leadership),
+        Event::Discards { node, index, entry } => {
+            let entry = short_entry_text(entry);
+            (
+                format!("{node} discards {entry} at position {index}: it was never chosen"),
+                Kind::Trouble,
+            )
+        }
+        Event::Arrived {
+            envelope: Envelope { from, to, message: Message::Nack { promised }, .. },
+            ..
+        } => (format!("{from} has refused {to}: it has promised {promised}"), Kind::Detail),
+        Event::Shown(text) => (text.clone(), Kind::Progress),
         Event::Connected(node, true) => (format!("{node} hears a majority"), Kind::Progress),
         Event::Connected(node, false) => {
             (format!("{node} hears no majority any more"), Kind::Trouble)
@@ -213,13 +235,11 @@ fn record_sentence(node: NodeId, record: &Record) -> Option<String> {
         Record::Append { ballot, index, entries } => {
             format!("{node} accepts {} in {ballot}", positions(*index, entries.len()))
         }
-        Record::Sync { ballot, from, .. } if ballot.node == node => {
-            format!(
-                "{node} adopts the best log among the promises; its own stays before position {from}"
-            )
+        Record::Sync { ballot, .. } if ballot.node == node => {
+            format!("{node} adopts the most recent log among the promises")
         }
-        Record::Sync { ballot, from, .. } => {
-            format!("{node} takes the log of {ballot}; its own stays before position {from}")
+        Record::Sync { ballot, .. } if ballot.is_raised() => {
+            format!("{node} makes its log equal to that of {}, in {ballot}", ballot.node)
         }
         _ => return None,
     })
@@ -229,5 +249,36 @@ fn positions(first: Index, count: usize) -> String {
     if count == 1 {
         return format!("position {first}");
     }
-    format!("the positions {first} to {}", (first.0 + count as u64).saturating_sub(1))
+    format!("positions {first} to {}", (first.0 + count as u64).saturating_sub(1))
+}
+
+/// A message, with only what a reader of the diagram needs.
+fn label(message: &Message) -> String {
+    let name = message.name();
+    match message {
+        Message::Accept { ballot, index, entries, .. } => {
+            format!("{name} {} in {ballot}", positions(*index, entries.len()))
+        }
+        Message::Promise(report) => format!("{name} {}", report.promised),
+        Message::Nack { promised } => format!("{name}: has promised {promised}"),
+        Message::Prepare { ballot }
+        | Message::AcceptSync { ballot, .. }
+        | Message::Accepted { ballot, .. }
+        | Message::Confirm { ballot, .. }
+        | Message::Confirmed { ballot, .. }
+            if ballot.is_raised() =>
+        {
+            format!("{name} {ballot}")
+        }
+        _ => name.to_owned(),
+    }
+}
+
+fn reply_label(fate: &Fate) -> String {
+    match fate {
+        Fate::Replied(Reply::Put | Reply::Deleted) => "acknowledged".into(),
+        Fate::Replied(reply) => reply.to_string(),
+        Fate::LeadershipEnded(_) => "not acknowledged".into(),
+        _ => "refused".into(),
+    }
 }

@@ -54,7 +54,7 @@ struct Stop {
 
 /// The caption from where a user has left a lesson.
 const OWN_PATH: &str = "# Click a link to cut or heal it, or a button of a node. Then let time pass: \
-Play runs the cluster, and Step shows one step.";
+Play runs the cluster, and Step shows one step. New to Paxos? Choose the first lesson above.";
 
 /// The scenario of a cluster with a leader, and a client that can write.
 pub fn free_play(nodes: u16) -> String {
@@ -106,6 +106,10 @@ pub fn saved(text: &str) -> Result<String, String> {
 /// The first `at` steps of a scenario, and then `command`.
 fn branch(scenario: &Scenario, at: usize, command: &str) -> Result<Scenario, String> {
     let parse = |text: String| Scenario::parse(&text).map_err(|wrong| wrong.cause);
+    if at == scenario.step_count() {
+        return parse(scenario.text_with(command));
+    }
+    // The captions so far describe steps that no longer follow.
     let mut kept = parse(scenario.text_until(at))?;
     let last_comment = kept.lines().iter().rfind(|line| line.comment().is_some());
     if last_comment.is_none_or(|line| line.text != OWN_PATH) {

@@ -124,19 +124,39 @@ fn each_request_says_what_it_waits_for_or_why_it_is_refused() {
         page.run(command).unwrap();
     }
     let expected = [
-        "no reply yet: 2 of 3 voters must accept it in b1.1; only n1 has",
-        "no reply yet: n1 needs 2 of 3 voters to confirm that it still leads",
+        "no reply yet: 2 of 3 voters must accept it in b1.1; only n1 has. n1 cannot reach n2 and n3",
+        "no reply yet: n1 needs 2 of 3 voters to confirm that it still leads. n1 cannot reach n2 and n3",
         "refused: n2 does not lead; ask n1",
         "refused: n1 hears no majority; ask another node",
     ];
     assert_eq!(page.outcomes(), expected);
     assert_eq!(page.list("nodes")[0]["role"], "leader-without-quorum");
 
+    page.run("put c1 n3 k x").unwrap();
+    assert!(page.outcomes()[4].ends_with("only n3 has. Enough can reply: let time pass"));
+    page.show(Some(page.at() - 1), None).unwrap();
+
     page.run("crash n1; put c1 n1 k d; pause n3; put c1 n3 k e").unwrap();
     assert!(page.outcomes()[0].starts_with("no reply: n1 has crashed"));
     assert_eq!(page.outcomes()[4..], ["no reply: n1 was down", "no reply yet: n3 is paused"]);
     page.run("resume n3; play 4").unwrap();
     assert_eq!(page.outcomes()[5], "acknowledged");
+}
+
+#[test]
+fn only_a_replaced_entry_is_noted_as_discarded() {
+    for (commands, expected) in [
+        (
+            "isolate n1; put c1 n1 k a",
+            vec!["n1 discards put k=a at position 1: it was never chosen"],
+        ),
+        ("put c1 n1 k a; deliver; isolate n1", vec![]),
+    ] {
+        let mut page = Page::open(&free_play(3));
+        page.run(&format!("{commands}; play 16; heal; play 10")).unwrap();
+        let notes = page.list("notes").iter().map(|note| note["text"].as_str().unwrap());
+        assert_eq!(Vec::from_iter(notes.filter(|text| text.contains("discards"))), expected);
+    }
 }
 
 #[test]

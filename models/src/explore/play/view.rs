@@ -162,11 +162,12 @@ fn obstacle(asked: &Asked, cluster: &Cluster) -> String {
     let voters = Vec::from_iter(voters(replica));
     let majority = format!("{} of {} voters", voters.len() / 2 + 1, voters.len());
     let status = replica.status();
+    let prospect = prospect(node, status.promised, &voters, cluster);
     let Some(ballot) = status.leads else {
-        return format!("{node} needs the promises of {majority}");
+        return format!("{node} needs the promises of {majority}. {prospect}");
     };
     let Body::Write(entry) = asked.body() else {
-        return format!("{node} needs {majority} to confirm that it still leads");
+        return format!("{node} needs {majority} to confirm that it still leads. {prospect}");
     };
 
     let mut undecided = (status.decided.0..status.accepted.0).map(Index);
@@ -184,7 +185,27 @@ fn obstacle(asked: &Asked, cluster: &Cluster) -> String {
         1 => format!("only {} has", holders[0]),
         _ => format!("only {} have", NodeId::list(holders)),
     };
-    format!("{majority} must accept it in {ballot}; {progress}")
+    format!("{majority} must accept it in {ballot}; {progress}. {prospect}")
+}
+
+/// Why the voters do not reply to `leader` in `ballot`, or that enough of them can.
+fn prospect(leader: NodeId, ballot: Ballot, voters: &[NodeId], cluster: &Cluster) -> String {
+    let is_reached = |voter: &NodeId| {
+        let network = &cluster.network;
+        cluster.node(*voter).takes_steps()
+            && !network.is_cut(leader, *voter)
+            && !network.is_cut(*voter, leader)
+    };
+    let (reached, unreached): (Vec<NodeId>, Vec<NodeId>) =
+        voters.iter().partition(|voter| is_reached(voter));
+    if 2 * reached.len() <= voters.len() {
+        return format!("{leader} cannot reach {}", NodeId::list(&unreached));
+    }
+    let promise = |voter: &NodeId| cluster.node(*voter).active.node.disk.durable.promise();
+    match reached.iter().find(|voter| promise(voter) > ballot) {
+        Some(voter) => format!("{voter} has promised the higher ballot {}", promise(voter)),
+        None => "Enough can reply: let time pass".into(),
+    }
 }
 
 fn voters(replica: &Replica<Store>) -> impl Iterator<Item = NodeId> {
@@ -206,8 +227,6 @@ fn request_view(asked: &Asked, cluster: &Cluster) -> RequestView {
 fn node_view(node: &Member, positions: &[u64], cluster: &Cluster) -> NodeView {
     let durable = &node.active.node.disk.durable;
     let status = node.replica().map(Replica::status);
-    let ballot_text =
-        |ballot: Ballot| if ballot.is_raised() { ballot.to_string() } else { "none".into() };
     let timers = node.replica().into_iter().flat_map(Replica::peer_timers).map(|timer| TimerView {
         peer: timer.peer.to_string(),
         silence_ticks: timer.silence_ticks,
@@ -231,6 +250,14 @@ fn node_view(node: &Member, positions: &[u64], cluster: &Cluster) -> NodeView {
     }
 }
 
+fn ballot_text(ballot: Ballot) -> String {
+    match ballot.roster() {
+        _ if ballot.is_raised() => ballot.to_string(),
+        0 => "none".into(),
+        roster => format!("r{roster}"),
+    }
+}
+
 fn remark(node: &Member) -> String {
     let Some(replica) = node.replica() else {
         return if node.is_wiped() { "its disk is empty" } else { "only its disk is left" }.into();
@@ -241,7 +268,7 @@ fn remark(node: &Member) -> String {
     }
     let suspects = replica.status().suspects;
     let trusted = voters(replica).filter(|voter| !suspects.contains(voter)).count();
-    format!("trusts {trusted} of {}", counted(voters(replica).count() as u64, "voter"))
+    format!("trusts {trusted} of {}", voters(replica).count())
 }
 
 /// The log of a node and its decided index; those on the disk while it is down.
@@ -262,13 +289,20 @@ fn entry_view(node: &Member, index: Index) -> Option<EntryView> {
         });
     }
     let entry = (index < log.accepted()).then(|| log.get(index))?;
-    let detail = entry_text::<Store>(entry);
-    let text = match (Roster::of_entry(entry), Command::decode(entry)) {
+    let on_disk = node.active.node.disk.durable.log();
+    let is_on_disk =
+        index < on_disk.first() || index < on_disk.accepted() && on_disk.get(index) == entry;
+    let text = short_entry_text(entry) + if is_on_disk { "" } else { " (not on disk)" };
+    Some(EntryView { text, detail: entry_text::<Store>(entry), is_decided: index < decided })
+}
+
+/// An entry without its session or its members.
+pub fn short_entry_text(entry: &[u8]) -> String {
+    match (Roster::of_entry(entry), Command::decode(entry)) {
         (Some(roster), _) => format!("roster {}", roster.number),
         (None, Ok(command)) => command.operation.to_string(),
-        (None, Err(_)) => detail.clone(),
-    };
-    Some(EntryView { text, detail, is_decided: index < decided })
+        (None, Err(_)) => entry_text::<Store>(entry),
+    }
 }
 
 fn buttons(node: &Member, role: Role, cluster: &Cluster) -> Vec<Button> {

@@ -172,6 +172,11 @@ impl World {
         self.trace.note(self.queue.now_us(), Subject::Fault, line);
     }
 
+    /// Adds a line that only the whole trace shows.
+    pub fn note_measurement(&mut self, line: impl FnOnce() -> String) {
+        self.trace.note(self.queue.now_us(), Subject::Routine, line);
+    }
+
     /// The parameters of the run, as the phases so far have changed them.
     pub fn plan(&self) -> &Plan {
         &self.plan

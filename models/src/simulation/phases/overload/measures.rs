@@ -81,7 +81,7 @@ pub fn measure_flood(
     measured.elections = world.tally().elections - before.elections;
     measured.overflowed = world.tally().overflowed - before.overflowed;
     measured.repeated_entries = world.tally().repeated_entries - before.repeated_entries;
-    world.note(|| format!("{flood:?}: {measured:?}"));
+    world.note_measurement(|| format!("{flood:?}: {measured:?}"));
     Ok(measured)
 }
 
