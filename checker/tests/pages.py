@@ -236,7 +236,7 @@ def stateright_runs_a_search_to_its_end(page, directory):
         page.get_by_role("button", name="Run to completion").click()
         expect(page.locator("li", has_text="Progress:")).to_contain_text("Done")
         expect(page.locator("li", has_text="Unique States:")).to_have_text(re.compile(r"\d\d"))
-        expect(page.locator("li", has_text="a decided entry never changes")).to_contain_text("Safety holds")
+        expect(page.locator("li", has_text="all invariants of the protocol")).to_contain_text("Safety holds")
         page.get_by_role("link", name="Sometimes an entry is decided").click()
         expect(page.locator(".main-flex-right")).to_contain_text("decides a")
         look(page, "stateright")

@@ -184,7 +184,9 @@ fn report<M: CheckedModel>(
     (took, grown_bytes): (Duration, u64),
 ) -> Report {
     let mut discoveries = checker.discoveries();
-    let (properties, goals) = property_names(checker.model());
+    let (always, goals) = property_names(checker.model());
+    let expanded = |name| if name == INVARIANTS { model.invariants() } else { vec![name] };
+    let properties = always.into_iter().flat_map(expanded).collect();
     let mut violations = Vec::new();
     let mut examples = BTreeMap::new();
     for Property { expectation, name, .. } in checker.model().properties() {

@@ -88,10 +88,10 @@ pub fn property_names<M: CheckedModel>(model: &M) -> (Vec<&'static str>, Vec<&'s
     let mut always = Vec::new();
     let mut sometimes = Vec::new();
     for Property { expectation, name, .. } in model.properties() {
-        match expectation {
-            Expectation::Sometimes => sometimes.push(name),
-            _ if name == INVARIANTS => always.extend(model.invariants()),
-            _ => always.push(name),
+        if expectation == Expectation::Sometimes {
+            sometimes.push(name);
+        } else {
+            always.push(name);
         }
     }
     (always, sometimes)

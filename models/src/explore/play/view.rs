@@ -181,7 +181,9 @@ fn obstacle(asked: &Asked, cluster: &Cluster) -> String {
     let holders = Vec::from_iter(voters.iter().filter(has_accepted));
     let progress = match holders.len() {
         0 => "none has yet".to_owned(),
-        count if 2 * count > voters.len() => format!("they have, but {node} has not heard that"),
+        count if 2 * count > voters.len() => {
+            format!("they have, but {node} has not heard that yet")
+        }
         1 => format!("only {} has", holders[0]),
         _ => format!("only {} have", NodeId::list(holders)),
     };

@@ -5,13 +5,14 @@
 //! restores it. The remaining faults keep their times, kinds and drawn victims.
 
 use super::World;
+use crate::simulation::plan::Fault;
 use fastrand::Rng;
 
 /// The faults that a run has. The default has all.
 #[derive(Clone, Default)]
 pub struct Selection {
-    /// The states of the generator in the run with all faults.
-    states: Vec<u64>,
+    /// The states of the generator in the run with all faults, each with the faults that it could draw.
+    states: Vec<(u64, Vec<(Fault, u32)>)>,
     /// The number of those that this run has passed.
     passed: usize,
     /// The number of faults so far, whether selected or not.
@@ -42,8 +43,11 @@ impl World {
     pub fn align_draws(&mut self) {
         let selection = &mut self.selection;
         match selection.states.get(selection.passed) {
-            Some(state) => self.random = Rng::with_seed(*state),
-            None => selection.states.push(self.random.get_seed()),
+            Some((state, faults)) => {
+                self.random = Rng::with_seed(*state);
+                self.plan.faults.clone_from(faults);
+            }
+            None => selection.states.push((self.random.get_seed(), self.plan.faults.clone())),
         }
         selection.passed += 1;
     }
