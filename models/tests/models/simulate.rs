@@ -63,6 +63,7 @@ fn seeds_with_rare_situations_are_clean() {
         ("7379071", "a flooding client has many refusals"),
         ("6988660", "a late reply completes a quorum"),
         ("6992721", "a bit flips beside an unfinished segment"),
+        ("4205331183", "a heartbeat arrives in the instant in which a pause ends"),
         ("1017932482", "a quorum needs a follower for which a snapshot hangs"),
     ] {
         let (code, stdout) = result(models(&["simulate", "--seed", seed]));

@@ -5,12 +5,13 @@ use super::deadlines::{describe, wait};
 use super::health::STABLE_US;
 use super::overload::SECOND_US;
 use super::steady::{
-    FAILOVER_TIMEOUTS_MAX, PREFERRED, check_failover, present_leader, put_within,
-    with_changes_of_leader,
+    FAILOVER_TIMEOUTS_MAX, PREFERRED, await_preferred_leader, check_failover, present_leader,
+    put_within, with_changes_of_leader,
 };
 use crate::simulation::faults::cut;
 use crate::simulation::plan::Fault;
-use crate::simulation::world::{Violation, World, node_at};
+use crate::simulation::world::{Ailment, Violation, World, node_at};
+use node::kv::Command;
 
 /// The position of the node with the second highest priority.
 const SECOND_CHOICE: usize = PREFERRED + 1;
@@ -23,19 +24,30 @@ const SHRINK_US: u64 = 6 * SECOND_US;
 /// A detector that has no reason for a longer timeout notices a crash in this many election timeouts.
 const SUSPICION_TIMEOUTS_MAX: u64 = 2;
 
-/// The ways in which a node falls silent.
+/// The ways in which a node becomes unable to lead.
 #[derive(Clone, Copy)]
 enum Absence {
     Isolation,
     Pause,
     Crash,
+    /// It reaches only the preferred node.
+    Stranded,
+    StuckDisk,
 }
 
 /// Requests each kind of handover, at first while the best successor is away.
 pub fn hand_over_without_successor(world: &mut World) -> Result<(), Violation> {
-    let absence = draw(world, &[Absence::Isolation, Absence::Pause, Absence::Crash]);
+    let absence = if world.plan().nodes > 3 && world.random().bool() {
+        Absence::Stranded
+    } else {
+        draw(world, &[Absence::Isolation, Absence::Pause, Absence::Crash, Absence::StuckDisk])
+    };
     leave(world, SECOND_CHOICE, absence)?;
-    world.run_for(SUSPICION_TIMEOUTS_MAX * world.plan().deadline_unit_us())?;
+    // Only a write shows a stuck disk.
+    if matches!(absence, Absence::StuckDisk) || world.random().bool() {
+        put_within(world, SECOND_US)?;
+    }
+    world.run_for(SECOND_US)?;
 
     with_changes_of_leader(world, 0, |world| {
         world.hand_over(PREFERRED, Some(node_at(SECOND_CHOICE)))?;
@@ -60,6 +72,11 @@ pub fn hand_over_without_successor(world: &mut World) -> Result<(), Violation> {
     // No preferred node replaces a leader that an operator has named.
     appoint(world, world.plan().nodes - 1)?;
     with_changes_of_leader(world, 0, |world| world.run_for(STABLE_US))?;
+
+    // A node that was named is no longer drained.
+    appoint(world, PREFERRED)?;
+    stay_away(world, PREFERRED, Absence::Isolation, SECOND_US)?;
+    await_preferred_leader(world)?;
     put_within(world, SECOND_US)
 }
 
@@ -86,7 +103,7 @@ pub fn lead_after_outage(world: &mut World) -> Result<(), Violation> {
     let absence = draw(world, &[Absence::Isolation, Absence::Pause, Absence::Crash]);
     let outage_us = match absence {
         Absence::Crash => draw_short_silence_us(world),
-        Absence::Isolation | Absence::Pause => world.random().u64(SECOND_US..4 * SECOND_US),
+        _ => world.random().u64(SECOND_US..4 * SECOND_US),
     };
     with_changes_of_leader(world, usize::from(absent == PREFERRED), |world| {
         (0..3).try_for_each(|_| stay_away(world, absent, absence, outage_us))?;
@@ -104,7 +121,7 @@ pub fn take_quorum_from_leader(world: &mut World) -> Result<(), Violation> {
         // The hub misses a write.
         cut(world, Fault::LinkGraph, |from, to| from == PREFERRED && to == hub);
         let mut entry = Vec::new();
-        node::kv::Command::OPEN.encode(&mut entry);
+        Command::OPEN.encode(&mut entry);
         world.propose(PREFERRED, &entry, 1)?;
         world.run_for(SECOND_US / 2)?;
         world.end_link_faults();
@@ -179,12 +196,19 @@ fn leave(world: &mut World, at: usize, absence: Absence) -> Result<(), Violation
             world.pause(at, Fault::Pause, None);
         }
         Absence::Crash => world.crash(at)?,
+        Absence::Stranded => cut(world, Fault::LinkGraph, |from, to| {
+            (from == at || to == at) && from != PREFERRED && to != PREFERRED
+        }),
+        Absence::StuckDisk => world.set_ailment(at, Some(Ailment::Stuck)),
     }
     Ok(())
 }
 
 fn come_back(world: &mut World, at: usize) -> Result<(), Violation> {
+    // A datagram of this instant would overtake those that wait, and so lengthen a timeout.
+    world.finish_instant()?;
     world.end_link_faults();
+    world.set_ailment(at, None);
     world.heal_node(at);
     world.restart(at)
 }

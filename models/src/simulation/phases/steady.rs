@@ -154,6 +154,10 @@ fn flap(world: &mut World) -> Result<(), Violation> {
         }
         Ok(())
     })?;
+    await_preferred_leader(world)
+}
+
+pub fn await_preferred_leader(world: &mut World) -> Result<(), Violation> {
     wait(world, FAIL_BACK_US_MAX / world.plan().deadline_unit_us(), |world| {
         (world.leader() != Some(PREFERRED)).then_some("the preferred node does not lead again")
     })

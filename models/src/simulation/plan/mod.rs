@@ -302,7 +302,8 @@ impl Plan {
 
     fn with_steady_trouble(self, troubles: &[Fault], random: &mut Rng) -> Plan {
         let fault = *choose(random, troubles);
-        let needs_five = matches!(fault, Fault::SlowPeer | Fault::LostQuorum);
+        let needs_five = matches!(fault, Fault::SlowPeer | Fault::LostQuorum)
+            || fault == Fault::AbsentSuccessor && random.bool();
         let nodes = if needs_five || random.u8(0..4) == 0 { 5 } else { 3 };
         let timing = Timing::default();
         Plan {

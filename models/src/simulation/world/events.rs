@@ -39,6 +39,14 @@ impl World {
         self.run_until(self.now_us() + duration_us)
     }
 
+    /// Processes the remaining events of the present microsecond.
+    pub fn finish_instant(&mut self) -> Result<(), Violation> {
+        while self.queue.is_due() {
+            self.next()?;
+        }
+        Ok(())
+    }
+
     /// Processes the next event.
     pub fn next(&mut self) -> Result<(), Violation> {
         let _watched = watchdog::Step::start();

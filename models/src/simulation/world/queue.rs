@@ -65,6 +65,11 @@ impl<E> Queue<E> {
         self.now_us
     }
 
+    /// Whether another event has the present time.
+    pub fn is_due(&self) -> bool {
+        self.heap.peek().is_some_and(|Reverse(key)| (key >> 64) as u64 == self.now_us)
+    }
+
     /// Schedules `event` in `delay_us` from now.
     pub fn after(&mut self, delay_us: u64, event: E) {
         let slot = match self.free.pop() {
