@@ -5,7 +5,7 @@ use super::cluster::{Cluster, Failure};
 use super::command::{NodeCommand, Request, UNTIL_TICKS};
 use super::event::Event;
 use super::execute::execute;
-use super::nodes::Member;
+use super::nodes::ScenarioNode;
 use super::text::{INDENT, Scenario, is_trace, lines_of};
 use crate::cluster::is_heartbeat;
 use crate::guard::guarded;
@@ -131,7 +131,7 @@ impl Cluster {
             return Ok(());
         }
 
-        let leadership = |node: &Member| node.replica()?.status().leads;
+        let leadership = |node: &ScenarioNode| node.replica()?.status().leads;
         let leader =
             self.nodes.iter().filter_map(leadership).max().expect("they agree on one").node;
         self.request(u64::MAX, leader, &Request::Open)?;

@@ -5,7 +5,7 @@ use super::clients::{Clients, Fate};
 use super::command::{Options, Request};
 use super::event::Event;
 use super::network::{Flying, Network};
-use super::nodes::Member;
+use super::nodes::ScenarioNode;
 use crate::cluster::ActiveNode;
 use crate::watchdog;
 use node::kv::{Reply, Store};
@@ -21,7 +21,7 @@ use std::{fmt, mem};
 /// The node `n1` is `nodes[0]`.
 #[derive(Clone)]
 pub struct Cluster {
-    pub nodes: Vec<Member>,
+    pub nodes: Vec<ScenarioNode>,
     pub network: Network,
     pub clients: Clients,
     /// What has happened since the owner last took the events.
@@ -62,7 +62,7 @@ impl Cluster {
             Limits { sessions_max: options.sessions.unwrap_or(default.sessions_max), ..default };
         let ids = (1..=options.founders + options.spares).map(NodeId);
         let mut cluster = Cluster {
-            nodes: ids.map(|id| Member::new(id, &founders, options)).collect(),
+            nodes: ids.map(|id| ScenarioNode::new(id, &founders, options)).collect(),
             network: Network::default(),
             clients: Clients::default(),
             events: Vec::new(),
@@ -80,11 +80,11 @@ impl Cluster {
         (1..=self.nodes.len() as u16).map(NodeId)
     }
 
-    pub fn node(&self, id: NodeId) -> &Member {
+    pub fn node(&self, id: NodeId) -> &ScenarioNode {
         &self.nodes[usize::from(id.0) - 1]
     }
 
-    pub(super) fn node_mut(&mut self, id: NodeId) -> &mut Member {
+    pub(super) fn node_mut(&mut self, id: NodeId) -> &mut ScenarioNode {
         &mut self.nodes[usize::from(id.0) - 1]
     }
 
@@ -226,7 +226,7 @@ impl Cluster {
     }
 
     fn replicas(&self) -> impl Iterator<Item = &Replica<Store>> {
-        self.nodes.iter().filter_map(Member::replica)
+        self.nodes.iter().filter_map(ScenarioNode::replica)
     }
 
     /// Records the changes of a node that no record, message or reply shows.

@@ -3,8 +3,8 @@
 //! text; the outputs are a [`Cluster`] and its events. The oracle checks every step.
 //!
 //! ```text
-//! text.rs ─► command.rs ─► execute.rs ─► cluster.rs ─► event.rs
-//!  lines      one command   what it does   nodes.rs, network.rs, clients.rs
+//! text.rs ─► parse.rs ─► command.rs ─► execute.rs ─► cluster.rs ─► event.rs
+//!                                                    nodes.rs, network.rs, clients.rs
 //! ```
 //! `language.rs` lists the commands. `check.rs` runs a scenario as a test.
 
@@ -17,6 +17,7 @@ mod execute;
 pub mod language;
 mod network;
 mod nodes;
+mod parse;
 mod text;
 
 pub use clients::{Asked, Fate};
@@ -24,5 +25,5 @@ pub use cluster::{Cluster, Failure};
 pub use event::Event;
 pub use execute::{HOPS_PER_TICK, execute};
 pub use network::Flying;
-pub use nodes::Member;
+pub use nodes::ScenarioNode;
 pub use text::{Scenario, Step, TEXT_BYTES_MAX};

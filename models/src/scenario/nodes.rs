@@ -11,7 +11,7 @@ use std::mem;
 
 /// A node that is or may become a member, with its faults.
 #[derive(Clone)]
-pub struct Member {
+pub struct ScenarioNode {
     pub config: Config,
     pub active: ActiveNode<Store>,
     pub is_paused: bool,
@@ -29,9 +29,9 @@ pub struct Member {
     nested_syncs: usize,
 }
 
-impl Member {
+impl ScenarioNode {
     /// Creates a node that has never run.
-    pub(super) fn new(id: NodeId, founders: &Members, options: &Options) -> Member {
+    pub(super) fn new(id: NodeId, founders: &Members, options: &Options) -> ScenarioNode {
         let default = Config::new(GroupId(0), id, founders.clone());
         let priority = options.priorities.iter().rfind(|(node, _)| *node == id);
         let log_bytes_max = options.log_bytes.unwrap_or(default.log_bytes_max);
@@ -49,7 +49,7 @@ impl Member {
             window_bytes: options.window_bytes.unwrap_or(default.window_bytes),
             ..default
         };
-        Member {
+        ScenarioNode {
             config,
             // The cluster decides when each write is durable.
             active: ActiveNode::new(Node::default(), Writes::Later),

@@ -1,6 +1,7 @@
 //! The text of a scenario: its lines, and the steps for which they stand.
 
-use super::command::{self, Command, Time, UNTIL_TICKS, number};
+use super::command::{Command, Time, UNTIL_TICKS};
+use super::parse::{number, parse_command};
 use crate::numbers::grouped;
 use std::fmt;
 
@@ -136,7 +137,7 @@ impl Scenario {
 
     /// The text with another line. Steps of time join those at the end, so that it does not grow while time passes.
     pub fn text_with(&self, line: &str) -> String {
-        let plays = |text: &str| match command::parse(text, Some(1)) {
+        let plays = |text: &str| match parse_command(text, Some(1)) {
             Ok((Command::Time(Time::Play), count)) => Some(u64::from(count)),
             _ => None,
         };
@@ -156,7 +157,7 @@ impl Scenario {
         let (times, commands) = repetitions(after_given.unwrap_or(code))?;
         let mut parts = Vec::new();
         for text in commands.split(';').filter(|_| !code.is_empty()) {
-            let (command, count) = command::parse(text, totals.nodes)?;
+            let (command, count) = parse_command(text, totals.nodes)?;
             totals.add(&command, u64::from(times) * u64::from(count))?;
             parts.push(Part { command, text: text.trim().to_owned(), count });
         }

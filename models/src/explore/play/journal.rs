@@ -1,7 +1,8 @@
 //! The latest events of a cluster, in plain words and as a diagram. Older ones are forgotten.
 
 use super::replay::push_bounded;
-use super::view::{fate_text, short_entry_text};
+use super::requests::fate_text;
+use super::view::short_entry_text;
 use crate::cluster::is_heartbeat;
 use crate::scenario::{Cluster, Event, Fate, HOPS_PER_TICK, Step};
 use crate::search::views::diagram::{self, Layout};

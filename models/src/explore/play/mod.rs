@@ -12,6 +12,7 @@ mod journal;
 pub mod lessons;
 mod position;
 mod replay;
+mod requests;
 mod view;
 
 use crate::scenario::{Failure, Scenario, check};

@@ -2,10 +2,11 @@
 //! Each button has the command for which it stands.
 
 use super::journal::{Journal, Note};
+use super::requests::{fate_text, voters};
 use crate::cluster::{Role, entry_name, is_heartbeat};
-use crate::scenario::{Asked, Cluster, Fate, Flying, HOPS_PER_TICK, Member};
+use crate::scenario::{Asked, Cluster, Fate, Flying, HOPS_PER_TICK, ScenarioNode};
 use node::kv::{Command, Reply, Store};
-use node::protocol::{Ballot, Body, Envelope, Index, Log, NodeId, Replica, Roster};
+use node::protocol::{Ballot, Envelope, Index, Log, NodeId, Replica, Roster};
 use quorate_core::oracle::entry_text;
 use quorate_terminal::counted;
 use serde::Serialize;
@@ -125,95 +126,6 @@ impl View {
     }
 }
 
-/// What has become of a request, and why.
-pub fn fate_text(asked: &Asked, cluster: &Cluster) -> String {
-    let node = asked.node;
-    let is_write = matches!(asked.body(), Body::Write(_));
-    let unknown =
-        if is_write { ". The client cannot tell whether the write takes effect" } else { "" };
-    let advice = |other: &Option<NodeId>| {
-        other.map_or("ask another node".into(), |other| format!("ask {other}"))
-    };
-    match &asked.fate {
-        Fate::Waiting => format!("no reply yet: {}", obstacle(asked, cluster)),
-        Fate::Replied(Reply::Put | Reply::Deleted) => "acknowledged".into(),
-        Fate::Replied(reply) => reply.to_string(),
-        Fate::NodeWasDown => format!("no reply: {node} was down"),
-        Fate::NodeCrashed => format!("no reply: {node} has crashed{unknown}"),
-        Fate::NotLeader(other) => format!("refused: {node} does not lead; {}", advice(other)),
-        Fate::NoQuorum(other) => format!("refused: {node} hears no majority; {}", advice(other)),
-        Fate::LeadershipEnded(other) => {
-            format!(
-                "not acknowledged: the ballot of {node} ended before a majority had replied; {}{unknown}",
-                advice(other)
-            )
-        }
-        Fate::Busy => format!("refused: {node} is busy"),
-    }
-}
-
-/// What a request waits for.
-fn obstacle(asked: &Asked, cluster: &Cluster) -> String {
-    let node = asked.node;
-    let Some(replica) = cluster.node(node).replica().filter(|_| !cluster.node(node).is_paused)
-    else {
-        return format!("{node} is paused");
-    };
-    let voters = Vec::from_iter(voters(replica));
-    let majority = format!("{} of {} voters", voters.len() / 2 + 1, voters.len());
-    let status = replica.status();
-    let prospect = prospect(node, status.promised, &voters, cluster);
-    let Some(ballot) = status.leads else {
-        return format!("{node} needs the promises of {majority}. {prospect}");
-    };
-    let Body::Write(entry) = asked.body() else {
-        return format!("{node} needs {majority} to confirm that it still leads. {prospect}");
-    };
-
-    let mut undecided = (status.decided.0..status.accepted.0).map(Index);
-    let Some(index) = undecided.rfind(|index| replica.log().get(*index) == entry) else {
-        return format!("{node} has not appended it");
-    };
-    let has_accepted = |voter: &&NodeId| {
-        let (accepted_in, end) = cluster.node(**voter).active.node.disk.durable.accepted();
-        accepted_in == ballot && index < end
-    };
-    let holders = Vec::from_iter(voters.iter().filter(has_accepted));
-    let progress = match holders.len() {
-        0 => "none has yet".to_owned(),
-        count if 2 * count > voters.len() => {
-            format!("they have, but {node} has not heard that yet")
-        }
-        1 => format!("only {} has", holders[0]),
-        _ => format!("only {} have", NodeId::list(holders)),
-    };
-    format!("{majority} must accept it in {ballot}; {progress}. {prospect}")
-}
-
-/// Why the voters do not reply to `leader` in `ballot`, or that enough of them can.
-fn prospect(leader: NodeId, ballot: Ballot, voters: &[NodeId], cluster: &Cluster) -> String {
-    let is_reached = |voter: &NodeId| {
-        let network = &cluster.network;
-        cluster.node(*voter).takes_steps()
-            && !network.is_cut(leader, *voter)
-            && !network.is_cut(*voter, leader)
-    };
-    let (reached, unreached): (Vec<NodeId>, Vec<NodeId>) =
-        voters.iter().partition(|voter| is_reached(voter));
-    if 2 * reached.len() <= voters.len() {
-        return format!("{leader} cannot reach {}", NodeId::list(&unreached));
-    }
-    let promise = |voter: &NodeId| cluster.node(*voter).active.node.disk.durable.promise();
-    match reached.iter().find(|voter| promise(voter) > ballot) {
-        Some(voter) => format!("{voter} has promised the higher ballot {}", promise(voter)),
-        None => "Enough can reply: let time pass".into(),
-    }
-}
-
-fn voters(replica: &Replica<Store>) -> impl Iterator<Item = NodeId> {
-    replica.config().members.list().iter().filter(|member| member.votes).map(|member| member.node)
-}
-
 fn request_view(asked: &Asked, cluster: &Cluster) -> RequestView {
     RequestView {
         text: format!("c{} → {}: {}", asked.client, asked.node, asked.text),
@@ -226,7 +138,7 @@ fn request_view(asked: &Asked, cluster: &Cluster) -> RequestView {
     }
 }
 
-fn node_view(node: &Member, positions: &[u64], cluster: &Cluster) -> NodeView {
+fn node_view(node: &ScenarioNode, positions: &[u64], cluster: &Cluster) -> NodeView {
     let durable = &node.active.node.disk.durable;
     let status = node.replica().map(Replica::status);
     let timers = node.replica().into_iter().flat_map(Replica::peer_timers).map(|timer| TimerView {
@@ -260,7 +172,7 @@ fn ballot_text(ballot: Ballot) -> String {
     }
 }
 
-fn remark(node: &Member) -> String {
+fn remark(node: &ScenarioNode) -> String {
     let Some(replica) = node.replica() else {
         return if node.is_wiped() { "its disk is empty" } else { "only its disk is left" }.into();
     };
@@ -274,14 +186,14 @@ fn remark(node: &Member) -> String {
 }
 
 /// The log of a node and its decided index; those on the disk while it is down.
-fn log_of(node: &Member) -> (&Log, Index) {
+fn log_of(node: &ScenarioNode) -> (&Log, Index) {
     let durable = &node.active.node.disk.durable;
     node.replica().map_or((durable.log(), durable.decided_index()), |replica| {
         (replica.log(), replica.status().decided)
     })
 }
 
-fn entry_view(node: &Member, index: Index) -> Option<EntryView> {
+fn entry_view(node: &ScenarioNode, index: Index) -> Option<EntryView> {
     let (log, decided) = log_of(node);
     if index < log.first() {
         return Some(EntryView {
@@ -307,7 +219,7 @@ pub fn short_entry_text(entry: &[u8]) -> String {
     }
 }
 
-fn buttons(node: &Member, role: Role, cluster: &Cluster) -> Vec<Button> {
+fn buttons(node: &ScenarioNode, role: Role, cluster: &Cluster) -> Vec<Button> {
     let id = node.config.node;
     let button = |label, help| Button { label, command: Some(format!("{label} {id}")), help };
     let only_if = |is_possible: bool, button: Button| Button {
