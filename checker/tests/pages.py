@@ -224,6 +224,9 @@ def scenario_stays_text_and_its_wrong_line_is_named(page, directory):
         expect(page.locator("#requests")).to_contain_text(markup)
         expect(page.locator("img")).to_have_count(0)
         page.goto("about:blank")
+        page.goto(address + "#scenario=cluster+4%0Acrash+n2%0Aheal%0A&at=2")
+        expect(page.locator("#n2 .role")).to_have_text("down")
+        page.goto("about:blank")
         page.goto(address + "#scenario=cluster+3%0Acut+n")
         expect(page.locator("#notice")).to_contain_text("the link is damaged")
 

@@ -1,5 +1,6 @@
-//! Runs the scenarios in `models/scenarios`, and the lessons. `REWRITE=1` replaces the expected traces
-//! by the actual ones; `ONLY=NAME` runs one scenario. `models scenario --help` describes the language.
+//! Runs the scenarios in `models/scenarios`, and the lessons. `REWRITE=1` replaces the expected
+//! traces by the actual ones; `ONLY=NAME` runs one scenario. `models scenario --help` describes the
+//! language.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -37,7 +38,8 @@ fn files() -> Vec<PathBuf> {
     files
 }
 
-/// Runs `models scenario` on a file with this text. Returns the exit code, the output, and the text afterwards.
+/// Runs `models scenario` on a file with this text. Returns the exit code, the output, and the text
+/// afterwards.
 fn run_text(text: &str, options: &[&str]) -> (i32, String, String) {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("own.txt");

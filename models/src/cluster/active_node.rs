@@ -1,5 +1,5 @@
-//! The driver of one node in memory: it passes inputs to the replica, hands its writes to the disk, and
-//! collects all else that it puts out. Searches, walks and scenarios all use it.
+//! The driver of one node in memory: it passes inputs to the replica, hands its writes to the disk,
+//! and collects all else that it puts out. Searches, walks and scenarios all use it.
 
 use super::{Machine, Writes};
 use crate::watchdog;
@@ -167,8 +167,8 @@ pub fn endless_writes() -> Violation {
     Violation::new(watchdog::STEP_ENDS, detail)
 }
 
-/// A real node restarts from a checkpoint: a summary, and the parts of its log from several files. That must give
-/// the state that the records give.
+/// A real node restarts from a checkpoint: a summary, and the parts of its log from several files.
+/// That must give the state that the records give.
 fn check_checkpoint(durable: &Durable) -> Result<(), Violation> {
     let Some(summary) = durable.summary() else { return Ok(()) };
     let mut log = Log::clone(durable.log());

@@ -277,7 +277,8 @@ fn changes<M: Machine>(node: NodeId, old: &Node<M>, new: &Node<M>, lines: &mut V
     } else if from.decided < to.decided {
         lines.push(format!("{node} installs a snapshot of {}", to.decided));
     }
-    let (suspected, suspects) = (was.status().suspects, is.status().suspects);
+    let suspected = was.status().suspects;
+    let suspects = is.status().suspects;
     for peer in suspects.iter().filter(|peer| !suspected.contains(peer)) {
         lines.push(format!("{node} suspects {peer}"));
     }

@@ -1,10 +1,11 @@
-//! The fair phase, in which the cluster must make progress. It ends each walk, and follows each state of the
-//! small searches of elections.
+//! The fair phase, in which the cluster must make progress. It ends each walk, and follows each
+//! state of the small searches of elections.
 //!
-//! The messages in transit are lost, and all nodes restart. Then rounds follow, in which each timer fires, each
-//! message arrives and each write completes. Elections are by heartbeat. A leader and the members that it reaches
-//! must first agree on a log without a new request, and then serve a write and a read. Last, the leader must
-//! complete the next change of members, or else hand over: to any node, and then to a named one.
+//! The messages in transit are lost, and all nodes restart. Then rounds follow, in which each timer
+//! fires, each message arrives and each write completes. Elections are by heartbeat. A leader and
+//! the members that it reaches must first agree on a log without a new request, and then serve a
+//! write and a read. Last, the leader must complete the next change of members, or else hand over:
+//! to any node, and then to a named one.
 
 use super::reductions::Reductions;
 use super::{Action, Bounds, Budget, Elections, Machine, Network, World, is_heartbeat};
@@ -85,7 +86,8 @@ impl<M: Machine> FairPhase<M> {
         self.hand_over(leader.node)
     }
 
-    /// Drains the leader, and then lets its successor hand over to a named node, if such nodes exist.
+    /// Drains the leader, and then lets its successor hand over to a named node, if such nodes
+    /// exist.
     fn hand_over(&mut self, leader: NodeId) -> Result<(), Arc<Violation>> {
         if self.successor(leader).is_none() {
             return Ok(());
@@ -130,7 +132,8 @@ impl<M: Machine> FairPhase<M> {
         Ok(leader)
     }
 
-    /// Repeats a request to the leader in each round, until the members agree on a ballot with which it is done.
+    /// Repeats a request to the leader in each round, until the members agree on a ballot with
+    /// which it is done.
     fn request(
         &mut self,
         request: impl Fn(NodeId) -> Action,
@@ -157,7 +160,8 @@ impl<M: Machine> FairPhase<M> {
         }
     }
 
-    /// The leader's ballot, if all members that it reaches have applied its whole log and answered all requests. Otherwise what is missing.
+    /// The leader's ballot, if all members that it reaches have applied its whole log and answered
+    /// all requests. Otherwise what is missing.
     fn agreed_leader(&self) -> Result<Ballot, String> {
         let members = self.world.oracle.members().iter().map(|member| member.node);
         let status = |node| Some((node, self.world.node(node).replica.as_ref()?.status()));

@@ -110,6 +110,6 @@ fn help() -> String {
          The oracle checks every step, also with --rewrite. After the last command, all faults end. Then the \
          members must agree, and decide another write.\n\n\
          Exit codes: 0 all have passed; 1 a scenario has failed, also at a command that is not possible in its state; \
-         254 a line that is no command, or bad arguments."
+         254 a line that is not a command, or bad arguments."
     )
 }

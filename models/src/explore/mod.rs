@@ -1,14 +1,14 @@
-//! Serves a model to a browser, with stateright's explorer, and a cluster that runs. Works offline. The input is a
-//! [`Search`], and possibly a saved path or a scenario; the outputs are pages and JSON. No search or model depends
-//! on this module.
+//! Serves a model to a browser, with stateright's explorer, and a cluster that runs. Works offline.
+//! The input is a [`Search`], and possibly a saved path or a scenario; the outputs are pages and
+//! JSON. No search or model depends on this module.
 //!
 //! ```text
 //!   browser ──► this server ──► stateright's server: its own page, and the script of ours
 //!                 ├─ /steps: the steps of the model, the table of nodes, the examples, and the search
 //!                 └─ /play: a cluster that runs, and the lessons
 //! ```
-//! The search is that of `models check`, also on stateright's page. The one of stateright's server rebuilds the
-//! path of each state that it visits, and has no limit on memory.
+//! The search is that of `models check`, also on stateright's page. The one of stateright's server
+//! rebuilds the path of each state that it visits, and has no limit on memory.
 
 mod http;
 pub mod pages;
@@ -34,7 +34,8 @@ use std::thread::{self, Scope};
 use std::time::Duration;
 use tiny_http::{Method, Request, Server};
 
-/// A correct protocol has no counterexample. So below this path, each explorer also has one with a bug.
+/// A correct protocol has no counterexample. So below this path, each explorer also has one with a
+/// bug.
 const WITH_BUG: &str = "/bug";
 
 /// What the first page shows.

@@ -1,7 +1,8 @@
 //! Our search, in the form that stateright's own page expects.
 //!
-//! That page shows "Safety holds" for each property without a counterexample, once the status is `done`. So a
-//! search that has stopped early is never `done`, unless it lists only what it has found.
+//! That page shows "Safety holds" for each property without a counterexample, once the status is
+//! `done`. So a search that has stopped early is never `done`, unless it lists only what it has
+//! found.
 
 use super::result::{SearchResult, Status};
 use crate::search::Search;
@@ -38,8 +39,8 @@ pub fn properties(search: &Search, result: &SearchResult) -> Value {
         .collect()
 }
 
-/// Replaces the properties in a reply to `/.states`. The page takes each one without a discovery for true, so
-/// only those with one stay.
+/// Replaces the properties in a reply to `/.states`. The page takes each one without a discovery
+/// for true, so only those with one stay.
 pub fn set_properties(states: &mut Value, properties: &Value) {
     let all = properties.as_array().into_iter().flatten();
     let discovered: Value = all.filter(|property| !property[2].is_null()).cloned().collect();

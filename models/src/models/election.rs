@@ -1,10 +1,10 @@
 //! Model of leader election alone: ticks and heartbeats on fixed topologies, with loss, delay and
-//! duplication. In the searches, no leader completes its prepare phase, and followers learn of it only from
-//! heartbeats. But the fair phase follows each state of a small search: then a leader must be elected,
-//! serve, stay, and hand over.
+//! duplication. In the searches, no leader completes its prepare phase, and followers learn of it
+//! only from heartbeats. But the fair phase follows each state of a small search: then a leader
+//! must be elected, serve, stay, and hand over.
 //!
-//! Not covered: preferred replicas; stalled disks; timeouts that adapt, because no path is long enough for
-//! two silences. The simulator checks those, and that a leader is elected *in time*.
+//! Not covered: preferred replicas; stalled disks; timeouts that adapt, because no path is long
+//! enough for two silences. The simulator checks those, and that a leader is elected *in time*.
 
 use super::append::{ModelProperty, search, search_after};
 use super::overrides::Overrides;

@@ -1,5 +1,5 @@
-//! Runs a scenario as a test. Its trace must be the expected one. Then all faults end, and the members
-//! must agree and decide another write.
+//! Runs a scenario as a test. Its trace must be the expected one. Then all faults end, and the
+//! members must agree and decide another write.
 
 use super::cluster::{Cluster, Failure};
 use super::command::{NodeCommand, Request, UNTIL_TICKS};
@@ -61,8 +61,8 @@ pub fn trace(scenario: &Scenario) -> Traced {
     traced
 }
 
-/// Runs a scenario and its end. Returns it with the actual traces. `awaits_silence`: whether the nodes
-/// must then send nothing but heartbeats.
+/// Runs a scenario and its end. Returns it with the actual traces. `awaits_silence`: whether the
+/// nodes must then send nothing but heartbeats.
 pub fn run(scenario: &Scenario, awaits_silence: bool) -> Result<String, Failed> {
     let Traced { text, failure, cluster } = trace(scenario);
     if let Some(failure) = failure {

@@ -1,5 +1,5 @@
-//! The cluster of a scenario. It has no clock and no randomness: it follows the commands, records what
-//! happens as events, and lets the oracle check every step.
+//! The cluster of a scenario. It has no clock and no randomness: it follows the commands, records
+//! what happens as events, and lets the oracle check every step.
 
 use super::clients::{Clients, Fate};
 use super::command::{Options, Request};
@@ -45,7 +45,8 @@ pub enum Failure {
     Impossible(String),
 }
 
-/// The ticks after which a preferred node takes the lead back. The simulator tests the real, longer wait.
+/// The ticks after which a preferred node takes the lead back. The simulator tests the real, longer
+/// wait.
 const FAIL_BACK_TICKS: u32 = 40;
 /// The messages that wait for a paused node. Later ones are lost, as in a full socket.
 const WAITING_MAX: usize = 64;
@@ -93,8 +94,8 @@ impl Cluster {
         self.replicas().map(Replica::roster).max_by_key(|roster| roster.number)
     }
 
-    /// Whether exactly one node leads, all entries are decided, and all members that take steps have the
-    /// same state.
+    /// Whether exactly one node leads, all entries are decided, and all members that take steps
+    /// have the same state.
     pub fn agrees(&self) -> bool {
         let Some(Roster { members, .. }) = self.roster() else { return false };
         let is_member = |replica: &&Replica<Store>| {
@@ -127,8 +128,8 @@ impl Cluster {
         self.act(id, request, |active| active.step(input))
     }
 
-    /// Lets the driver of a node act, and handles the output. `request`: the number of the request that
-    /// it receives.
+    /// Lets the driver of a node act, and handles the output. `request`: the number of the request
+    /// that it receives.
     pub(super) fn act<T>(
         &mut self,
         id: NodeId,
@@ -277,7 +278,8 @@ impl Cluster {
         }
     }
 
-    /// Records the suspicions, snapshots and election of a node, and its writes after the earlier ones.
+    /// Records the suspicions, snapshots and election of a node, and its writes after the earlier
+    /// ones.
     fn record_notices(&mut self, id: NodeId, earlier_writes: usize) {
         let node = &mut self.nodes[usize::from(id.0) - 1];
         let notices = mem::take(&mut node.active.notices);

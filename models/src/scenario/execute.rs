@@ -15,7 +15,8 @@ pub const HOPS_PER_TICK: u64 = 2;
 /// If the network is not quiet after this number of messages, it never will be.
 const SETTLE_MESSAGES_MAX: usize = 5_000;
 
-/// Executes a command. `cluster`: none before the first. After a failure, only its events are of use.
+/// Executes a command. `cluster`: none before the first. After a failure, only its events are of
+/// use.
 pub fn execute(cluster: &mut Option<Cluster>, command: &Command) -> Result<(), Failure> {
     match (command, &mut *cluster) {
         (Command::Cluster(options), None) => {
@@ -35,7 +36,8 @@ impl Cluster {
         self.settle()
     }
 
-    /// Waits until `holds` returns true, for at most `ticks` ticks. `failure`: what is wrong otherwise.
+    /// Waits until `holds` returns true, for at most `ticks` ticks. `failure`: what is wrong
+    /// otherwise.
     pub(super) fn wait_until(
         &mut self,
         failure: &str,
@@ -111,7 +113,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fires the heartbeat timer of one node or of all. The heartbeats and their replies arrive at once.
+    /// Fires the heartbeat timer of one node or of all. The heartbeats and their replies arrive at
+    /// once.
     fn tick(&mut self, node: Option<NodeId>) -> Result<(), Failure> {
         let first = self.network.sent;
         self.fire_heartbeats(node)?;

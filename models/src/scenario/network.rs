@@ -49,7 +49,8 @@ impl Network {
         self.flying.iter_mut().for_each(|flying| flying.is_held = false);
     }
 
-    /// Returns the positions of the messages that match, in ascending order. Fails if there is none.
+    /// Returns the positions of the messages that match, in ascending order. Fails if there is
+    /// none.
     pub fn matching(&self, pattern: &Pattern) -> Result<Vec<usize>, Failure> {
         let matches = |position: &usize| {
             let Envelope { from, to, message, .. } = &self.flying[*position].envelope;

@@ -1,4 +1,5 @@
-//! The nodes of a scenario, and the commands for one of them: crashes, pauses, disks and leadership.
+//! The nodes of a scenario, and the commands for one of them: crashes, pauses, disks and
+//! leadership.
 
 use super::cluster::{Cluster, Failure};
 use super::command::{NodeCommand, Options};

@@ -17,8 +17,8 @@ const WORD_BYTES_MAX: usize = 200;
 /// The characters of a wrong word that an error repeats.
 const SHOWN_CHARS_MAX: usize = 40;
 
-/// Parses a command. Returns it with the number of times that it is executed. `nodes`: the number of
-/// nodes; none before the command `cluster`.
+/// Parses a command. Returns it with the number of times that it is executed. `nodes`: the number
+/// of nodes; none before the command `cluster`.
 pub fn parse_command(text: &str, nodes: Option<u16>) -> Result<(Command, u32), String> {
     let words = Vec::from_iter(text.split_whitespace());
     let Some((verb, arguments)) = words.split_first() else {
@@ -153,8 +153,8 @@ impl Parser {
     }
 
     fn pattern(&self, words: &[&str]) -> Result<Option<Pattern>, String> {
-        let ends = words.first().and_then(|link| link.split_once("->"));
-        let Some((from, to)) = ends.filter(|_| words.len() <= 3) else { return Ok(None) };
+        let ([link] | [link, _] | [link, _, _]) = words else { return Ok(None) };
+        let Some((from, to)) = link.split_once("->") else { return Ok(None) };
         Ok(Some(Pattern {
             from: self.node_unless("*", from)?,
             to: self.node_unless("*", to)?,

@@ -135,7 +135,8 @@ impl Scenario {
         text
     }
 
-    /// The text with another line. Steps of time join those at the end, so that it does not grow while time passes.
+    /// The text with another line. Steps of time join those at the end, so that it does not grow
+    /// while time passes.
     pub fn text_with(&self, line: &str) -> String {
         let plays = |text: &str| match parse_command(text, Some(1)) {
             Ok((Command::Time(Time::Play), count)) => Some(u64::from(count)),
@@ -156,7 +157,8 @@ impl Scenario {
         let after_given = strip_word("given", code);
         let (times, commands) = repetitions(after_given.unwrap_or(code))?;
         let mut parts = Vec::new();
-        for text in commands.split(';').filter(|_| !code.is_empty()) {
+        let texts = if code.is_empty() { Vec::new() } else { commands.split(';').collect() };
+        for text in texts {
             let (command, count) = parse_command(text, totals.nodes)?;
             totals.add(&command, u64::from(times) * u64::from(count))?;
             parts.push(Part { command, text: text.trim().to_owned(), count });
@@ -218,8 +220,8 @@ pub fn lines_of(text: &str) -> impl Iterator<Item = &str> {
     text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim_end)
 }
 
-/// Whether a line belongs to a trace. Such a line is indented, and starts with a node, a client or a
-/// position, as no command does.
+/// Whether a line belongs to a trace. Such a line is indented, and starts with a node, a client or
+/// a position, as no command does.
 pub fn is_trace(line: &str) -> bool {
     let text = line.trim_start();
     let is_numbered =

@@ -1,4 +1,5 @@
-//! The lessons: scenarios whose comments explain Paxos. The tests run them like all other scenarios.
+//! The lessons: scenarios whose comments explain Paxos. The tests run them like all other
+//! scenarios.
 
 /// The texts, in the order in which to play them.
 pub const LESSONS: [&str; 9] = [

@@ -1,7 +1,7 @@
 //! The page on which a cluster runs. Its path is a scenario, and each of its buttons is a command.
 //!
-//! The page keeps the text of the scenario and a position in it, and sends both with each request. So the
-//! server has no sessions, and only a cache of bounded size.
+//! The page keeps the text of the scenario and a position in it, and sends both with each request.
+//! So the server has no sessions, and only a cache of bounded size.
 //!
 //! ```text
 //! Request ─► position.rs ─► replay.rs ─► journal.rs ─► view.rs ─► Frame

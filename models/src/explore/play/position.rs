@@ -1,8 +1,8 @@
-//! The positions in a scenario at which the page stops, and their captions. A position is the number of
-//! steps that are done. The page never stops before a step of a `given` line.
+//! The positions in a scenario at which the page stops, and their captions. A position is the
+//! number of steps that are done. The page never stops before a step of a `given` line.
 //!
-//! The first line of a scenario is its title, if it is a comment. Each other comment is shown from the
-//! position at which it stands, until the next one.
+//! The first line of a scenario is its title, if it is a comment. Each other comment is shown from
+//! the position at which it stands, until the next one.
 
 use crate::scenario::Scenario;
 use serde::Serialize;

@@ -1,5 +1,5 @@
-//! Runs the first steps of a scenario. A cache of earlier results keeps that short, however long the
-//! scenario grows.
+//! Runs the first steps of a scenario. A cache of earlier results keeps that short, however long
+//! the scenario grows.
 
 use super::journal::Journal;
 use crate::hash::hash_of;
@@ -31,7 +31,8 @@ const CHECKPOINTS_MAX: usize = 40;
 const CHECKPOINT_STEPS: usize = 100;
 
 impl Replays {
-    /// Runs `wanted` steps, or those before the first that fails. The replay is none if that is the first.
+    /// Runs `wanted` steps, or those before the first that fails. The replay is none if that is the
+    /// first.
     pub fn until(
         &mut self,
         scenario: &Scenario,

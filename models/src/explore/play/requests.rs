@@ -34,10 +34,10 @@ pub fn fate_text(asked: &Asked, cluster: &Cluster) -> String {
 /// What a request waits for.
 fn obstacle(asked: &Asked, cluster: &Cluster) -> String {
     let node = asked.node;
-    let Some(replica) = cluster.node(node).replica().filter(|_| !cluster.node(node).is_paused)
-    else {
+    if cluster.node(node).is_paused {
         return format!("{node} is paused");
-    };
+    }
+    let replica = cluster.node(node).replica().expect("a crash ends the requests of its node");
     let voters = Vec::from_iter(voters(replica));
     let majority = format!("{} of {} voters", voters.len() / 2 + 1, voters.len());
     let status = replica.status();

@@ -1,5 +1,5 @@
-//! What the page draws of a cluster: nodes with their timers and logs, links, messages and requests.
-//! Each button has the command for which it stands.
+//! What the page draws of a cluster: nodes with their timers and logs, links, messages and
+//! requests. Each button has the command for which it stands.
 
 use super::journal::{Journal, Note};
 use super::requests::{fate_text, voters};
@@ -222,9 +222,8 @@ pub fn short_entry_text(entry: &[u8]) -> String {
 fn buttons(node: &ScenarioNode, role: Role, cluster: &Cluster) -> Vec<Button> {
     let id = node.config.node;
     let button = |label, help| Button { label, command: Some(format!("{label} {id}")), help };
-    let only_if = |is_possible: bool, button: Button| Button {
-        command: button.command.filter(|_| is_possible),
-        ..button
+    let only_if = |is_possible: bool, button: Button| {
+        if is_possible { button } else { Button { command: None, ..button } }
     };
 
     let (client, has_session) = cluster.clients.writer();

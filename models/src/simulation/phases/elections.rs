@@ -1,5 +1,6 @@
-//! Steady troubles that test the failure detectors, elections and handovers. Each knows from its own
-//! faults which node may lead, and does not ask the code under test. The client is at the last node.
+//! Steady troubles that test the failure detectors, elections and handovers. Each knows from its
+//! own faults which node may lead, and does not ask the code under test. The client is at the last
+//! node.
 
 use super::deadlines::{describe, wait};
 use super::health::STABLE_US;
@@ -15,13 +16,15 @@ use node::kv::Command;
 
 /// The position of the node with the second highest priority.
 const SECOND_CHOICE: usize = PREFERRED + 1;
-/// The silences of a leader from which its peers must have learnt. The second one lengthens a timeout.
+/// The silences of a leader from which its peers must have learnt. The second one lengthens a
+/// timeout.
 const SILENCES_UNTIL_LEARNT: usize = 3;
 /// The later silences, which must depose no leader.
 const TOLERATED_SILENCES: usize = 4;
 /// The time in which the longest timeout shrinks to the election timeout.
 const SHRINK_US: u64 = 6 * SECOND_US;
-/// A detector that has no reason for a longer timeout notices a crash in this many election timeouts.
+/// A detector that has no reason for a longer timeout notices a crash in this many election
+/// timeouts.
 const SUSPICION_TIMEOUTS_MAX: u64 = 2;
 
 /// The ways in which a node becomes unable to lead.
@@ -80,7 +83,8 @@ pub fn hand_over_without_successor(world: &mut World) -> Result<(), Violation> {
     put_within(world, SECOND_US)
 }
 
-/// Silences the leader again and again. Its peers must learn to wait for it, and later unlearn that.
+/// Silences the leader again and again. Its peers must learn to wait for it, and later unlearn
+/// that.
 pub fn silence_leader(world: &mut World) -> Result<(), Violation> {
     let absence = draw(world, &[Absence::Isolation, Absence::Pause]);
     let silence_us = draw_short_silence_us(world);

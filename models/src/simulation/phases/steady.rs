@@ -10,6 +10,7 @@ use crate::simulation::plan::{Bottleneck, Fault};
 use crate::simulation::world::{Ailment, Demand, LinkFault, Violation, World};
 use node::client::Outcome;
 use node::protocol::Index;
+use quorate_terminal::counted;
 
 /// The position of the preferred node.
 pub const PREFERRED: usize = 0;
@@ -281,10 +282,9 @@ pub fn with_changes_of_leader(
     if changes <= most {
         return Ok(());
     }
-    Err(describe(
-        world,
-        &format!("a healthy leader is deposed: {changes} changes of leader, where {most} would do"),
-    ))
+    let changes = counted(changes as u64, "change");
+    let what = format!("a healthy leader is deposed: {changes} of leader, where {most} would do");
+    Err(describe(world, &what))
 }
 
 pub fn present_leader(world: &World) -> Result<usize, Violation> {

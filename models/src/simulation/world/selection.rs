@@ -1,7 +1,7 @@
 //! Numbers the faults of a run, so that a second run of the seed can leave some of them out.
 //!
-//! All choices of a run come from one generator, so a missing fault would change all later ones. The
-//! first run therefore records the state of the generator before each fault, and the second one
+//! All choices of a run come from one generator, so a missing fault would change all later ones.
+//! The first run therefore records the state of the generator before each fault, and the second one
 //! restores it. The remaining faults keep their times, kinds and drawn victims.
 
 use super::World;
@@ -11,7 +11,8 @@ use fastrand::Rng;
 /// The faults that a run has. The default has all.
 #[derive(Clone, Default)]
 pub struct Selection {
-    /// The states of the generator in the run with all faults, each with the faults that it could draw.
+    /// The states of the generator in the run with all faults, each with the faults that it could
+    /// draw.
     states: Vec<(u64, Vec<(Fault, u32)>)>,
     /// The number of those that this run has passed.
     passed: usize,
