@@ -14,10 +14,15 @@ pub struct Reply {
 
 const JSON: &str = "application/json";
 const HTML: &str = "text/html";
+const SCRIPT: &str = "text/javascript";
 
 impl Reply {
     pub fn page(html: &str) -> Reply {
         Reply { status: 200, content_type: HTML, body: html.into() }
+    }
+
+    pub fn script(text: &str) -> Reply {
+        Reply { status: 200, content_type: SCRIPT, body: text.into() }
     }
 
     /// The value, or the error as a string.
@@ -62,7 +67,7 @@ pub fn ask(inner: SocketAddr, path: &str) -> Reply {
     let content_type = match path.rsplit('.').next() {
         Some("/") => HTML,
         Some("css") => "text/css",
-        Some("js") => "text/javascript",
+        Some("js") => SCRIPT,
         _ => JSON,
     };
     match get(inner, path) {

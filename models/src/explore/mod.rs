@@ -106,6 +106,7 @@ pub fn serve(
             let reply = match url.as_str() {
                 "/" if scenario.is_some() => Reply::page(&play_page),
                 "/play" => Reply::page(&play_page),
+                "/drawing.js" => Reply::script(pages::DRAWING_SCRIPT),
                 "/.play" => Reply::json(play_frame(&mut request, &mut replays)),
                 "/.save" => Reply::json(
                     http::body(&mut request, TEXT_BYTES_MAX).and_then(|text| play::saved(&text)),

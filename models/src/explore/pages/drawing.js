@@ -1,10 +1,9 @@
-"use strict";
 // Draws a frame from the server. All text of a scenario enters the page as text nodes or attribute values.
 
 const CARD = { width: 236, height: 114 };
 const SVG_TAGS = new Set(["g", "line", "polygon", "circle", "text", "title", "foreignObject"]);
 
-const byId = (id) => document.getElementById(id);
+export const byId = (id) => document.getElementById(id);
 
 /** Describes an element. A child is such a description, or a text. */
 const tag = (name, attributes, ...children) => ({ name, attributes, children });
@@ -211,7 +210,7 @@ function drawCaption({ title, caption, positions, at }, hasLeft) {
   byId("back").disabled = positions.previous === null;
 }
 
-function draw(frame, hasLeft) {
+export function draw(frame, hasLeft) {
   const { requests, notes, messages, diagram } = frame.cluster;
   // A list follows its end, unless the user has scrolled up in it.
   const atEnd = [...document.querySelectorAll(".follows")].filter((list) => list.scrollTop + list.clientHeight >= list.scrollHeight - 30);
@@ -234,7 +233,7 @@ function draw(frame, hasLeft) {
   if (frame.failure) showNotice(frame.failure.text, isViolated);
 }
 
-function showNotice(text, isViolation = false) {
+export function showNotice(text, isViolation = false) {
   byId("notice").hidden = !text;
   byId("notice").textContent = text ?? "";
   byId("notice").className = isViolation ? "violation" : "";

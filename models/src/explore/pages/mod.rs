@@ -10,6 +10,9 @@ use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, Value, context};
 use serde::Serialize;
 
+/// The module that the page of [`play()`] imports.
+pub const DRAWING_SCRIPT: &str = include_str!("drawing.js");
+
 /// A check with its result, for [`counterexamples`].
 #[derive(Default, Serialize)]
 pub struct Section {
@@ -79,7 +82,7 @@ pub fn play(start: Option<&str>) -> String {
         lines => LINES,
         commands => Serde(&COMMANDS[..]),
         own_style => Value::from_safe_string(include_str!("play.css").into()),
-        script => Value::from_safe_string([include_str!("drawing.js"), include_str!("play.js")].concat()),
+        script => Value::from_safe_string(include_str!("play.js").into()),
     };
     render("play.html", include_str!("play.html"), variables)
 }

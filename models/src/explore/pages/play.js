@@ -1,5 +1,7 @@
 // Moves through a scenario, and adds commands to it. The only state is the latest frame from the server.
 
+import { byId, draw, showNotice } from "./drawing.js";
+
 const READING_MS_PER_CHARACTER = 45;
 const FILE_BYTES_MAX = 4 << 20;
 /** A browser limits how often a page may change its address. */
