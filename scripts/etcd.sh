@@ -75,8 +75,8 @@ prepare() { # prepare CASE
         ;;
     python) install_python ;;
     node)
-        need node 'apt-get install nodejs'
-        need npm 'apt-get install npm'
+        need node 'Node.js 26 or later: see https://nodejs.org'
+        need npm 'it comes with Node.js'
         install_node
         ;;
     rust)

@@ -7,7 +7,6 @@
 #![allow(unsafe_code, reason = "an allocator has no safe interface")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
-use std::ffi::c_void;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -24,18 +23,11 @@ static USES_MIMALLOC: AtomicBool = AtomicBool::new(false);
 
 struct Allocator;
 
-// SAFETY: These are the declarations in `mimalloc.h`, and the library is linked for `MiMalloc`. Any thread may call
-// them at any time: the first only releases memory that is free, and the second takes any address without reading it.
-unsafe extern "C" {
-    safe fn mi_collect(force: bool);
-    safe fn mi_is_in_heap_region(block: *const c_void) -> bool;
-}
-
 /// Chooses the allocator for a process that may use this memory.
 pub fn choose(memory_bytes: u64) {
     if memory_bytes >= memory::SMALL_BYTES {
         USES_MIMALLOC.store(true, Relaxed);
-        memory::set_collector(|| mi_collect(false));
+        memory::set_collector(|| mimalloc::collect(false));
     }
 }
 
@@ -44,13 +36,14 @@ pub fn choose(memory_bytes: u64) {
 pub async fn release_free_memory() {
     while USES_MIMALLOC.load(Relaxed) {
         tokio::time::sleep(INTERVAL).await;
-        mi_collect(false);
+        mimalloc::collect(false);
     }
 }
 
 /// A thread that has a block of mimalloc also sees the flag, which the allocation of that block has seen.
 fn is_of_mimalloc(block: *mut u8) -> bool {
-    USES_MIMALLOC.load(Relaxed) && mi_is_in_heap_region(block.cast())
+    // SAFETY: The function takes any address, without reading it.
+    USES_MIMALLOC.load(Relaxed) && unsafe { mimalloc::sys::mi_any_heap_contains(block.cast()) }
 }
 
 // SAFETY: Each method passes its arguments, and thus the guarantees of its caller, to one of two sound allocators. A

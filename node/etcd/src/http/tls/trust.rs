@@ -32,8 +32,8 @@ const USAGE: &[u8] = b"\x55\x1d\x0f";
 const COMMON_NAME: &[u8] = b"\x55\x04\x03";
 
 /// The tags of the alternative names dNSName and iPAddress.
-const DNS_NAME: u8 = 2;
-const IP_ADDRESS: u8 = 7;
+const DNS_NAME: u32 = 2;
+const IP_ADDRESS: u32 = 7;
 
 /// The machines that a certificate names.
 #[derive(Default, PartialEq, Eq, Debug)]
