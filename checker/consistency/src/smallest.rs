@@ -40,13 +40,12 @@ fn without<T: Clone>(all: &[T], dropped: Range<usize>) -> Vec<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::convert::Infallible;
 
     /// Returns the smallest set for which `needed` is true, from all numbers below `count`, and the
     /// number of sets that were tried.
     fn left(count: u32, needed: &dyn Fn(&[u32]) -> bool) -> (Vec<u32>, usize) {
         let mut tried = 0;
-        let left = smallest::<_, Infallible>((0..count).collect(), &mut |fewer| {
+        let left = smallest::<_, !>((0..count).collect(), &mut |fewer| {
             tried += 1;
             Ok(needed(fewer))
         });

@@ -12,7 +12,6 @@
 //! the store makes few of them.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::process::ExitCode;
@@ -65,7 +64,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs a node until a socket fails.
-fn run(options: &Options) -> io::Result<Infallible> {
+fn run(options: &Options) -> io::Result<!> {
     let me = options.position();
     let nodes = options.addresses.len();
     let peers = options.addresses.iter().map(|ip| SocketAddr::new(*ip, PEER_PORT)).collect();

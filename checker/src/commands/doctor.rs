@@ -53,16 +53,12 @@ pub fn doctor() -> Result<(), String> {
 /// Each feature with all its obstacles.
 fn features(probe: &Probe) -> [(&'static str, Vec<String>); 9] {
     let mut of_hosts = Vec::from_iter(probe.hosts.clone().err());
-    let of_disks;
-    let of_scheduler;
-    if of_hosts.is_empty() {
-        of_disks = probe.disks.clone().err();
-        of_scheduler = crate::run::deterministic::probe().err();
+    let (of_disks, of_scheduler) = if of_hosts.is_empty() {
+        (probe.disks.clone().err(), crate::run::deterministic::probe().err())
     } else {
         of_hosts.extend(obstacles_to_hosts().iter().map(ToString::to_string));
-        of_disks = obstacle_to_disks().map(|error| error.to_string());
-        of_scheduler = obstacle_to_tracing();
-    }
+        (obstacle_to_disks().map(|error| error.to_string()), obstacle_to_tracing())
+    };
 
     let with_hosts = |own: Option<String>| of_hosts.iter().cloned().chain(own).collect();
     let of_clocks = Library::find().is_none().then(|| String::from("install the package faketime"));

@@ -167,7 +167,7 @@ impl Socket {
         let mut taken = 0;
         while self.ready && taken < TURN_MAX {
             let mut metas = [RecvMeta::default(); BATCH_SIZE];
-            let mut buffers = self.buffers.chunks_exact_mut(MERGED_BYTES_MAX);
+            let mut buffers = self.buffers.as_chunks_mut::<MERGED_BYTES_MAX>().0.iter_mut();
             let mut slices: [IoSliceMut; BATCH_SIZE] = std::array::from_fn(|_| {
                 IoSliceMut::new(buffers.next().expect("there are BATCH_SIZE buffers"))
             });

@@ -1,4 +1,4 @@
-//! Aligns the features of dependencies. This crate has no code, and no program links it.
+//! Aligns the features of dependencies. This crate has no code.
 //!
 //! `cargo install` resolves the features of each package separately. If two packages differ in one
 //! feature of `libc`, cargo builds `libc` twice, and also every crate that depends on it. So each

@@ -17,7 +17,6 @@ mod search;
 mod states;
 mod words;
 
-use std::convert::Infallible;
 use std::hash::Hash;
 
 pub use budget::{Budget, Stop};
@@ -98,8 +97,8 @@ pub enum Failure<E> {
     Unproven(String),
 }
 
-impl From<Failure<Infallible>> for Unproven {
-    fn from(Failure::Unproven(error): Failure<Infallible>) -> Unproven {
+impl From<Failure<!>> for Unproven {
+    fn from(Failure::Unproven(error): Failure<!>) -> Unproven {
         Unproven { claim: format!("{error}, unless the model answers one step in two ways") }
     }
 }

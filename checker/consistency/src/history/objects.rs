@@ -375,7 +375,8 @@ impl Data {
         };
         match Data::of(&edn::value(&Arena::new(), &format!("[{inner}]")).ok()?, values) {
             Data::Many(parts) if is_map => {
-                Some(Data::Map(parts.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect()))
+                let (pairs, _) = parts.as_chunks();
+                Some(Data::Map(pairs.iter().map(|&[key, value]| (key, value)).collect()))
             }
             data => Some(data),
         }

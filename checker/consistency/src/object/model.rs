@@ -161,7 +161,7 @@ impl<M: ObjectModel> Modelled<'_, M> {
 impl<M: ObjectModel> Machine for Modelled<'_, M> {
     type State = M;
     type Output = M::Ret;
-    type Error = std::convert::Infallible;
+    type Error = !;
 
     #[inline]
     fn successors(

@@ -4,7 +4,6 @@
 //! the value of each key. Keys that no transaction connects are objects of their own.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 use hashbrown::HashMap;
 
@@ -163,7 +162,7 @@ impl Registers {
 impl Machine for Registers {
     type State = Vec<Value>;
     type Output = Vec<Value>;
-    type Error = Infallible;
+    type Error = !;
 
     fn successors(
         &mut self,
@@ -171,7 +170,7 @@ impl Machine for Registers {
         actions: &[ActionId],
         _: &mut Option<Vec<Value>>,
         mut found: impl FnMut(usize, Option<Vec<Value>>),
-    ) -> Result<(), Stop<Infallible>> {
+    ) -> Result<(), Stop<!>> {
         for (index, &action) in actions.iter().enumerate() {
             if self.reads(state, action).all(|(value, recorded)| value == recorded) {
                 found(index, self.written(state, action));
@@ -184,7 +183,7 @@ impl Machine for Registers {
         &mut self,
         state: &Vec<Value>,
         action: ActionId,
-    ) -> Result<Vec<Vec<Value>>, Stop<Infallible>> {
+    ) -> Result<Vec<Vec<Value>>, Stop<!>> {
         Ok(Vec::from_iter(self.written(state, action)))
     }
 
@@ -192,7 +191,7 @@ impl Machine for Registers {
         &mut self,
         state: &Vec<Value>,
         action: ActionId,
-    ) -> Result<Vec<Vec<Value>>, Stop<Infallible>> {
+    ) -> Result<Vec<Vec<Value>>, Stop<!>> {
         Ok(vec![self.reads(state, action).map(|(value, _)| value).collect()])
     }
 

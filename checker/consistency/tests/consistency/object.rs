@@ -98,7 +98,7 @@ fn history<S: SequentialSpec<Ret: Clone> + Clone>(
         let op = op(random);
         let completed = (now + random.u64(..40), object.invoke(&op));
         free[process] = completed.0 + 1;
-        let completed = Some(completed).filter(|_| random.u8(..8) > 0);
+        let completed = (random.u8(..8) > 0).then_some(completed);
         calls.push(Call { process: process as u64, op, invoked, completed });
     }
     if random.bool() && calls.len() > 1 {

@@ -99,8 +99,10 @@ impl Service {
         let mut spans: Vec<Range<usize>> = Vec::new();
         // A node that comes and goes must not hide that another one is never replaced.
         let mut earlier_losses: Vec<&[u16]> = Vec::new();
-        for position in self.period_at(outage.time_ns.start)..=self.period_at(outage.time_ns.end) {
-            let Some(lost) = self.periods[position].lost_nodes.as_deref() else {
+        let first = self.period_at(outage.time_ns.start);
+        let last = self.period_at(outage.time_ns.end);
+        for (position, period) in self.periods.iter().enumerate().take(last + 1).skip(first) {
+            let Some(lost) = period.lost_nodes.as_deref() else {
                 earlier_losses.clear();
                 continue;
             };

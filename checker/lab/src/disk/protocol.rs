@@ -282,8 +282,9 @@ impl<'a> Request<'a> {
                 Ok(Vec::new())
             }
             kind::BATCH_FORGET => {
-                let all = body[8..].chunks_exact(16);
-                all.for_each(|one| files.release(u64_at(one, 0), u64_at(one, 8)));
+                for forgotten in body[8..].as_chunks::<16>().0 {
+                    files.release(u64_at(forgotten, 0), u64_at(forgotten, 8));
+                }
                 Ok(Vec::new())
             }
             kind::GETATTR => attributes(files, inode),

@@ -134,13 +134,13 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     let limit_bytes = std::env::var(OUTPUT_BYTES).ok().and_then(|text| text.parse().ok());
     let (is_open, all_closed) = mpsc::channel();
     let mut started = BTreeMap::new();
-    for pair in commands.chunks_exact(2) {
+    for [name, command] in commands.as_chunks().0 {
         let (output, write) = io::pipe()?;
         guest::mark_log(write.as_fd());
-        let prefix = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
+        let prefix = if commands.len() > 2 { format!("{name}: ") } else { String::new() };
         start_copier(output, prefix, limit_bytes.unwrap_or(u64::MAX), is_open.clone());
 
-        let mut shell = root::shell(&pair[1])?;
+        let mut shell = root::shell(command)?;
         shell.stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
         if std::env::var_os(LINE_BUFFERED).is_some() {
@@ -155,7 +155,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let program = shell.get_program().display().to_string();
         let child =
             shell.spawn().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
-        started.insert(child.id(), &pair[0]);
+        started.insert(child.id(), name);
     }
     drop(is_open);
     while commands.is_empty() {

@@ -150,7 +150,7 @@ impl Node {
         self.out.timers.clear();
         self.out.suspicions.clear();
         self.out.elected = None;
-        self.out.messages.drain(..).collect()
+        std::mem::take(&mut self.out.messages)
     }
 
     /// Checks that the amount of output is bounded by the configuration, and that each request gets

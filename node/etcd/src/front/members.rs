@@ -141,8 +141,8 @@ impl Members {
 
     /// Returns what a roster lists for a member at `address`: nothing, if all cluster files have that.
     pub fn listed_address(&self, node: NodeId, address: SocketAddr) -> Option<SocketAddr> {
-        Some(address)
-            .filter(|_| !self.cluster.is_founder(node) || self.address(node) != Some(address))
+        let is_in_files = self.cluster.is_founder(node) && self.address(node) == Some(address);
+        (!is_in_files).then_some(address)
     }
 
     pub fn cluster(&self) -> &Cluster {

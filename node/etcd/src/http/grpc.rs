@@ -1,6 +1,5 @@
 //! Requests and responses as gRPC.
 
-use std::convert::Infallible;
 use std::iter::once;
 use std::task::Poll;
 use std::time::Duration;
@@ -149,7 +148,7 @@ pub fn responses<T: Outgoing>(
             true => end.take().map(Frame::trailers),
             false => Some(Frame::data(outlet.counted(bytes))),
         };
-        Poll::Ready(frame.map(Ok::<_, Infallible>))
+        Poll::Ready(frame.map(Ok::<_, !>))
     });
     of_frames(frames)
 }
@@ -173,7 +172,7 @@ fn in_frames(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Fram
 }
 
 fn of_frames(
-    frames: impl Stream<Item = std::result::Result<Frame<Bytes>, Infallible>> + Send + 'static,
+    frames: impl Stream<Item = std::result::Result<Frame<Bytes>, !>> + Send + 'static,
 ) -> Response {
     let mut response = Response::new(Body::new(StreamBody::new(frames)));
     *response.headers_mut() = only(header::CONTENT_TYPE, "application/grpc");

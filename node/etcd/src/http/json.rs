@@ -1,6 +1,5 @@
 //! Requests and responses as JSON, as etcd's gateway has them. A stream has one response in each line.
 
-use std::convert::Infallible;
 use std::iter::once;
 use std::time::Duration;
 
@@ -106,7 +105,7 @@ pub async fn responses<T: Outgoing>(
 }
 
 fn of_frames(status: StatusCode, frames: impl Stream<Item = Bytes> + Send + 'static) -> Response {
-    let frames = frames.map(|bytes| Ok::<_, Infallible>(Frame::data(bytes)));
+    let frames = frames.map(|bytes| Ok::<_, !>(Frame::data(bytes)));
     typed(status, Body::new(StreamBody::new(frames)))
 }
 

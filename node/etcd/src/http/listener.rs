@@ -1,6 +1,5 @@
 //! Accepts connections, of HTTP/1 and HTTP/2, with or without TLS.
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::pin::pin;
@@ -248,7 +247,7 @@ impl Port {
         let mut condition = self.front.condition.subscribe();
         let service = service_fn(move |request| {
             let response = routes::respond(&self, request, connection.clone());
-            async { Ok::<_, Infallible>(response.await) }
+            async { Ok::<_, !>(response.await) }
         });
         let quantum = Quantum::default();
         let stream = TokioIo::new(quantum.limit(Lenient::new(stream)));

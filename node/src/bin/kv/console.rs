@@ -180,7 +180,8 @@ impl Kv {
             }
             Ok(KvLine { command: None, .. }) => done,
             Err(help) if help.code() == OK => {
-                help.report();
+                // The console goes on, so the exit code is of no use.
+                let _ = help.report();
                 done
             }
             Err(error) => invalid(error.to_string().trim_start_matches("error: ")),

@@ -62,10 +62,10 @@ impl Transactions {
             return Err("expected a map of keys and values".into());
         };
         let (mut exact, mut named, mut scratch) = (HashMap::new(), HashMap::new(), Vec::new());
-        for field in fields.chunks_exact(2) {
-            let value = field[1].bytes(&mut scratch);
+        for [key, value] in fields.as_chunks().0 {
+            let value = value.bytes(&mut scratch);
             let value = value.map_or(Value::MISSING, |bytes| self.values.intern(bytes));
-            let key = field[0].bytes(&mut scratch).ok_or("a key is nil")?;
+            let key = key.bytes(&mut scratch).ok_or("a key is nil")?;
             exact.insert(key.to_vec(), value);
             named.insert(name(key).to_vec(), value);
         }
