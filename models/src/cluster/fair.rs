@@ -58,8 +58,9 @@ pub fn run<M: Machine>(world: &World<M>, bounds: &Bounds) -> FairPhase<M> {
 
 impl<M: Machine> FairPhase<M> {
     fn make_progress(&mut self) -> Result<(), Arc<Violation>> {
-        // A user may have chosen such bounds.
-        if !self.bounds.ids().any(|node| self.reaches_quorum(node)) {
+        // A user may have chosen the bounds of a search so. Each walk has a connected quorum.
+        let has_quorum = self.bounds.ids().any(|node| self.reaches_quorum(node));
+        if self.bounds.checks_progress && !has_quorum {
             return Ok(());
         }
         for node in self.bounds.ids() {
