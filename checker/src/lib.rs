@@ -60,6 +60,8 @@ pub use compat::{bench, cli, cluster, exit, store, summary, systems, verify};
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };
+// Only its manifest matters.
+use quorate_features as _;
 pub use quorate_harness::{clients, nemesis, process, recorder, workload};
 pub use quorate_lab::{disk, guard, proxy, sandbox};
 pub use quorate_terminal::stdio;

@@ -5,14 +5,12 @@
 # Cargo uses a copy only if its version, features and profile fit. The crates of the project are left out, because
 # cargo compares their sources only by time. The copy holds cargo's lock, because a build removes temporary files.
 copy_built_dependencies() { # copy_built_dependencies FROM TO: directories of a profile, such as target/debug
-    [[ -d $1/deps && ! -d $2 ]] || return 0
+    [[ -d $1/build && ! -d $2 ]] || return 0
     mkdir -p "$2"
     {
         flock 9
-        (cd "$1" && find deps build .fingerprint -type f \
-            ! -regex '[^/]*/\(lib\)?\(quorate[_-][a-z]*\|node\|checker\|models\)-.*' \
-            \( -name '*.rlib' -o -name '*.rmeta' -o -name '*.so' -o ! -path 'deps/*' \) -print0) |
-            tar --format=posix -C "$1" -c --null -T - | tar -C "$2" -x
+        tar --format=posix -C "$1" -c --anchored --exclude=build/{'quorate-*',node,checker,models} build |
+            tar -C "$2" -x
     } 9>>"$1/.cargo-lock"
 }
 

@@ -7,7 +7,7 @@
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
@@ -19,10 +19,7 @@ pub const SUBCOMMAND: &str = "guard";
 /// caller adds the arguments of `program`. Fails if the path of the checker is unknown.
 pub fn command(program: &Path) -> io::Result<Command> {
     let this = std::env::current_exe()?;
-    // Cargo puts test programs into `deps`, one directory below the checker.
-    let checker = this.parent().filter(|dir| dir.ends_with("deps"));
-    let checker = checker.map(|dir| dir.with_file_name("checker"));
-    let mut command = Command::new(checker.unwrap_or(this));
+    let mut command = Command::new(checker_of_test(&this).unwrap_or(this));
     command.arg(SUBCOMMAND).arg(std::process::id().to_string()).arg("--").arg(program);
     Ok(command)
 }
@@ -38,4 +35,29 @@ pub fn become_guarded(parent: u32, program: &OsStr, arguments: &[OsString]) -> i
         return io::Error::other("the checker that started this has ended");
     }
     Command::new(program).args(arguments).exec()
+}
+
+/// Returns `PROFILE/checker` if `program` is a test of cargo, which has a path of the form
+/// `PROFILE/build/PACKAGE/HASH/out/NAME-HASH`.
+fn checker_of_test(program: &Path) -> Option<PathBuf> {
+    let (_, hash) = program.file_name()?.to_str()?.rsplit_once('-')?;
+    let is_test = program.parent()?.ends_with(Path::new(hash).join("out"));
+    let build = program.ancestors().nth(4)?;
+    (is_test && build.ends_with("build")).then(|| build.with_file_name("checker"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_tests_of_cargo_are_guarded_by_another_program() {
+        let this = std::env::current_exe().unwrap();
+        let checker = checker_of_test(&this).expect("this is a test");
+        assert!(checker.with_file_name(".cargo-lock").exists(), "{}", checker.display());
+
+        for installed in ["/checker", "/build/a/b/out/checker", "/build/a/b/out/checker-8"] {
+            assert_eq!(checker_of_test(Path::new(installed)), None, "{installed}");
+        }
+    }
 }

@@ -36,6 +36,8 @@ mod users;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+// Only its manifest matters.
+use quorate_features as _;
 use tracing::level_filters::LevelFilter;
 
 fn main() -> ExitCode {
