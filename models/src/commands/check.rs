@@ -25,7 +25,7 @@ use std::time::Duration;
 #[command(after_long_help = CHECK_HELP)]
 pub struct Check {
     /// A model from `models list`, `all` of them, or `walks` [default: walks, the smallest searches and the
-    /// simulator, for about 40 processor seconds].
+    /// simulator, for about a processor minute].
     model: Option<String>,
     /// The first seed of the walks and of the simulator [default: the variable SEED, or a random one].
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=SEED_MAX))]

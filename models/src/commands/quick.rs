@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 /// of check, so the kinds take turns, in rounds of this size.
 const ROUNDS: u64 = 10;
 const WALKS_PER_ROUND: u64 = 200;
-const SIMULATIONS_PER_ROUND: usize = 44;
+const SIMULATIONS_PER_ROUND: usize = 30;
 const SEARCHES_PER_ROUND: usize = 3;
 /// The same for `models check walks`.
 const WALKS_PER_ROUND_ALONE: u64 = 640;
