@@ -19,6 +19,10 @@ pub use roaming::{Connect, Connection, Roaming};
 
 /// The connection of one process to a system.
 pub trait Client: Send {
+    /// Does the client's own work for the next operation, whose latency must be that of the system. May move to
+    /// another node.
+    fn prepare(&mut self) {}
+
     /// Performs an operation for this process. A timeout must be [`Completion::Indeterminate`],
     /// unless the operation was never sent.
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion;

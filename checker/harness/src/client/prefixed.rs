@@ -16,6 +16,10 @@ pub struct Prefixed {
 }
 
 impl Client for Prefixed {
+    fn prepare(&mut self) {
+        self.client.prepare();
+    }
+
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         let mut completion = self.client.perform(process, &operation.with_key_prefix(&self.prefix));
         // The result of a transaction repeats its steps.

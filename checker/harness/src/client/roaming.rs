@@ -46,6 +46,11 @@ impl Roaming {
         Roaming { connect, connection: None, at: first, nodes, is_pinned, refusals: 0 }
     }
 
+    /// Whether the next operation needs no new connection.
+    pub fn is_connected(&self) -> bool {
+        self.connection.is_some()
+    }
+
     /// Closes the connection, and moves to the next node unless the client is pinned.
     pub fn leave(&mut self) {
         (self.connection, self.refusals) = (None, 0);

@@ -51,6 +51,7 @@ impl<'a> Session<'a> {
         operation: &Operation,
         shared: &Shared<'_>,
     ) -> io::Result<bool> {
+        self.process.client.prepare();
         if processes.served_by.is_some() && processes.served_by != self.connection() {
             processes.retire();
         }

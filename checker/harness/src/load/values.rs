@@ -143,6 +143,10 @@ impl Padded {
 }
 
 impl Client for Padded {
+    fn prepare(&mut self) {
+        self.client.prepare();
+    }
+
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         let (sizes, mut padded) = (&self.sizes, operation.clone());
         let mut largest = 0;

@@ -10,7 +10,7 @@ use quorate_client::wire::NodeId;
 use super::Config;
 use super::description::ClientName;
 use crate::budget::Watched;
-use crate::clients::program::{Launch, Mistakes, Pool, Program, Remote};
+use crate::clients::program::{Launch, Mistakes, Pool, Program, Remote, Startup};
 use crate::clients::{Access, Client, Connect, Roaming, Target};
 use crate::running::RunningCluster;
 use crate::workloads::{Completion, Operation, register};
@@ -33,12 +33,24 @@ impl Config {
         let nodes = self.serving();
         let first = nodes.iter().position(|id| *id == node);
         let first = first.unwrap_or((usize::from(node.0) - 1) % nodes.len());
-        let connect = self.connect(timeout, mistakes.clone());
+        let starts_max = if is_pinned { 1 } else { nodes.len() };
+        let pool = self.pool();
+        let connect = self.connect(timeout, pool.clone(), mistakes.clone());
         let roaming = Roaming::new(connect, first, nodes, is_pinned);
         match self.description.client {
             ClientName::BuiltIn(_) | ClientName::Store(_) | ClientName::None => Box::new(roaming),
-            ClientName::Program(_) => Box::new(Started::new(roaming, self.probe())),
+            ClientName::Program(_) => {
+                let startup = self.client_startup.clone();
+                let mut client =
+                    Started { roaming, pool, startup, starts_max, probe: self.probe() };
+                client.start();
+                Box::new(client)
+            }
         }
+    }
+
+    pub(super) fn pool(&self) -> Pool {
+        Pool::new(self.description.client_reconnects)
     }
 
     /// A read that tests whether a node serves.
@@ -72,8 +84,13 @@ impl Config {
         (1..=self.names.nodes).filter(|node| self.description.serves(*node)).map(NodeId).collect()
     }
 
-    pub(super) fn connect(&self, timeout: Duration, mistakes: Arc<Mistakes>) -> Connect {
-        let (config, pool) = (self.clone(), Pool::new(self.description.client_reconnects));
+    pub(super) fn connect(
+        &self,
+        timeout: Duration,
+        pool: Pool,
+        mistakes: Arc<Mistakes>,
+    ) -> Connect {
+        let config = self.clone();
         Box::new(move |id| match &config.description.client {
             ClientName::BuiltIn(client) => (client.connect)(&config.target(id, timeout)),
             ClientName::Store(_) => {
@@ -110,6 +127,7 @@ impl Config {
             log: self.dir.join(CLIENTS_LOG),
             meter: self.meter.clone(),
             assertions: self.assertions.clone(),
+            startup: self.client_startup.clone(),
         })
     }
 
@@ -166,14 +184,17 @@ fn exists(program: &str, here: &str) -> bool {
 /// would count as latency of the system.
 struct Started {
     roaming: Roaming,
+    pool: Pool,
+    startup: Arc<Startup>,
+    /// The most programs that start before one operation. A node that hangs ends each of its programs.
+    starts_max: usize,
     probe: Operation,
 }
 
 impl Started {
-    fn new(roaming: Roaming, probe: Operation) -> Started {
-        let mut started = Started { roaming, probe };
-        started.start();
-        started
+    fn has_program(&self) -> bool {
+        let node = self.roaming.current_node();
+        self.roaming.is_connected() || node.is_some_and(|node| self.pool.has_idle(node))
     }
 
     fn start(&mut self) {
@@ -184,6 +205,16 @@ impl Started {
 }
 
 impl Client for Started {
+    /// A quick program may start during an operation. Further reads would take the place of recorded attempts.
+    fn prepare(&mut self) {
+        for _ in 0..self.starts_max {
+            if self.has_program() || !self.startup.is_slow() {
+                return;
+            }
+            self.start();
+        }
+    }
+
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         self.roaming.perform(process, operation)
     }

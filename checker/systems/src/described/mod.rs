@@ -11,7 +11,7 @@ use quorate_client::wire::NodeId;
 
 use crate::assertions::Assertions;
 use crate::budget::Meter;
-use crate::clients::program::Mistakes;
+use crate::clients::program::{Mistakes, Startup};
 use crate::clients::{Access, Client};
 use crate::disk::Disk;
 use crate::lock::lock;
@@ -114,6 +114,7 @@ struct Config {
     dir: PathBuf,
     meter: Meter,
     assertions: Assertions,
+    client_startup: Arc<Startup>,
     /// Reports the first timeout or missing program of `leader`.
     leader_warning: Arc<Once>,
 }
@@ -200,6 +201,7 @@ impl Config {
             dir,
             meter,
             assertions,
+            client_startup: Arc::default(),
             leader_warning: Arc::new(Once::new()),
         })
     }

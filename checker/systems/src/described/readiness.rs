@@ -115,7 +115,7 @@ impl Readiness {
         let timeout = FIRST_TIMEOUT.max(config.description.timeout(false).unwrap_or_default());
         let read = config.probe();
         if !matches!(config.description.client, ClientName::Program(_)) {
-            let connected = config.connect(timeout, Arc::default())(id);
+            let connected = config.connect(timeout, config.pool(), Arc::default())(id);
             let mut connection = connected.map_err(|error| error.to_string())?;
             let completion = connection.perform(0, &read);
             self.check_empty(config, &completion, |read| connection.perform(0, read))?;

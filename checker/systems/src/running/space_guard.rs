@@ -194,6 +194,10 @@ impl GuardedClient {
 }
 
 impl Client for GuardedClient {
+    fn prepare(&mut self) {
+        self.client.prepare();
+    }
+
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         if operation.written_keys().is_empty() {
             return self.client.perform(process, operation);

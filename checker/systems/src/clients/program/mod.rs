@@ -23,6 +23,7 @@ mod pool;
 mod process;
 mod remote;
 mod reply;
+mod startup;
 
 use mistakes::Kind;
 pub(crate) use mistakes::Mistakes;
@@ -31,10 +32,13 @@ pub(crate) use process::Launch;
 use process::{Output, Process};
 pub(crate) use remote::Remote;
 pub(crate) use reply::Reply;
+pub(crate) use startup::Startup;
 
-/// How long a program may take to start, or to read a request, in addition to the timeout of an
-/// operation: enough for Python.
+/// How long a program may take to read a request, which includes its start.
 const START: Duration = Duration::from_secs(10);
+
+/// How often a wait checks whether the program has read its request.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The `id` of the first request to a program. A counter of the program itself starts lower.
 const FIRST_ID: u64 = 1_001;
@@ -43,6 +47,7 @@ const FIRST_ID: u64 = 1_001;
 pub(crate) struct Program {
     process: Process,
     mistakes: Arc<Mistakes>,
+    startup: Arc<Startup>,
     timeout: Duration,
     /// Number of requests so far.
     requests: u64,
@@ -80,9 +85,16 @@ impl Program {
         timeout: Duration,
         mistakes: Arc<Mistakes>,
     ) -> io::Result<Program> {
-        let process = Process::start(launch)?;
-        let (requests, repeats_ids, last_reply, state) = (0, false, None, State::Ready);
-        Ok(Program { process, mistakes, timeout, requests, repeats_ids, last_reply, state })
+        Ok(Program {
+            process: Process::start(launch)?,
+            mistakes,
+            startup: launch.startup.clone(),
+            timeout,
+            requests: 0,
+            repeats_ids: false,
+            last_reply: None,
+            state: State::Ready,
+        })
     }
 
     pub fn state(&self) -> State {
@@ -95,8 +107,12 @@ impl Program {
             (operation.function.name, operation.invoked(), FIRST_ID + self.requests);
         let request =
             json!({ "f": f, "id": id, "process": process, "type": "invoke", "value": value });
-        let completion = self.exchange(&request).and_then(|reply| {
+        let sent = Instant::now();
+        let completion = self.exchange(&request).and_then(|(reply, read)| {
             let completion = self.completion(operation, &request, &reply);
+            if self.requests == 1 && completion.as_ref().is_ok_and(Completion::is_ok) {
+                self.startup.record(read - sent, read.elapsed());
+            }
             self.last_reply = Some(reply).filter(|reply| reply.has_id_of(&request));
             completion
         });
@@ -108,8 +124,8 @@ impl Program {
         completion
     }
 
-    /// Sends a request, and returns the next reply.
-    fn exchange(&mut self, request: &Json) -> Result<Reply, String> {
+    /// Sends a request. Returns the next reply, and the time at which the program has read the request.
+    fn exchange(&mut self, request: &Json) -> Result<(Reply, Instant), String> {
         // A program that never stops printing must not hold up the request.
         let until = Instant::now() + self.timeout;
         while let Some(output) = self.process.next(Instant::now())? {
@@ -122,48 +138,48 @@ impl Program {
         }
         self.process.send(request);
         self.requests += 1;
-        let reply = self.wait()?;
-        match self.process.has_read() {
-            true => Ok(reply),
-            false => Err(self.unrequested(&reply)),
-        }
+        let (reply, read) = self.wait()?;
+        if self.process.has_read() { Ok((reply, read)) } else { Err(self.unrequested(&reply)) }
     }
 
-    /// Waits for a reply. The time until the program reads the request does not count.
-    fn wait(&mut self) -> Result<Reply, String> {
+    /// Waits for a reply. The timeout counts from the time at which the program reads the request, which is
+    /// returned, too.
+    fn wait(&mut self) -> Result<(Reply, Instant), String> {
         let sent = Instant::now();
-        let timeout = self.timeout + if self.requests == 1 { START } else { Duration::ZERO };
-        let (mut deadline, mut is_overdue, mut stray) = (sent + timeout, false, None);
+        let mut timeout = self.timeout;
+        // A program that has replied before is waiting for its next request, unless the deadline shows otherwise.
+        let mut read = Some(sent);
+        if self.requests == 1 {
+            timeout += self.startup.connecting_max();
+            read = None;
+        }
+
+        let mut stray = None;
         loop {
-            match self.process.next(deadline)? {
-                Some(output) => {
-                    match self.line_in(output)? {
-                        Line::Reply(reply) => return Ok(reply),
-                        Line::Stray(line) if self.process.has_read() => {
-                            // The program has started, and this may have been meant as its reply.
-                            deadline = deadline.min(Instant::now() + self.timeout.max(START / 5));
-                            stray = Some(line);
-                        }
-                        Line::Stray(_) | Line::Skipped => {}
-                    }
-                    if Instant::now() < deadline {
-                        continue;
-                    }
+            let deadline = read.map_or(Instant::now() + POLL_INTERVAL, |read| read + timeout);
+            if let Some(output) = self.process.next(deadline)? {
+                match self.line_in(output)? {
+                    Line::Reply(reply) => return Ok((reply, read.unwrap_or_else(Instant::now))),
+                    // The program has started, and this may have been meant as its reply.
+                    Line::Stray(line) if self.process.has_read() => stray = Some(line),
+                    Line::Stray(_) | Line::Skipped => {}
                 }
-                None if is_overdue && self.process.has_read() => {
-                    (deadline, is_overdue) = (Instant::now() + self.timeout, false);
+                if Instant::now() < deadline {
                     continue;
                 }
-                None => {}
             }
+
             if self.process.has_read() {
-                return Err(self.missing(stray, timeout));
-            }
-            if sent.elapsed() >= START {
+                if read.is_some() {
+                    return Err(self.missing(stray, timeout));
+                }
+                read = Some(Instant::now());
+            } else if sent.elapsed() < START {
+                read = None;
+            } else {
                 let why = format!("the client did not read a request within {} s", START.as_secs());
                 return Err(self.broken(Kind::UnreadRequest, why, false));
             }
-            (deadline, is_overdue) = (Instant::now() + Duration::from_millis(20), true);
         }
     }
 
@@ -171,7 +187,8 @@ impl Program {
     fn missing(&mut self, stray: Option<String>, timeout: Duration) -> String {
         let Some(line) = stray else {
             self.state = State::Late;
-            return format!("the client did not reply within {} s", timeout.as_secs_f64());
+            let timeout_s = timeout.as_millis() as f64 / 1e3;
+            return format!("the client did not reply within {timeout_s} s");
         };
         // The line is counted already.
         self.state = State::Broken;

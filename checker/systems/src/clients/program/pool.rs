@@ -47,6 +47,11 @@ impl Pool {
         Pool { idle: Arc::default(), do_programs_reconnect }
     }
 
+    /// Whether a program for `node` waits for its next operation.
+    pub fn has_idle(&self, node: NodeId) -> bool {
+        lock(&self.idle).contains_key(&node)
+    }
+
     /// Returns the program for `node`. `start`: starts one if there is none.
     pub fn connect(
         &self,

@@ -18,7 +18,7 @@ use rustix::process::{
 };
 use serde_json::Value as Json;
 
-use super::fork_server;
+use super::{Startup, fork_server};
 use crate::assertions::{AssertionFiles, Assertions};
 use crate::budget::{Meter, Size, Watched};
 use crate::guard;
@@ -43,6 +43,7 @@ pub(crate) struct Launch {
     pub log: PathBuf,
     pub meter: Meter,
     pub assertions: Assertions,
+    pub startup: Arc<Startup>,
 }
 
 /// A piece of the standard output.
