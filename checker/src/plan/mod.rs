@@ -36,7 +36,7 @@ pub(crate) use derive::{Derived, Replay, smaller};
 pub(crate) use faults::claims::{Claim, ClaimTests};
 pub(crate) use faults::copies::{Crash, FinalCrash};
 pub(crate) use faults::{
-    Drawn, FaultSource, Faults, SearchSeed, Selection, Written, latency_of_operation,
+    Drawn, FaultSource, Faults, Patient, SearchSeed, Selection, Written, latency_of_operation,
 };
 use faults::{draw, selection};
 pub(crate) use load::{AsMaelstrom, Endings, Load, LoadKind, is_pinned};

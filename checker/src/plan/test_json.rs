@@ -13,6 +13,7 @@
 //! | `has_claims` | 0.7 | the run must at most kill each node |
 //! | `search.awaits_writers` | 0.7 | the first fault waits for one write |
 //! | `has_probes` | 0.8 | the same for drawn faults; no probes; the faults of a running cluster lack their aliases |
+//! | `search.patient` | 0.8 | all clients have the usual timeouts |
 //!
 //! To store a new option, add its field to [`Stored`] with a default, and to both conversions. An earlier program ignores
 //! a key that it does not know. So if the option changes a run, also add a row to [`Stored::format`].
@@ -37,8 +38,8 @@ use serde_json::Value as Json;
 
 use super::{
     AsMaelstrom, ClaimTests, Crash, Deployment, Determinism, Drawn, Endings, FaultSource, Faults,
-    FinalCrash, Hosts, Load, LoadKind, OriginalRun, Plan, Purpose, SearchSeed, Selection, Target,
-    Written,
+    FinalCrash, Hosts, Load, LoadKind, OriginalRun, Patient, Plan, Purpose, SearchSeed, Selection,
+    Target, Written,
 };
 
 /// The latest format. Raise it only if an earlier program would misread a run, and keep reading the earlier formats.
@@ -172,6 +173,8 @@ struct SearchKeys {
     renews_audit_clients: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     awaits_writers: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    patient: Option<Patient>,
 }
 
 impl Plan {
@@ -464,6 +467,7 @@ impl Stored {
         let needs = [
             (9, !self.directives.iter().filter_map(Directive::condition).all(is_in_format_8)),
             (9, has_step(|step| step.fault.has_clients())),
+            (9, search.is_some_and(|search| search.patient.is_some())),
             (8, !self.heal_lines.is_empty() || !self.directives.is_empty()),
             (8, has_step(|step| step.fault.has_sides() || step.awaits_progress)),
             (8, self.has_written_schedule && self.nemesis.contains(&CPU)),

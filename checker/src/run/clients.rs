@@ -28,9 +28,6 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for clients that use only one node, which is usually not the leader.
 const TIMEOUT_PINNED: Duration = Duration::from_millis(250);
 
-/// The one writer that waits for the slow links and disks of a written schedule. The others still notice a failover soon.
-const PATIENT_CLIENT: usize = 0;
-
 /// The least timeout of the background client, whose values are large.
 const TIMEOUT_BACKGROUND: Duration = Duration::from_secs(5);
 
@@ -52,14 +49,16 @@ impl<'a> Clients<'a> {
 
         let mut regular = Vec::new();
         for number in 0..load.concurrency {
-            let is_pinned = policy.pins_all_clients || is_pinned(number);
+            let is_patient = number < plan.patient.count;
+            // A patient reader follows the leader, where requests wait for a failover.
+            let is_pinned = policy.pins_all_clients || (is_pinned(number) && !is_patient);
             let turn = if policy.pins_all_clients { number } else { number / 2 };
             let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
             let features = nodes.system().features();
             let own_timeout = if is_pinned { features.pinned_timeout } else { features.timeout };
             let mut timeout = own_timeout.unwrap_or(usual_timeout);
-            if number == PATIENT_CLIENT {
-                timeout += policy.written_latency;
+            if is_patient {
+                timeout += plan.patient.wait;
             }
             let access =
                 Access { client: number as u32, node: ids[turn % ids.len()], is_pinned, timeout };
@@ -106,16 +105,15 @@ impl<'a> Clients<'a> {
                 recorder.started(),
                 starts,
             );
-            // Each function must still succeed at another writer.
-            if number == PATIENT_CLIENT && !policy.written_latency.is_zero() && load.concurrency > 2
-            {
+            if number < plan.patient.count && plan.patient.only_write {
                 generator = generator.with_only_writes();
             }
             let work = ClientLoad { number, generator, starts };
             let shared =
                 if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };
             let probes = dispatcher.take();
-            let run = move || load::run_client_with_probes(work, client, probes, shared);
+            let chase = if number == 0 { plan.patient.chase } else { None };
+            let run = move || load::run_client_with(work, client, probes, chase, shared);
             threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
         }
 

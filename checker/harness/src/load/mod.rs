@@ -20,6 +20,7 @@ use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 mod additions;
 mod availability;
 mod background;
+mod chase;
 mod earlier_data;
 mod fault_record;
 mod last_writes;
@@ -34,6 +35,7 @@ mod values;
 pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Usage};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
+pub use chase::Chase;
 pub use earlier_data::is_value_of_checker;
 pub use fault_record::FaultRecord;
 pub use last_writes::{LastWrite, LastWrites};
@@ -118,14 +120,15 @@ pub fn run_client(
     client: Box<dyn Client>,
     shared: &Shared<'_>,
 ) -> io::Result<()> {
-    run_client_with_probes(load, client, None, shared)
+    run_client_with(load, client, None, None, shared)
 }
 
-/// As [`run_client`]. Between its operations, the client sends the `probes`.
-pub fn run_client_with_probes(
+/// As [`run_client`]. Between its operations, the client sends the `probes`, and those of the `chase`.
+pub fn run_client_with(
     load: ClientLoad<'_>,
     client: Box<dyn Client>,
     mut probes: Option<Dispatcher>,
+    mut chase: Option<Chase>,
     shared: &Shared<'_>,
 ) -> io::Result<()> {
     let Shared { recorder, rate_limit, seen_values, clients, started, is_over } = *shared;
@@ -139,6 +142,9 @@ pub fn run_client_with_probes(
         let start = starts.next().unwrap_or_else(|| rate_limit.next());
         if let Some(probes) = &mut probes {
             probes.borrow(&mut session, &mut processes_of_probes, start, shared)?;
+        }
+        if let Some(chase) = &mut chase {
+            chase.run(&mut session, &mut processes, &mut generator, start, shared)?;
         }
         if !wait_until(start, is_over) {
             return Ok(());

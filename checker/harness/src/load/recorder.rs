@@ -14,13 +14,14 @@ use serde_json::{Value as Json, json};
 use super::LastWrites;
 use super::additions::Additions;
 use super::availability::{Availability, Reply, Tracker};
+use super::chase::Failover;
 use super::earlier_data::EarlierData;
 use super::stale_watches::{StaleWatches, WatchProgress};
 use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, PROBE_PROCESSES, Totals};
 use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
-use crate::service::{Attempt, Event, Function, Sender, Service};
+use crate::service::{Attempt, Event, Function, Part, Sender, Service};
 use crate::workloads::register::REGISTER;
 use crate::workloads::watch::WATCH;
 use crate::workloads::{Completion, Operation, WRITE_ONCE_KEYS};
@@ -63,6 +64,8 @@ struct Records {
     /// Indexes in `faults` of the faults that are active, or after which no write has succeeded
     /// yet. There are only a few, however long the run is.
     open: Vec<usize>,
+    /// The arguments of the latest [`Recorder::expect_failover`].
+    latest_loss: Option<(usize, Vec<u16>)>,
     /// The time since which each group has had a node that reaches a quorum of it. `None` if some
     /// group has no such node.
     quorum_since: Option<u64>,
@@ -111,6 +114,7 @@ impl Recorder {
             totals: Totals::default(),
             faults: Vec::new(),
             open: Vec::new(),
+            latest_loss: None,
             quorum_since: Some(0),
             written: 0,
             awaited_from_ns: None,
@@ -409,7 +413,10 @@ impl Recorder {
         {
             records.watches.add(operation, completion, node, time);
         }
-        if is_write && operation.key >= WRITE_ONCE_KEYS {
+        if is_write
+            && operation.key >= WRITE_ONCE_KEYS
+            && !records.write_once_keys.contains(&operation.key)
+        {
             records.write_once_keys.push(operation.key);
         }
 
@@ -482,6 +489,26 @@ impl Recorder {
     /// Lets `change` read or complete the record of the fault `number`.
     pub fn with_fault<T>(&self, number: usize, change: impl FnOnce(&mut FaultRecord) -> T) -> T {
         change(&mut self.records().faults[number])
+    }
+
+    /// Notes that the fault `number` may cause a failover. `minority`: the nodes that it takes away, if it leaves a
+    /// majority.
+    pub fn expect_failover(&self, number: usize, minority: Vec<u16>) {
+        self.records().latest_loss = Some((number, minority));
+    }
+
+    /// The failover after the latest such fault, unless a write has succeeded that was invoked since.
+    pub(super) fn failover(&self) -> Option<Failover> {
+        let Records { faults, service, latest_loss, .. } = &*self.records();
+        let (number, minority) = latest_loss.as_ref()?;
+        let fault = &faults[*number];
+        if service.has_served(Part::AllKeys(Function::Writes), fault.started) {
+            return None;
+        }
+        Some(Failover {
+            age: Duration::from_nanos(self.now_ns() - fault.started),
+            lost_nodes: if fault.healed.is_none() { minority.clone() } else { Vec::new() },
+        })
     }
 
     /// All faults so far, with their outages.

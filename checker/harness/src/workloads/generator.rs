@@ -10,7 +10,7 @@ use super::maelstrom::{Numbers, Shape};
 use super::phases::{Phase, Phases};
 use super::probes::{PROBE_KEYS, PROBE_LOCKS};
 use super::rotation::Rotation;
-use super::write_once::WriteOnce;
+use super::write_once::{WriteOnce, redirect_to_spare};
 use super::{Operation, Workload};
 use crate::lock::lock;
 use crate::service::{Function, Probe};
@@ -264,16 +264,28 @@ impl Generator {
         {
             return operation;
         }
-        let mut operation = (self.workload.next)(&mut self.draws, seen_values);
-        let mut draws_left = if self.only_writes { WRITE_DRAWS_MAX } else { 0 };
-        while draws_left > 0 && operation.written_keys().is_empty() {
-            operation = (self.workload.next)(&mut self.draws, seen_values);
-            draws_left -= 1;
-        }
+        let operation = self.draw_of_workload(self.only_writes, seen_values);
         match &mut self.write_once {
             Some(write_once) => write_once.redirect(operation),
             None => operation,
         }
+    }
+
+    /// Returns an operation that changes a key, if the workload has one. With keys that are written only once, a plain
+    /// write goes to the spare one at this position.
+    pub(crate) fn draw_write(&mut self, position: usize, seen_values: &SeenValues) -> Operation {
+        let operation = self.draw_of_workload(true, seen_values);
+        if self.write_once.is_some() { redirect_to_spare(operation, position) } else { operation }
+    }
+
+    fn draw_of_workload(&mut self, must_write: bool, seen_values: &SeenValues) -> Operation {
+        let mut operation = (self.workload.next)(&mut self.draws, seen_values);
+        let mut draws_left = if must_write { WRITE_DRAWS_MAX } else { 0 };
+        while draws_left > 0 && operation.written_keys().is_empty() {
+            operation = (self.workload.next)(&mut self.draws, seen_values);
+            draws_left -= 1;
+        }
+        operation
     }
 }
 

@@ -45,6 +45,15 @@ impl WriteOnce {
     }
 }
 
+/// Returns the operation, or the same write to the key with this position among those that no [`WriteOnce`] uses.
+pub(super) fn redirect_to_spare(operation: Operation, position: usize) -> Operation {
+    if operation.function.name != "write" || position >= KEYS_OF_CLIENT_MAX {
+        return operation;
+    }
+    let key = WRITE_ONCE_KEYS + CLIENTS_MAX * KEYS_OF_CLIENT_MAX + position;
+    write(key, operation.text().to_string())
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

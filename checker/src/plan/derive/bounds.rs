@@ -27,6 +27,9 @@ pub(crate) fn check_bounds(plan: &Plan) -> Result<(), String> {
             plan.load.workload.name
         ));
     }
+    if let Some(patient) = plan.faults.search().and_then(|search| search.patient) {
+        check_range("search.patient.wait_ms", patient.wait_ms, STEP_MS_MAX)?;
+    }
     if plan.faults.search().is_some_and(|search| !(1..=STEP_MS_MAX).contains(&search.failover_ms)) {
         return Err(format!("expected a failover_ms from 1 to {STEP_MS_MAX}"));
     }

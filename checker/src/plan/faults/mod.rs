@@ -10,6 +10,7 @@ use quorate_harness::internal::faults::{
     Directive, Fault, FaultRequest, HealLines, Kind, Schedule,
 };
 use quorate_harness::internal::nodes::CrashSelection;
+use serde::{Deserialize, Serialize};
 
 use super::{ClaimTests, Crash, FinalCrash};
 
@@ -99,10 +100,20 @@ pub struct SearchSeed {
     /// Operations per second of the clients that only read, if they do not share the rate of the load. The others
     /// then mostly write.
     pub reader_rate: Option<u32>,
+    pub patient: Option<Patient>,
     /// One of this many writes of `register` goes to a key that is written only once.
     pub write_once_interval: Option<usize>,
     /// The rate of the background client, in values of the largest size per second.
     pub large_values_per_second: Option<u32>,
+}
+
+/// The clients of a seed whose requests outlast failovers.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Patient {
+    /// The number of the first clients of the load that are patient.
+    pub clients: usize,
+    /// What they wait beyond the timeout of a writer.
+    pub wait_ms: u64,
 }
 
 impl Default for FaultSource {

@@ -14,11 +14,12 @@ use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
 use quorate_harness::internal::faults::{
     Action, Aim, Clock, FaultRequest, Kind, Needs, NodeName, Script, Target,
 };
+use quorate_harness::internal::load::Chase;
 use quorate_harness::internal::workloads::{Generator, RateLimit, SeenValues};
 
 use crate::checking;
 use crate::plan::search::position;
-use crate::plan::{Crash, Endings, Faults, FinalCrash, LoadKind, Plan, Purpose};
+use crate::plan::{Crash, Endings, Faults, FinalCrash, LoadKind, Patient, Plan, Purpose};
 
 /// The most bytes that the background client writes in a run, and in a seed of a search.
 const BACKGROUND_BYTES: usize = 512 << 20;
@@ -36,6 +37,7 @@ pub(crate) struct ClientsPlan {
     pub generators: Vec<Generator>,
     /// Of a replay in real time: the start times of the operations of each client, in nanoseconds.
     pub starts: Arc<[Vec<u64>]>,
+    pub patient: PatientClients,
     pub seen_values: SeenValues,
     pub rate_limit: RateLimit,
     /// The limit of the clients that only read, if they have their own.
@@ -45,6 +47,20 @@ pub(crate) struct ClientsPlan {
     /// Its values of the largest size per second, if that rate is fixed, and the most bytes that it writes.
     pub large_values_per_second: Option<f64>,
     pub background_total_bytes_max: usize,
+}
+
+/// The first clients of the load, which wait longer than the others. A reply is only checked if its client still
+/// waits for it. The other clients still notice a failover soon.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct PatientClients {
+    /// Every second client only reads.
+    pub count: usize,
+    /// What they wait beyond the timeout of a writer.
+    pub wait: Duration,
+    /// Whether they make nothing but plain writes.
+    pub only_write: bool,
+    /// Present if the first one is to meet each failover.
+    pub chase: Option<Chase>,
 }
 
 pub(crate) struct NemesisPlan<'a> {
@@ -162,6 +178,7 @@ impl Plan {
             seed: self.seed,
             generators: (0..load.concurrency).map(|client| self.generator(client)).collect(),
             starts: self.original.starts.clone(),
+            patient: self.patient_clients(),
             seen_values: self.seen_values(),
             rate_limit: match &load.kind {
                 LoadKind::Phased(phases) => {
@@ -281,6 +298,28 @@ impl Plan {
             .copied()
             .filter(|kind| kind.needs != Needs::Clocks || sets_real_time_of_day)
             .collect()
+    }
+
+    /// In a search, they wait for failovers; in a written schedule, for its slow links and disks.
+    fn patient_clients(&self) -> PatientClients {
+        let latency = self.faults.written_latency();
+        if let Some(Patient { clients, wait_ms }) =
+            self.faults.search().and_then(|search| search.patient)
+        {
+            let wait = Duration::from_millis(wait_ms);
+            PatientClients {
+                count: clients,
+                wait,
+                only_write: false,
+                chase: Some(Chase::new(wait)),
+            }
+        } else if !latency.is_zero() {
+            // Each function must still succeed at another writer.
+            let only_write = self.load.concurrency > 2;
+            PatientClients { count: 1, wait: latency, only_write, chase: None }
+        } else {
+            PatientClients::default()
+        }
     }
 
     /// Each node gets the harshest restart that the faults of the run allow.

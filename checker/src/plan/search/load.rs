@@ -13,7 +13,7 @@ use quorate_harness::internal::workloads::{Values, Workload};
 use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Style, Technique, failover_of, position, search_of};
-use crate::plan::{Deployment, Plan};
+use crate::plan::{Deployment, Patient, Plan};
 
 /// The step by which the positions of consecutive seeds advance, in 2^-64: the root of 2. So even a few seeds
 /// have each workload in about its share.
@@ -39,6 +39,9 @@ const PADDED_BYTES_MIN: usize = 100;
 
 /// The share of the seeds whose values are padded.
 const PADDED_SHARE: f64 = 0.12;
+
+/// The failovers for which a patient client waits.
+const PATIENT_FAILOVERS: u64 = 3;
 
 impl SearchPlanner<'_> {
     pub(super) fn draw_load(&self, plan: &mut Plan, style: Style, seed: u64) {
@@ -83,6 +86,29 @@ impl SearchPlanner<'_> {
             *limits = draw_limits_of_quorate(style, random);
         }
         self.fit_load_to_style(plan, style);
+        self.add_patient_clients(plan, style);
+    }
+
+    /// Lets a reader and up to two writers wait for several failovers. Another writer must remain.
+    fn add_patient_clients(&self, plan: &mut Plan, style: Style) {
+        // Each node keeps a reader with a short timeout: only a new read can be stale.
+        let clients = plan.load.concurrency.max(2 * usize::from(plan.target.nodes) + 2);
+        if !plan.load.workload.is_of_maelstrom() {
+            self.set_clients(plan, clients);
+        }
+        if plan.load.concurrency <= 2 || !plan.load.workload.has_clients() {
+            return;
+        }
+
+        let stated_ms = plan.target.profile().failover.as_millis() as u64;
+        let failover_ms = match &self.machine.failover {
+            Some(measured) if style.needs_survey() => measured.time_ms,
+            _ => stated_ms.max(failover_of(plan)),
+        };
+        // The first writer goes to the nodes that elect a new leader. The second one stays at the old leader.
+        let clients = if plan.load.concurrency > 4 { 3 } else { 2 };
+        search_of(plan).patient =
+            Some(Patient { clients, wait_ms: PATIENT_FAILOVERS * failover_ms });
     }
 
     /// Whether the test allows a seed with [`Style::Contention`].

@@ -290,10 +290,13 @@ impl<'a> SearchPlanner<'a> {
 
     fn set_nodes(&self, plan: &mut Plan, nodes: u16, clients_per_node: usize) {
         plan.target.nodes = nodes;
+        self.set_clients(plan, clients_per_node * usize::from(nodes.max(2)));
+    }
+
+    fn set_clients(&self, plan: &mut Plan, clients: usize) {
         // A description may state a number because its system allows no more clients.
         let stated = self.base.target.description().and_then(|system| system.concurrency());
         if !self.fixed.concurrency {
-            let clients = clients_per_node * usize::from(nodes.max(2));
             plan.load.concurrency = clients.min(stated.unwrap_or(clients));
         }
     }

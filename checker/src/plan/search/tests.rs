@@ -283,6 +283,22 @@ fn seeds_that_run_during_the_survey_do_not_depend_on_it() {
 }
 
 #[test]
+fn each_seed_has_patient_clients_beside_a_quick_reader_at_each_node() {
+    let patient = |seed: &Plan| seed.for_clients(std::time::Instant::now()).patient;
+    for seed in rotation("etcd", Some(failover(1_500))) {
+        assert_eq!(patient(&seed).count, 3);
+        assert!(patient(&seed).wait.as_millis() >= 3 * 1_500, "{}", style(&seed));
+        assert!(seed.load.concurrency >= 2 + 2 * usize::from(seed.target.nodes));
+        assert_eq!(seed.json()["format"], 9);
+    }
+
+    for (concurrency, count) in [(1, 0), (2, 0), (3, 2), (4, 2), (5, 3)] {
+        let seed = &plans(&format!("--concurrency {concurrency}"), None, 1, 1)[0];
+        assert_eq!((seed.load.concurrency, patient(seed).count), (concurrency, count));
+    }
+}
+
+#[test]
 fn rate_of_a_storm_falls_as_the_failover_grows() {
     let [fast, slow] = [200, 2_000].map(|time_ms| rotation("", Some(failover(time_ms))));
     for (fast, slow) in fast.iter().zip(&slow).filter(|(seed, _)| style(seed).contains("storms")) {

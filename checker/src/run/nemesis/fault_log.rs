@@ -297,9 +297,13 @@ impl<'a> FaultLog<'a> {
         let mut injected =
             InjectedFault::new(planned.fault.clone(), record, struck, self.recorder.totals().ok);
 
-        self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
+        let has_outage = !blocked.nodes.is_empty() || !blocked.links.is_empty();
+        self.has_outage |= has_outage;
         let what = cuts::full_name(&injected, &self.policy.roles) + &leader;
         let number = self.recorder.start_fault(kind, what, self.has_quorum(Some(&blocked)));
+        if has_outage {
+            self.recorder.expect_failover(number, injected.minority.clone());
+        }
         let now_ns = self.recorder.with_fault(number, |record| record.started);
         injected.record.struck.get_or_insert_default().phases[0].from_ns = now_ns;
         injected.write_due_ns = now_ns + self.policy.outage_max_ns();

@@ -33,7 +33,7 @@ impl Config {
         let nodes = self.serving();
         let first = nodes.iter().position(|id| *id == node);
         let first = first.unwrap_or((usize::from(node.0) - 1) % nodes.len());
-        let starts_max = if is_pinned { 1 } else { nodes.len() };
+        let node_count = if is_pinned { 1 } else { nodes.len() };
         let pool = self.pool();
         let connect = self.connect(timeout, pool.clone(), mistakes.clone());
         let roaming = Roaming::new(connect, first, nodes, is_pinned);
@@ -42,7 +42,7 @@ impl Config {
             ClientName::Program(_) => {
                 let startup = self.client_startup.clone();
                 let mut client =
-                    Started { roaming, pool, startup, starts_max, probe: self.probe() };
+                    Started { roaming, pool, startup, node_count, probe: self.probe() };
                 client.start();
                 Box::new(client)
             }
@@ -186,8 +186,8 @@ struct Started {
     roaming: Roaming,
     pool: Pool,
     startup: Arc<Startup>,
-    /// The most programs that start before one operation. A node that hangs ends each of its programs.
-    starts_max: usize,
+    /// The number of the nodes that the client may use.
+    node_count: usize,
     probe: Operation,
 }
 
@@ -205,10 +205,9 @@ impl Started {
 }
 
 impl Client for Started {
-    /// A quick program may start during an operation. Further reads would take the place of recorded attempts.
     fn prepare(&mut self) {
-        for _ in 0..self.starts_max {
-            if self.has_program() || !self.startup.is_slow() {
+        for _ in 0..self.startup.early_starts_max(self.node_count) {
+            if self.has_program() {
                 return;
             }
             self.start();
@@ -224,8 +223,6 @@ impl Client for Started {
     }
 
     fn reconnect(&mut self) -> io::Result<()> {
-        self.roaming.leave();
-        self.start();
-        Ok(())
+        self.roaming.reconnect()
     }
 }

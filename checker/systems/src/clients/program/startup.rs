@@ -12,7 +12,10 @@ use std::time::Duration;
 use super::START;
 use crate::lock::lock;
 
-/// A program that loads for a shorter time adds little to the latency of its first operation.
+/// A shorter start is ordinary latency.
+const NOTABLE: Duration = Duration::from_millis(50);
+
+/// A longer start could pass for an outage.
 const SLOW: Duration = Duration::from_millis(500);
 
 /// The times of the fastest first requests that have succeeded, among all instances that share this value.
@@ -41,9 +44,14 @@ impl Startup {
         lock(&self.0).map_or(START, |least| START.min(2 * least.connecting))
     }
 
-    /// Whether the start of an instance could pass for an outage.
-    pub fn is_slow(&self) -> bool {
-        lock(&self.0).is_some_and(|least| least.loading + least.connecting >= SLOW)
+    /// The most instances that a client of this many nodes starts before an operation, so that their start does not
+    /// count as latency. Each needs a read outside the history, which may wait in place of a recorded attempt.
+    pub fn early_starts_max(&self, nodes: usize) -> usize {
+        match lock(&self.0).map(|least| least.loading + least.connecting) {
+            Some(time) if time < NOTABLE => 0,
+            Some(time) if time >= SLOW => nodes,
+            _ => 1,
+        }
     }
 }
 
@@ -55,13 +63,17 @@ mod tests {
     fn one_quick_start_shows_that_the_others_have_waited_for_a_node() {
         let ms = Duration::from_millis;
         let startup = Startup::default();
-        assert_eq!((startup.connecting_max(), startup.is_slow()), (START, false));
+        let limits = || (startup.connecting_max(), startup.early_starts_max(3));
+        assert_eq!(limits(), (START, 1));
 
-        startup.record(ms(30), ms(3_000));
-        assert_eq!((startup.connecting_max(), startup.is_slow()), (ms(6_000), true));
+        startup.record(ms(90), ms(3_000));
+        assert_eq!(limits(), (ms(6_000), 3));
 
-        startup.record(ms(40), ms(2));
+        startup.record(ms(95), ms(2));
         startup.record(ms(900), ms(9_000));
-        assert_eq!((startup.connecting_max(), startup.is_slow()), (ms(4), false));
+        assert_eq!(limits(), (ms(4), 1));
+
+        startup.record(ms(20), ms(5));
+        assert_eq!(limits(), (ms(4), 0));
     }
 }

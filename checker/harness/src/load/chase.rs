@@ -1,0 +1,67 @@
+//! Lets a patient writer meet each failover. At the rate of a search, it would send few writes during one, and the
+//! first of those would wait at the old leader until the fault ends.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use super::session::{Processes, Session};
+use super::{Shared, wait_until};
+use crate::workloads::Generator;
+
+/// The most further writes after one fault.
+const WRITES_MAX: u32 = 36;
+
+/// Further writes of a client at the nodes that remain, from the start of each fault until some write succeeds.
+#[derive(Clone, Copy)]
+pub struct Chase {
+    /// The longest time after a fault in which the client sends them.
+    duration: Duration,
+    /// The number of the spare keys that have had their write.
+    used_keys: usize,
+}
+
+/// The time after a fault in which no write has succeeded yet.
+pub(super) struct Failover {
+    pub age: Duration,
+    /// The minority that is down, paused or cut off. May be empty.
+    pub lost_nodes: Vec<u16>,
+}
+
+impl Chase {
+    /// `duration`: the longest time after a fault in which the client sends further writes.
+    pub fn new(duration: Duration) -> Chase {
+        Chase { duration, used_keys: 0 }
+    }
+
+    /// Performs the further writes that are due before `until`. Fails if no socket can be opened.
+    pub(super) fn run(
+        &mut self,
+        session: &mut Session<'_>,
+        processes: &mut Processes,
+        generator: &mut Generator,
+        until: Instant,
+        shared: &Shared<'_>,
+    ) -> io::Result<()> {
+        let pause = self.duration / WRITES_MAX;
+        while wait_until(until.min(Instant::now() + pause), shared.is_over) {
+            let failover = shared.recorder.failover();
+            if let Some(failover) = &failover {
+                session.leave(&failover.lost_nodes)?;
+            }
+            let invoked = Instant::now();
+            if invoked >= until {
+                break;
+            }
+            if failover.is_none_or(|failover| failover.age >= self.duration) {
+                continue;
+            }
+
+            let write = generator.draw_write(self.used_keys, shared.seen_values);
+            // A further write to its key would hide whether a late refusal was true.
+            if session.perform(processes, &write, shared)? || invoked.elapsed() >= pause {
+                self.used_keys += 1;
+            }
+        }
+        Ok(())
+    }
+}
