@@ -206,10 +206,7 @@ impl<'a> SearchPlanner<'a> {
         let mut base = self.base.clone();
         if let Deployment::Described { source: system, .. } = &mut base.target.deployment {
             if self.uses(Technique::Variety) {
-                if style == Style::CatchUp {
-                    *system = system.with_smallest_settings();
-                }
-                *system = system.with_varied_settings(seed);
+                *system = system.with_varied_settings(seed, style == Style::CatchUp);
             }
             if !self.aims_at_leader(style)
                 && !base.faults.requests.iter().any(|request| request.names_leader())

@@ -45,6 +45,7 @@ mod running;
 mod subject;
 mod template;
 mod test_commands;
+mod thresholds;
 mod trial;
 mod values;
 mod variants;

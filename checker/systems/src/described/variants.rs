@@ -2,35 +2,42 @@
 
 use fastrand::Rng;
 
-use super::Source;
 use super::description::Description;
+use super::{Source, thresholds};
+
+/// In one of this many seeds, the numeric settings rotate. Some bugs need the default.
+const SEEDS_PER_ROTATION: u64 = 4;
 
 #[doc(hidden)]
 impl Source {
-    /// Sets each setting of the field `vary` that the user has not set. The seeds from 1 on take its values in
-    /// rotation. Keeps the defaults if the description does not allow these values together.
-    pub fn with_varied_settings(&self, seed: u64) -> Source {
+    /// Sets each setting of the field `vary` that the user has not set. Most seeds take the smallest values of all
+    /// numeric settings, and so does any seed that `needs_smallest`. All other values are taken in rotation.
+    /// Keeps the defaults if the description does not allow these values together.
+    pub fn with_varied_settings(&self, seed: u64, needs_smallest: bool) -> Source {
         let description = self.description();
+        let turn = seed.wrapping_sub(1);
+        let rotates = !needs_smallest && value_at(turn, u64::MAX, SEEDS_PER_ROTATION) == 0;
+        let is_threshold = |setting: &&String| {
+            !self.set.contains_key(*setting)
+                && thresholds::smallest(&description.values_of(setting)).is_some()
+        };
+        let has_one_threshold = description.vary.keys().filter(is_threshold).count() == 1;
+
         let mut varied = self.unparsed();
         for (number, setting) in (0..).zip(description.vary.keys()) {
-            let values = description.values_of(setting);
-            let value = values[turn_of(seed, number, values.len() as u64)];
+            let mut values = description.values_of(setting);
+            let value = match thresholds::smallest(&values) {
+                None => values[value_at(turn, number, values.len() as u64)],
+                Some(smallest) if !rotates || values.len() == 1 => smallest,
+                Some(smallest) => {
+                    // Beside the larger values of another setting, the smallest one is a new case.
+                    if has_one_threshold {
+                        values.retain(|value| *value != smallest);
+                    }
+                    values[value_at(turn / SEEDS_PER_ROTATION, number, values.len() as u64)]
+                }
+            };
             varied.set.entry(setting.clone()).or_insert_with(|| value.clone());
-        }
-        if varied != *self && varied.try_description().is_ok() { varied } else { self.clone() }
-    }
-
-    /// Gives each setting of the field `vary` its smallest positive number, unless the user has set it. Most such
-    /// numbers are thresholds for rare work.
-    pub fn with_smallest_settings(&self) -> Source {
-        let mut varied = self.unparsed();
-        for (setting, values) in &self.description().vary {
-            let numbers = values
-                .iter()
-                .filter_map(|value| Some((value.parse::<std::num::NonZeroU64>().ok()?, value)));
-            if let Some((_, smallest)) = numbers.min() {
-                varied.set.entry(setting.clone()).or_insert_with(|| smallest.clone());
-            }
         }
         if varied != *self && varied.try_description().is_ok() { varied } else { self.clone() }
     }
@@ -112,10 +119,9 @@ impl Description {
     }
 }
 
-/// The index of a seed's value among `count` values of the setting with this number. Each round after the first
+/// The index of the value at a turn, among `count` values of the setting with this number. Each round after the first
 /// starts at a random value. Otherwise a value could always meet the same style, shard or value of another setting.
-fn turn_of(seed: u64, setting: u64, count: u64) -> usize {
-    let turn = seed.wrapping_sub(1);
+fn value_at(turn: u64, setting: u64, count: u64) -> usize {
     let round = turn / count;
     let mut random = Rng::with_seed(round.rotate_left(16) ^ setting).fork();
     let start = if round == 0 { 0 } else { random.u64(..count) };
@@ -136,27 +142,44 @@ mod tests {
         Source::read(&file.path().to_string_lossy(), &set)
     }
 
+    /// The settings of each of these seeds, as in `size=1 sync=on`.
+    fn settings(source: &Source, seeds: impl Iterator<Item = u64>) -> Vec<String> {
+        let variants = seeds.map(|seed| source.with_varied_settings(seed, false));
+        variants.map(|variant| variant.varied_settings().join(" ")).collect()
+    }
+
     #[test]
-    fn each_round_of_seeds_takes_the_default_and_each_value_unless_the_user_has_set_one() {
-        for (set, expected) in
-            [(&[][..], "size=1 size=2 size=3"), (&["size=4"], "size=4 size=4 size=4")]
-        {
-            let source = read("vary.size = ['2', '3', '2']", set).expect("it is valid");
-            for first in [1, 4, 3_001] {
-                let variants = (first..first + 3).map(|seed| source.with_varied_settings(seed));
-                let mut sizes = Vec::from_iter(variants.flat_map(|seed| seed.varied_settings()));
-                sizes.sort();
-                assert_eq!(sizes.join(" "), expected);
-            }
+    fn three_seeds_in_four_take_the_smallest_value_and_the_fourth_rotates() {
+        let source = read("vary.size = ['0.5', '3', '0.5']", &[]).expect("it is valid");
+        for first in [1, 9, 3_001] {
+            let mut sizes = settings(&source, first..first + 8);
+            sizes.sort();
+            assert_eq!(sizes, [["size=0.5"; 6].as_slice(), &["size=1", "size=3"]].concat());
         }
+        assert_eq!(settings(&source, 1..2), ["size=1"]);
+        assert_eq!(source.with_varied_settings(1, true).varied_settings(), ["size=0.5"]);
+
+        let fixed = read("vary.size = ['0.5', '3']", &["size=4"]).expect("it is valid");
+        assert_eq!(settings(&fixed, 1..9), ["size=4"; 8]);
+    }
+
+    #[test]
+    fn numeric_settings_are_smallest_together_while_the_others_rotate() {
+        let fields = "set.keep = '9kb'\nset.sync = 'on'\n\
+                      vary = { size = ['20', '300'], keep = ['70', '1mb'], sync = ['off'] }";
+        let all = settings(&read(fields, &[]).expect("it is valid"), 1..=400);
+        let count = |part: &str| all.iter().filter(|settings| settings.contains(part)).count();
+        assert!((300..330).contains(&count("keep=70 size=1 ")), "{all:?}");
+        assert_eq!(count("sync=off"), 200);
+        assert_eq!(BTreeSet::from_iter(&all).len(), 3 * 3 * 2);
     }
 
     #[test]
     fn seeds_at_any_distance_meet_all_pairs_of_values() {
         for distance in 1..=40 {
-            let seeds = (1..).step_by(distance).take(200);
-            let pairs = seeds.map(|seed| (turn_of(seed, 0, 3), turn_of(seed, 1, 3)));
-            assert_eq!(BTreeSet::from_iter(pairs).len(), 9, "{distance}");
+            let turns = (0..).step_by(distance).take(200);
+            let pairs = turns.map(|turn| (value_at(turn, 0, 3), value_at(turn, u64::MAX, 4)));
+            assert_eq!(BTreeSet::from_iter(pairs).len(), 12, "{distance}");
         }
     }
 
