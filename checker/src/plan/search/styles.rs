@@ -5,6 +5,7 @@ use quorate_consistency::transactions::Level;
 use quorate_harness::internal::faults::{Kind, Pace};
 use quorate_harness::internal::workloads::Workload;
 use quorate_harness::internal::workloads::bank::BANK;
+use quorate_harness::internal::workloads::lock::LOCK;
 use quorate_harness::internal::workloads::transactions::APPEND;
 use quorate_systems::described::Source;
 
@@ -266,9 +267,16 @@ impl SearchPlanner<'_> {
             system.documented(workload.name, &self.base.faults.kinds, self.base.target.nodes)
         };
         let of_default = documented(self.base.load.workload);
-        documented(workload)
-            .into_iter()
-            .find(|entry| !entry.accept && !of_default.contains(entry))
-            .map(|entry| entry.to_string())
+        let mut entries = documented(workload).into_iter();
+        if let Some(entry) = entries.find(|entry| !entry.accept && !of_default.contains(entry)) {
+            return Some(entry.to_string());
+        }
+
+        let has_faults = !self.base.faults.kinds.is_empty();
+        (*workload == LOCK && has_faults && system.has_implied_unfenced_lock()).then(|| {
+            String::from(
+                "no lock without fencing tokens passes under faults; to test it, add `set.fencing = \"on\"`, or name it in `workloads`",
+            )
+        })
     }
 }

@@ -359,6 +359,25 @@ fn bank_is_drawn_only_if_the_system_promises_snapshot_isolation() {
 }
 
 #[test]
+fn built_in_client_brings_the_lock_only_if_a_system_can_pass_it() {
+    for client in ["redis", "etcd", "postgres"] {
+        for (field, options, has_lock) in [
+            ("", "", false),
+            ("", "--workload lock", true),
+            ("", "--nemesis none", true),
+            ("set.fencing = 'on'", "", true),
+            ("workloads = ['register', 'lock']", "", true),
+        ] {
+            let file =
+                description(&format!("run = 'true'\nclient = '{client}'\nnodes = 1\n{field}"));
+            let seeds = plans(&format!("{} {options}", file.display()), None, 1, 14);
+            let is_drawn = seeds.iter().any(|seed| seed.load.workload.name == "lock");
+            assert_eq!(is_drawn, has_lock, "{client} {field} {options}");
+        }
+    }
+}
+
+#[test]
 fn first_seeds_have_an_orderly_stop_and_a_stall_unless_nodes_may_forget() {
     let faults = |options: &str| {
         let seeds = plans(options, Some(failover(300)), 1, 3);

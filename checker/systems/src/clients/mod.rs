@@ -83,7 +83,7 @@ fn needs_password(reply: &str) -> NotReady {
 type Settings = BTreeMap<String, String>;
 
 /// Whether locks are to return fencing tokens.
-fn has_fencing(set: &Settings) -> bool {
+pub(crate) fn has_fencing(set: &Settings) -> bool {
     set.get("fencing").is_some_and(|fencing| fencing == "on")
 }
 
