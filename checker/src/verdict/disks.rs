@@ -15,6 +15,9 @@ pub struct Disks {
     pub hits: Vec<CrashHit>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub power_losses: Vec<PowerLoss>,
+    /// Whether some node was seen to take a snapshot or to compact its log.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_compacted: bool,
 }
 
 /// The power loss of one node.

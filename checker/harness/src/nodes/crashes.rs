@@ -124,6 +124,11 @@ impl<S: System + ?Sized> Nodes<S> {
         (points, crashes.done.clone())
     }
 
+    /// Whether some simulated disk has shown a snapshot or a compaction.
+    pub fn has_compacted(&self) -> bool {
+        self.disks(&self.ids()).into_iter().any(Disk::has_compacted)
+    }
+
     /// Removes and returns the latest power losses, the oldest first.
     pub fn take_power_losses(&self) -> Vec<PowerLoss> {
         lock(&self.crashes).losses.drain(..).collect()

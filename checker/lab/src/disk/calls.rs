@@ -158,7 +158,7 @@ impl Classes {
 }
 
 /// Replaces the numbers in a path, decimal or not, by `#`.
-fn pattern(path: &str) -> String {
+pub(super) fn pattern(path: &str) -> String {
     let word = |word: &str| {
         let name = word.trim_end_matches(|c: char| c.is_ascii_digit());
         let is_name =

@@ -128,6 +128,11 @@ impl Files {
         parts.join("/")
     }
 
+    /// The highest inode number so far.
+    pub fn last_inode(&self) -> u64 {
+        self.last
+    }
+
     /// Returns an inode for reading.
     pub fn inode(&self, inode: u64) -> Result<&Inode, Errno> {
         self.inodes.get(&inode).ok_or(Errno::STALE)

@@ -27,6 +27,7 @@ use crate::lock::lock;
 mod cache;
 pub(crate) mod calls;
 mod capture;
+mod compaction;
 mod contents;
 pub(crate) mod copies;
 mod damage;
@@ -86,6 +87,7 @@ struct State {
     /// What [`DiskFault::Slow`] adds to each sync.
     sync_time: Duration,
     classes: Classes,
+    compactions: compaction::Detector,
     failpoint: Option<Failpoint>,
     /// The call that the latest failpoint has caught.
     caught: Option<Caught>,
@@ -115,6 +117,7 @@ impl Disk {
             faults: BTreeMap::new(),
             sync_time: server::SLOW_SYNC,
             classes: Classes::default(),
+            compactions: compaction::Detector::default(),
             failpoint: None,
             caught: None,
             is_stopped: false,
@@ -243,6 +246,7 @@ impl Disk {
     pub fn prepare_start(&self) -> io::Result<()> {
         let mut state = self.state();
         state.classes.start();
+        state.compactions.start();
         state.watcher.has_process = true;
         state.caught = None;
         if !state.files.has_dropped_data() {
@@ -258,8 +262,9 @@ impl Disk {
 
     /// Notes that the start is over.
     pub fn end_start(&self) {
-        let mut state = self.state();
+        let state = &mut *self.state();
         state.classes.is_starting = false;
+        state.compactions.end_start(&state.files);
         if state.watcher.has_process {
             state.watcher.is_joining = false;
         }
@@ -268,6 +273,11 @@ impl Disk {
     /// The classes of all calls so far.
     pub fn seen(&self) -> BTreeMap<String, Seen> {
         self.state().classes.seen.clone()
+    }
+
+    /// Whether the calls so far show a snapshot or a compaction.
+    pub fn has_compacted(&self) -> bool {
+        self.state().compactions.has_seen_sign
     }
 
     /// The call that the latest failpoint has caught.

@@ -18,6 +18,7 @@ use rustix::fs::{FallocateFlags, FileType, RenameFlags};
 use rustix::io::Errno;
 
 use super::calls::{Call, Verb};
+use super::compaction::Access;
 use super::contents::{PAGE, SECTOR};
 use super::files::{Entry, Files, Inode, now};
 use super::journal::Name;
@@ -149,6 +150,28 @@ impl<'a> Request<'a> {
             may_fail: matches!(kind, kind::WRITE | kind::FSYNC),
             can_tear: synced.is_some_and(|file| file.contents.can_tear()),
             syncs_growth: synced.is_some_and(|file| file.contents.is_extended_and_overwritten()),
+        })
+    }
+
+    /// What the request does to files, as far as that may show a compaction.
+    pub fn accesses(&self, files: &Files) -> Vec<Access> {
+        /// An emptied file may keep a header of this size.
+        const HEADER_BYTES_MAX: u64 = 64;
+
+        let inode = self.inode;
+        if let Some([from, to]) = self.renamed() {
+            let replaced = files.find(&to).map(Access::Discard);
+            return replaced.into_iter().chain(files.find(&from).map(Access::Rename)).collect();
+        }
+        let size_bytes = files.inode(inode).map_or(0, |file| file.contents.size());
+        let is_emptied = |bytes: Range<u64>| bytes.start <= HEADER_BYTES_MAX.min(size_bytes / 2);
+        Vec::from_iter(match self.kind {
+            kind::WRITE => Some(Access::Write(inode)),
+            kind::FSYNC => Some(Access::Sync(inode)),
+            kind::UNLINK => {
+                files.find(&(inode, text(self.body, 0).to_vec())).ok().map(Access::Discard)
+            }
+            _ => self.discarded().is_some_and(is_emptied).then_some(Access::Discard(inode)),
         })
     }
 

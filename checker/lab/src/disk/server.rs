@@ -207,6 +207,9 @@ impl State {
         {
             return Err(Errno::NOSPC);
         }
+        for access in request.accesses(&self.files) {
+            self.compactions.observe(access, &self.files);
+        }
         let is_full = self.faults.contains_key(&DiskFault::Full);
         let reply =
             if is_full && request.depends_on_space(&self.files) && self.affects(DiskFault::Full) {

@@ -15,6 +15,7 @@ use quorate_terminal::printable::printable;
 use serde::{Deserialize, Serialize};
 
 use super::behaviour;
+use super::compaction::Compaction;
 use super::row::Row;
 use crate::campaign::execute::FinishedRun;
 use crate::exit_code::Verdict;
@@ -76,6 +77,8 @@ pub(crate) struct SeedCoverage {
     /// The settings of the field `vary`, as `NAME=VALUE`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     settings: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    compaction: Option<Compaction>,
     /// The size of the values that clients have written.
     written_bytes: Option<u64>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -124,6 +127,8 @@ pub(crate) struct Coverage {
     workloads: BTreeSet<String>,
     /// The varied settings of the seeds that have found something, or were valid under faults.
     settings: BTreeSet<String>,
+    /// The most that any seed has shown.
+    compaction: Option<Compaction>,
     /// The sum, and the most of one seed.
     written_bytes: Option<(u64, u64)>,
     /// The waits of faults, by their event.
@@ -209,6 +214,7 @@ impl SeedCoverage {
             style: plan.faults.style().map(String::from),
             workload: Some(plan.load.workload.name.to_string()),
             settings: plan.target.description().map(Source::varied_settings).unwrap_or_default(),
+            compaction: Compaction::of(plan, &run.disks),
             written_bytes: plan.load.workload.has_clients().then_some(run.load.written_bytes),
             waits: run.load.waits.clone(),
             message_events: run.load.message_events.clone(),
@@ -253,6 +259,7 @@ impl Coverage {
         if has_passed || row.verdict().is_some_and(Verdict::is_accusation) {
             self.settings.extend(seed.settings.clone());
         }
+        self.compaction = self.compaction.max(seed.compaction);
         if let Some(bytes) = seed.written_bytes {
             let (sum, most) = self.written_bytes.unwrap_or_default();
             self.written_bytes = Some((sum.saturating_add(bytes), most.max(bytes)));
@@ -392,6 +399,11 @@ impl Coverage {
             text += &not_reached("styles", &search.styles, &self.styles);
             text += &not_reached("workloads", &search.workloads, &self.workloads);
             text += &not_reached("settings", &search.settings, &self.settings);
+            if let Some(note) =
+                self.compaction.and_then(|seen| seen.note(!search.settings.is_empty()))
+            {
+                text += &format!("  {note}\n");
+            }
         }
         if !self.ignored.is_empty() {
             text += &format!(

@@ -15,6 +15,7 @@ use crate::exit_code::Verdict;
 use crate::verdict::many::{Decision, ManyRuns, Requirements, decide_many};
 
 mod behaviour;
+mod compaction;
 pub(super) mod coverage;
 pub(super) mod findings;
 pub(super) mod junit;

@@ -58,7 +58,7 @@ pub(super) fn record(context: &RunContext<'_>, plan: &DiskPlan<'_>, dir: &RunDir
             }
         }
     }
-    Disks { crash_points, hits, power_losses }
+    Disks { crash_points, hits, power_losses, has_compacted: nodes.has_compacted() }
 }
 
 /// See [`LoadRecord::are_disks_unused`](crate::verdict::record::LoadRecord::are_disks_unused).
