@@ -16,6 +16,7 @@ use crate::shared::{Project, Text, cases};
 cases! {
     "transactions.txt" in Some(Project::empty("transactions"));
     quick wrong_transactions_are_refused_with_their_line,
+    quick value_of_a_failed_operation_on_a_register_is_not_called_unwritten,
 }
 
 #[test]

@@ -15,9 +15,9 @@ use hashbrown::HashMap;
 use quorate_terminal::counted;
 
 pub(super) use super::cycles::keys;
-use super::{duration, on_node};
+use super::{duration, failure, on_node};
 use crate::history::transactions::{Access, Key, Objects, Outcome, Step, Transactions};
-use crate::history::{History, Shown, Value};
+use crate::history::{Action, History, Operation, Shown, Value};
 use crate::linearizability::Limit;
 use crate::transactions::{
     Anomaly, Cycle, Link, Observation, Older, Refutation, Violation, Why, WriteOrder,
@@ -401,10 +401,30 @@ impl Explainer<'_> {
         (title, missed_by_one(cycle, all).unwrap_or_else(|| String::from(meaning)))
     }
 
+    /// The failed operation on a register whose value was read. Those operations do not become transactions.
+    fn failed_write(&self, observation: &Observation) -> Option<&Operation> {
+        let History { keys, values, events, .. } = self.history;
+        let read = self.transactions.values.bytes(observation.value?);
+        let has_key = |at: usize| {
+            let name = keys[at].key.as_deref();
+            name.is_none() || name == self.transactions.keys.bytes(Value(observation.key.0 + 1))
+        };
+        let has_value = |write: &Operation| match write.action {
+            Action::Write(new) | Action::Cas { new, .. } => values.bytes(new) == read,
+            Action::Read(_) | Action::Append(_) => false,
+        };
+        let mut writes = events.failures.writes.iter();
+        writes.find(|(key, write)| has_key(*key) && has_value(write)).map(|(_, write)| write)
+    }
+
     fn observed(&self, observation: &Observation) -> String {
         let key = self.key(observation.key);
         let value = observation.value.map_or(String::new(), |value| self.value(value).to_string());
         match observation.anomaly {
+            Anomaly::GarbageRead if let Some(write) = self.failed_write(observation) => format!(
+                "T1 read {value} in key {key}, although the write of that value was reported as failed{}",
+                failure(&self.history.events, write.complete)
+            ),
             Anomaly::GarbageRead => {
                 let hint = if value == "0" { "; a missing key must be read as null" } else { "" };
                 format!("T1 read {value} in key {key}, where it was never written{hint}")
