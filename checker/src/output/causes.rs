@@ -3,12 +3,13 @@
 use std::path::Path;
 
 use quorate_harness::internal::nodes::{Exit, error_in_tail};
+use quorate_systems::described::Documented;
 use quorate_terminal::printable::printable;
 
 use super::Output;
-use super::excerpts::stable_words;
+use super::excerpts::{stable_words, words_of_report};
 use crate::checking::{CheckedFile, Violation};
-use crate::plan::Policy;
+use crate::plan::{CauseName, Policy};
 use crate::storage::Cause;
 use crate::verdict::record::{Fact, RunRecord};
 use crate::verdict::rules::{self, Rule};
@@ -19,36 +20,71 @@ pub(crate) const KINDS_OF_LOSS: [&str; 4] =
     ["lost-write", "lost-element", "lost-adds", "lost-commit"];
 pub(crate) const LOST_DATA: &str = "lost-data";
 
+const TOO_WIDE: &str = "its entry of `documented` names only one line of this crash, and so may cover others; \
+    copy the line `causes` into that entry";
+
 /// `run`: the directory of the run, which texts may name.
-pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> String {
-    let words = |message: &str| stable_words(message, run);
+pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> CauseName {
     let detail = match fact {
-        Fact::NodeExited { exit: Exit(status), log_tail, .. } => {
-            match error_in_tail(log_tail, status.code().is_some()) {
-                Some(message) => format!("{status}: {}", words(&message)),
-                None => status.to_string(),
-            }
+        Fact::NodeExited { exit: Exit(status), log_tail, former_error, .. } => {
+            let report = error_in_tail(log_tail, status.code().is_some());
+            let start = format!("{} {status}", rule.name);
+            return cause_of_crash(&start, ": ", report.as_deref(), former_error.as_deref(), run);
         }
-        Fact::NodeNotReady { fatal_message, .. } | Fact::StartFailed { fatal_message, .. } => {
-            words(fatal_message.as_deref().unwrap_or_default())
+        Fact::NodeNotReady { fatal_message, former_error, .. } => {
+            return cause_of_crash(
+                rule.name,
+                " ",
+                fatal_message.as_deref(),
+                former_error.as_deref(),
+                run,
+            );
+        }
+        Fact::StartFailed { fatal_message, .. } => {
+            stable_words(fatal_message.as_deref().unwrap_or_default(), run)
         }
         Fact::WriteLost(_) => LOST_DATA.to_string(),
         Fact::ReplicaStale(write) if write.needs_further_write => {
             String::from("until a further write")
         }
-        Fact::Alarm { line, .. } => words(line),
+        Fact::Alarm { line, .. } => stable_words(line, run),
         Fact::AssertionFailed { assertion, .. } => assertion.id.clone(),
         Fact::TestCommandFailed { name, .. } => name.clone(),
         Fact::ExpectationFailed(observation) => observation.condition.subject(),
         _ => String::new(),
     };
-    format!("{} {detail}", rule.name).trim_end().to_string()
+    format!("{} {detail}", rule.name).trim_end().to_string().into()
+}
+
+/// The name is `start`, and for a `report` also the `separator` and its words.
+fn cause_of_crash(
+    start: &str,
+    separator: &str,
+    report: Option<&str>,
+    former_error: Option<&str>,
+    run: &Path,
+) -> CauseName {
+    let name = |words: Option<String>| match words {
+        Some(words) => format!("{start}{separator}{words}").trim_end().to_string(),
+        None => start.to_string(),
+    };
+    CauseName {
+        name: name(report.map(|report| words_of_report(report, run))),
+        former: Some(name(former_error.map(|error| stable_words(error, run)))),
+    }
 }
 
 /// The cause of a fact while its run lasts; empty if it breaks no rule.
-pub(crate) fn cause_so_far(fact: &Fact, policy: &Policy, run: &Path) -> String {
+pub(crate) fn cause_so_far(fact: &Fact, policy: &Policy, run: &Path) -> CauseName {
     let rule = rules::of_fact(fact, policy, &RunRecord::default());
     rule.map(|rule| cause_of_fact(rule, fact, run)).unwrap_or_default()
+}
+
+/// Whether an entry covers a crash only by a former name that lacks a part of its report.
+fn is_too_wide(entry: &Documented, cause: &CauseName) -> bool {
+    let is_whole = cause.name.strip_suffix('.') == cause.former.as_deref();
+    let is_copied = cause.former.as_ref().is_some_and(|former| entry.causes.contains(former));
+    is_copied && !is_whole && !entry.covers(&cause.name)
 }
 
 fn cause_of_violation(violation: &Violation) -> String {
@@ -82,7 +118,7 @@ impl Output<'_> {
                 return self.causes_of_history(finding, checked);
             }
             (Evidence::Fact(fact), _) => cause_of_fact(finding.rule, fact, self.dir.path()),
-            _ => finding.rule.name.to_string(),
+            _ => finding.rule.name.to_string().into(),
         };
         vec![self.cause(finding, name, self.sentence(finding), finding.time_ns)]
     }
@@ -125,6 +161,9 @@ impl Output<'_> {
         if !names.is_empty() {
             text += &format!("  causes = [{}]\n", printable(&names.join(", ")));
         }
+        if let Some(advice) = causes.iter().find_map(|cause| cause.advice.as_ref()) {
+            text += &format!("  {advice}\n");
+        }
         if self.outcome.is_accepted() {
             text += "  the exit code is 0, because the description accepts each of these causes\n";
         }
@@ -157,7 +196,7 @@ impl Output<'_> {
 
             let time_ns = checked.history.events.time(violation.shows_at);
             let time_ns = time_ns.map_or(finding.time_ns, |time_ns| time_ns as u64);
-            causes.push(self.cause(finding, name, violation.sentence, time_ns));
+            causes.push(self.cause(finding, name.into(), violation.sentence, time_ns));
             if !finding.is_accusation() {
                 break;
             }
@@ -165,7 +204,7 @@ impl Output<'_> {
         if causes.is_empty() {
             causes.push(self.cause(
                 finding,
-                finding.rule.name.to_string(),
+                finding.rule.name.to_string().into(),
                 self.sentence(finding),
                 finding.time_ns,
             ));
@@ -173,7 +212,7 @@ impl Output<'_> {
         causes
     }
 
-    fn cause(&self, finding: &Finding, name: String, reason: String, time_ns: u64) -> Cause {
+    fn cause(&self, finding: &Finding, name: CauseName, reason: String, time_ns: u64) -> Cause {
         let faults = self.record.load.faults.iter().map(|fault| &fault.record);
         let earlier = faults.filter(|fault| fault.started <= time_ns);
         let entry = if finding.is_accusation() {
@@ -181,8 +220,11 @@ impl Output<'_> {
         } else {
             None
         };
+        let is_too_wide = entry.as_ref().is_some_and(|entry| is_too_wide(entry, &name));
         Cause {
-            name,
+            advice: is_too_wide.then(|| TOO_WIDE.to_string()),
+            name: name.name,
+            former_name: name.former,
             verdict: finding.verdict().unwrap_or(finding.rule.verdict),
             reason,
             is_accepted: entry.as_ref().is_some_and(|entry| entry.accept),

@@ -3,12 +3,32 @@
 use std::path::Path;
 use std::time::SystemTime;
 
+use quorate_harness::internal::nodes::is_date_word;
+
 use crate::storage::dated;
 
 /// The most characters of a message that a sentence quotes.
-pub(super) const QUOTED_CHARS_MAX: usize = 300;
-/// The most words of a cause. A limit in characters would depend on the lengths of paths and numbers.
+const QUOTED_CHARS_MAX: usize = 300;
+/// The most words of a cause, and of each of its lines. A limit in characters would depend on the lengths of paths and numbers.
 const STABLE_WORDS_MAX: usize = 60;
+
+/// The start of a crash report, for a sentence.
+pub(super) fn in_one_line(report: &str) -> String {
+    format!("{:.QUOTED_CHARS_MAX$}", report.replace('\n', " "))
+}
+
+/// The [stable words](stable_words) of all lines of a crash report, without dates. A hash stands for those beyond the
+/// limit. They end with a full stop, unlike the names of releases up to 0.7, which may match other crashes, too.
+pub(super) fn words_of_report(report: &str, run: &Path) -> String {
+    let lines = Vec::from_iter(report.lines().map(|line| stable_words(line, run)));
+    let mut words = Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace()));
+    words.retain(|word| !is_date_word(word));
+    if words.len() <= STABLE_WORDS_MAX {
+        return words.join(" ") + ".";
+    }
+    let rest = words.split_off(STABLE_WORDS_MAX).join(" ");
+    format!("{} #{:.8}.", words.join(" "), blake3::hash(rest.as_bytes()).to_hex().as_str())
+}
 
 /// The words of a message, without directories, the name of a thread, and numbers other than lines of source
 /// code. These differ between two crashes with one cause.
@@ -110,7 +130,7 @@ mod tests {
     }
 
     fn message_of(log: &str) -> String {
-        error_in_tail(&tail_of_log(log), true).unwrap_or_default()
+        error_in_tail(&tail_of_log(log, true), true).unwrap_or_default()
     }
 
     fn cause_of(log: &str) -> String {
@@ -157,7 +177,7 @@ mod tests {
             let error = quorate_harness::internal::nodes::Error::Ended {
                 id: quorate_client::wire::NodeId(1),
                 status: Default::default(),
-                log: format!("{}\n  whole log: node.log", tail_of_log(&log)),
+                log: format!("{}\n  whole log: node.log", tail_of_log(&log, true)),
             };
             assert_eq!(error.fatal_message(), Some(message_of(&log)));
         }
@@ -166,10 +186,11 @@ mod tests {
     #[test]
     fn handled_error_does_not_hide_the_fatal_one() {
         let handled = logged(1, "", include_str!("../../tests/crashes/java-printed.log"));
-        for (second, last) in [(1, "fatal: bad sum"), (9, "the log ends early")] {
-            assert_eq!(message_of(&(handled.clone() + &logged(second, "", last))), last);
+        for last in ["fatal: bad sum", "the log ends early", "cannot open"] {
+            let message_at = |second| message_of(&(handled.clone() + &logged(second, "", last)));
+            assert_eq!(message_at(9), last);
+            assert_eq!(message_at(1), format!("java.lang.IllegalStateException: {CLOSED}\n{last}"));
         }
-        assert!(message_of(&(handled + &logged(1, "", "cannot open"))).ends_with("cannot open"));
     }
 
     #[test]
@@ -208,7 +229,7 @@ mod tests {
             (&["cannot open my store/run/nodes/1/wal"], "cannot open wal"),
             (&["assert a < b", "       ^^^^^", "AssertionError"], "assert a b AssertionError"),
             (&["fatal: bad sum", "shutting down after an error"], "fatal bad sum"),
-            (&["Exception in thread x", "FATAL bad log"], "FATAL bad log"),
+            (&["Exception in thread x", "FATAL bad log"], "Exception in thread x FATAL bad log"),
         ] {
             assert_eq!(cause(lines, true).as_deref(), Some(expected));
         }

@@ -7,6 +7,8 @@ use crate::verdict::Outcome;
 use crate::verdict::record::RunRecord;
 
 mod causes;
+#[cfg(test)]
+mod crash_tests;
 mod disks;
 mod durability;
 mod excerpts;

@@ -3,7 +3,7 @@
 use quorate_harness::internal::nodes::{Exit, error_in_tail};
 use quorate_systems::described::{COMMANDS_LOG, EARLIER_DATA_ADVICE};
 
-use super::excerpts::{QUOTED_CHARS_MAX, on_clock_of_history};
+use super::excerpts::{in_one_line, on_clock_of_history};
 use super::{Output, seconds};
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault, MissingWrite};
@@ -47,14 +47,14 @@ impl Output<'_> {
         let timeout_s = self.policy.recovery_timeout.as_secs();
         match fact {
             Fact::StartFailed { error, .. } => format!("the load did not start: {error}"),
-            Fact::NodeExited { node, exit: exit @ Exit(status), log_tail } => {
+            Fact::NodeExited { node, exit: exit @ Exit(status), log_tail, .. } => {
                 let is_after_load = self
                     .record
                     .time_of(&Fact::LoadEnded)
                     .is_some_and(|end_ns| end_ns < finding.time_ns);
                 let when = if is_after_load { "after" } else { "during" };
                 let why = match error_in_tail(log_tail, status.code().is_some()) {
-                    Some(message) => format!("its log says: {message:.QUOTED_CHARS_MAX$}"),
+                    Some(report) => format!("its log says: {}", in_one_line(&report)),
                     None => String::from("see its log"),
                 };
                 let signal = crash_signal(status.code())

@@ -10,6 +10,7 @@ use quorate_harness::internal::nodes::subject::Serving;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
+use super::excerpts::in_one_line;
 use super::{Output, disks, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
 use crate::exit_code::Verdict;
@@ -236,7 +237,11 @@ impl Output<'_> {
                 _ => None,
             });
             for message in BTreeSet::from_iter(messages).into_iter().take(EXIT_MESSAGES_MAX) {
-                writeln!(out, "    its log said: {:.200}", printable(message).to_string())?;
+                writeln!(
+                    out,
+                    "    its log said: {:.200}",
+                    printable(&in_one_line(message)).to_string()
+                )?;
             }
         }
         if let Some(last) = self.plan.faults.final_crash()

@@ -102,7 +102,8 @@ pub(crate) fn read_finding(dir: &Path) -> Result<Plan, storage::Error> {
 
 fn read_results(original: &mut OriginalRun, dir: &Path) {
     if let Ok(results) = storage::Results::read(dir) {
-        original.causes = Some(results.causes_of_findings());
+        original.causes =
+            Some(results.causes_of_findings().map(|cause| cause.name.clone()).collect());
         original.hits = Disks::read(dir).hits;
     }
 }

@@ -147,13 +147,26 @@ impl Expectation {
 pub(crate) struct Cause {
     /// Runs with the same kind of failure share it.
     pub name: String,
+    /// See [`CauseName::former`](crate::plan::CauseName::former). Only a run that has just ended has it.
+    #[serde(skip)]
+    pub former_name: Option<String>,
     pub verdict: Verdict,
     pub reason: String,
     /// The entry of `documented` that covers it, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known: Option<String>,
+    /// What to change in that entry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<String>,
     #[serde(rename = "accepted", default)]
     pub is_accepted: bool,
+}
+
+impl Cause {
+    /// `stored`: the name of a cause in the results of any release.
+    pub fn has_name(&self, stored: &String) -> bool {
+        self.name == *stored || self.former_name.as_ref() == Some(stored)
+    }
 }
 
 /// A rule that applies to a run.
@@ -189,11 +202,9 @@ pub struct UsedWaiver {
 }
 
 impl Results {
-    /// The names of the accusations that are not accepted.
-    pub(crate) fn causes_of_findings(&self) -> Vec<String> {
-        let causes =
-            self.causes.iter().filter(|cause| cause.verdict.is_accusation() && !cause.is_accepted);
-        causes.map(|cause| cause.name.clone()).collect()
+    /// The accusations that are not accepted.
+    pub(crate) fn causes_of_findings(&self) -> impl Iterator<Item = &Cause> {
+        self.causes.iter().filter(|cause| cause.verdict.is_accusation() && !cause.is_accepted)
     }
 
     /// Reads the results of the run in `dir`.

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use quorate_client::wire::NodeId;
 
+use super::LogEnd;
 use crate::faults::Kind;
 
 /// An event of the nodes.
@@ -18,8 +19,8 @@ pub enum NodeEvent {
     DiskRecovered(NodeId),
     /// The node has exited after a failure of its disk.
     Exited(NodeId, ExitStatus),
-    /// The node has exited, and its supervisor will start it again. The text is the tail of its log.
-    SupervisedExit(NodeId, ExitStatus, String),
+    /// The node has exited, and its supervisor will start it again.
+    SupervisedExit(NodeId, ExitStatus, LogEnd),
     /// The node runs, but does not serve after a failure of its disk.
     Unresponsive(NodeId),
     /// The node keeps failing after a fault of this kind, and is not started again.

@@ -172,7 +172,7 @@ impl<S: System + ?Sized> Nodes<S> {
             }
             lifecycle.exited_start = node.starts;
             lifecycle.exited_at = Some(Instant::now());
-            self.report(NodeEvent::SupervisedExit(id, status, self.log_tail(id)));
+            self.report(NodeEvent::SupervisedExit(id, status, self.log_end(id, Some(status))));
         }
         true
     }

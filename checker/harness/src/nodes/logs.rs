@@ -9,9 +9,9 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::ENDED_PROCESS;
 use quorate_terminal::printable::is_unprintable;
 
-use super::fatal_error::{self, Sign, TAIL_LINES};
+use super::crash_report::{self, TAIL_LINES};
 use super::log_entries::Line;
-use super::{Error, FailedStart, Nodes, System, files};
+use super::{Error, FailedStart, Nodes, System, files, former_error};
 use crate::lock::lock;
 
 const LINE_CHARS_MAX: usize = 2_000;
@@ -20,11 +20,20 @@ const LINE_CHARS_MAX: usize = 2_000;
 /// its threads.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
-/// The line between an error and the last lines of its log.
+/// The line between a crash report, which may be empty, and the last lines of its log.
 const GAP: &str = "...";
 
 /// Separates the lines of a log from its path, in the one field that the released [`Error`] has for both.
 const WHOLE_LOG: &str = "\n  whole log: ";
+
+/// The end of the log of a node that has failed.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct LogEnd {
+    /// See [`Nodes::log_tail`].
+    pub tail: String,
+    /// See [`former_error_of_log`].
+    pub former_error: Option<String>,
+}
 
 impl Error {
     /// The message that most likely says why a node did not start.
@@ -39,25 +48,46 @@ impl Error {
         error_in_tail(tail, has_exit_code && tail != "none")
             .or_else(|| error_in_tail(&self.headline(), false))
     }
+
+    /// The one error by which releases up to 0.7 named a failed start. `end`: that of the node's log.
+    #[doc(hidden)]
+    pub fn former_error(&self, end: LogEnd) -> Option<String> {
+        end.former_error.or_else(|| former_error_of_log(&self.headline(), false))
+    }
 }
 
 impl<S: System + ?Sized> Nodes<S> {
-    /// The last lines of a node's log. If they lack its fatal error, that comes first.
+    /// The last lines of a node's log. If they lack a part of its crash report, that report comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
+        tail_of_log(&self.log_of_process(id), false)
+    }
+
+    /// `status`: that of the node, if it has ended.
+    #[doc(hidden)]
+    pub fn log_end(&self, id: NodeId, status: Option<ExitStatus>) -> LogEnd {
+        let log = self.log_of_process(id);
+        let has_exit_code = status.is_some_and(|status| status.code().is_some());
+        LogEnd {
+            tail: tail_of_log(&log, has_exit_code),
+            former_error: former_error_of_log(&log, has_exit_code),
+        }
+    }
+
+    fn log_of_process(&self, id: NodeId) -> String {
         if let Some(router) = self.system.features().router {
             router.flush_log(id);
         }
         // The error of an earlier process must not pass for that of this one.
         let start = lock(&self.log_starts).get(&id).copied().unwrap_or(0);
         let log = read_end(&files::log(&self.dir, id), start).unwrap_or_default();
-        tail_of_log(&String::from_utf8_lossy(&log))
+        String::from_utf8_lossy(&log).into_owned()
     }
 
     /// The error for a node that has ended during its start.
     #[doc(hidden)]
     pub fn ended_error(&self, id: NodeId, status: ExitStatus) -> Error {
         let advice = self.system.advice(FailedStart::Ended(status));
-        Error::Ended { id, status, log: self.log_excerpt(id, advice) }
+        Error::Ended { id, status, log: self.log_excerpt(id, Some(status), advice) }
     }
 
     /// The error for a node that has not become ready in time.
@@ -65,7 +95,7 @@ impl<S: System + ?Sized> Nodes<S> {
         if self.system.features().is_already_running {
             return Error::InitFailed(format!("n{} does not serve: {why}; start it", id.0));
         }
-        let log = self.log_excerpt(id, None);
+        let log = self.log_excerpt(id, None, None);
         let Some(advice) = self.system.advice(FailedStart::NotReady) else {
             return Error::NotReady { id, why, log };
         };
@@ -82,8 +112,13 @@ impl<S: System + ?Sized> Nodes<S> {
 
     /// The last lines of a node's log, followed by indented lines with `advice` and the path of the
     /// log.
-    fn log_excerpt(&self, id: NodeId, advice: Option<String>) -> String {
-        let tail = self.log_tail(id);
+    fn log_excerpt(
+        &self,
+        id: NodeId,
+        status: Option<ExitStatus>,
+        advice: Option<String>,
+    ) -> String {
+        let tail = self.log_end(id, status).tail;
         let tail = if tail.is_empty() { "none" } else { &tail };
         let advice = advice.map_or(String::new(), |advice| format!("\n  {advice}"));
         format!("{tail}{advice}{WHOLE_LOG}{}", files::log(&self.dir, id).display())
@@ -99,26 +134,31 @@ pub(super) fn read_end(path: &Path, start: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// See [`Nodes::log_tail`].
-pub fn tail_of_log(log: &str) -> String {
+/// See [`Nodes::log_tail`]. `has_exit_code`: see [`error_in_tail`].
+pub fn tail_of_log(log: &str, has_exit_code: bool) -> String {
     let escaped = Vec::from_iter(lines_of_ended_process(log).into_iter().map(escape));
     let lines = Vec::from_iter(escaped.iter().map(String::as_str));
     let first = lines.len().saturating_sub(TAIL_LINES);
     let tail = lines[first..].join("\n");
-    let Some(error) = fatal_error::find(&lines) else { return tail };
+    let report = report_lines(&lines, has_exit_code);
 
-    let mut shown = Vec::from_iter(error.lines.iter().map(|at| lines[*at]));
+    let mut shown = Vec::from_iter(report.iter().map(|at| lines[*at]));
     shown.push(GAP);
-    let after_error = error.lines.last().map_or(0, |last| last + 1);
+    let after_error = report.last().map_or(0, |last| last + 1);
     shown.extend(&lines[first.max(after_error)..]);
     let with_error = shown.join("\n");
 
-    let is_weak = error.sign < Sign::Consequence;
-    if error_in_tail(&tail, is_weak) == error_in_tail(&with_error, is_weak) {
+    if error_in_tail(&tail, has_exit_code) == error_in_tail(&with_error, has_exit_code) {
         tail
     } else {
         with_error
     }
+}
+
+/// The one error by which releases up to 0.7 named the end of a log. `has_exit_code`: see [`error_in_tail`].
+pub fn former_error_of_log(log: &str, has_exit_code: bool) -> Option<String> {
+    let escaped = Vec::from_iter(lines_of_ended_process(log).into_iter().map(escape));
+    former_error::find(&Vec::from_iter(escaped.iter().map(String::as_str)), has_exit_code)
 }
 
 /// If one of several processes has ended, only its lines: the others go on logging, also about its end.
@@ -132,23 +172,26 @@ fn lines_of_ended_process(log: &str) -> Vec<&str> {
     if lines.is_empty() { vec![notice] } else { lines }
 }
 
-/// The fatal error in a [tail](tail_of_log), as one line without times. `has_exit_code`: whether the
+/// The lines of the crash report in a [tail](tail_of_log), without times. `has_exit_code`: whether the
 /// node has ended itself, in which case even a plain last line probably says why.
 pub fn error_in_tail(tail: &str, has_exit_code: bool) -> Option<String> {
     let lines = Vec::from_iter(tail.lines());
     let positions = match lines.iter().position(|line| *line == GAP) {
-        Some(gap @ 1..) => Vec::from_iter(0..gap),
-        _ => {
-            let error = fatal_error::find(&lines)?;
-            if error.sign < Sign::Consequence && !has_exit_code {
-                return None;
-            }
-            error.lines
-        }
+        Some(gap) => Vec::from_iter(0..gap),
+        None => report_lines(&lines, has_exit_code),
     };
-    let words =
-        positions.into_iter().flat_map(|at| Line::new(at, lines[at]).text.split_whitespace());
-    Some(Vec::from_iter(words).join(" "))
+    if positions.is_empty() {
+        return None;
+    }
+    let text_at =
+        |at: usize| Vec::from_iter(Line::new(at, lines[at]).text.split_whitespace()).join(" ");
+    Some(Vec::from_iter(positions.into_iter().map(text_at)).join("\n"))
+}
+
+/// The positions of the lines of the crash report; empty without one.
+fn report_lines(log: &[&str], has_exit_code: bool) -> Vec<usize> {
+    let report = crash_report::find(log).filter(|report| report.is_alarming || has_exit_code);
+    report.map(|report| report.lines).unwrap_or_default()
 }
 
 pub(super) fn escape(line: &str) -> String {
@@ -170,7 +213,9 @@ pub(super) fn escape(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::tail_of_log as tail;
+    fn tail(log: &str) -> String {
+        super::tail_of_log(log, true)
+    }
 
     #[test]
     fn stack_trace_is_shown_with_its_heading() {

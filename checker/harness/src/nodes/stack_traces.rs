@@ -6,10 +6,10 @@ use std::path::Path;
 
 use quorate_client::wire::NodeId;
 
-use super::fatal_error::of_trace;
 use super::files;
 use super::log_entries::by_process;
 use super::logs::{escape, read_end};
+use super::runtime_errors::of_trace;
 
 /// The most quoted lines of the innermost frames.
 const FRAME_LINES_MAX: usize = 4;

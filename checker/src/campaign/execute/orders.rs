@@ -98,10 +98,10 @@ fn replace(
 
 /// `None` unless both a run and its original are known to have findings.
 fn has_same_cause(plan: &Plan, run: &FinishedRun) -> Option<bool> {
-    let causes = run.results.causes_of_findings();
+    let causes = Vec::from_iter(run.results.causes_of_findings());
     let original = plan.original.causes.as_ref()?;
     (!causes.is_empty() && !original.is_empty())
-        .then(|| causes.iter().any(|cause| original.contains(cause)))
+        .then(|| causes.iter().any(|cause| original.iter().any(|name| cause.has_name(name))))
 }
 
 /// Of a plan that comes from a finding: its verdict, and what differs now, in words.

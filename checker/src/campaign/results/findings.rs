@@ -58,7 +58,7 @@ impl Findings {
             let cause = self.causes.entry(self.key(&row)).or_default();
             cause.count += 1;
             if cause.rows.is_empty() {
-                cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
+                cause.remarks.extend(row.remarks().chain(&remark).cloned());
             }
             if cause.keeps(&row) {
                 cause.rows.push(row);
@@ -76,7 +76,7 @@ impl Findings {
                         "the seed 0 stands for the survey, which runs before the first seed",
                     ));
                 }
-                cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
+                cause.remarks.extend(row.remarks().chain(&remark).cloned());
                 cause.rows.push(row);
             }
         }

@@ -169,8 +169,17 @@ impl Row {
 
     /// The entry of `documented` that covers its cause, in words.
     pub fn known(&self) -> Option<&String> {
+        self.own_cause()?.known.as_ref()
+    }
+
+    /// That entry, and what to change in it.
+    pub fn remarks(&self) -> impl Iterator<Item = &String> {
+        self.own_cause().into_iter().flat_map(|cause| cause.known.iter().chain(&cause.advice))
+    }
+
+    fn own_cause(&self) -> Option<&Cause> {
         let run = self.finished()?;
-        run.causes.iter().find(|cause| Some(&cause.name) == run.cause.as_ref())?.known.as_ref()
+        run.causes.iter().find(|cause| Some(&cause.name) == run.cause.as_ref())
     }
 
     pub fn has_evidence(&self) -> bool {

@@ -67,10 +67,11 @@ impl Shrinker {
             })
         };
         let is_alike = [&self.cause, &run.cause].into_iter().all(is_listed);
+        let is_same = |name| run.results.causes.first().is_some_and(|cause| cause.has_name(name));
         let rule = run.results.findings.first().map(|finding| &finding.rule);
         run.results.verdict == self.verdict
             && (self.rule.is_none() || self.rule.as_ref() == rule)
-            && (self.cause.is_none() || self.cause == run.cause || is_alike)
+            && (self.cause.as_ref().is_none_or(is_same) || is_alike)
     }
 
     /// With fewer faults, clients wait less, so more operations alone do not make a run longer.

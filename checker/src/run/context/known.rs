@@ -5,11 +5,11 @@ use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::Exit;
 use quorate_lab::internal::lock::lock;
 
 use super::RunContext;
 use crate::output::cause_so_far;
+use crate::plan::CauseName;
 use crate::verdict::record::Fact;
 
 /// A node that has served nothing through this many restarts stays down, and the load ends.
@@ -21,7 +21,7 @@ const FRUITLESS_RESTARTS_MAX: u32 = 3;
 pub(crate) struct AcceptedExits(BTreeMap<NodeId, (u64, u32)>);
 
 impl RunContext<'_> {
-    pub fn accepts(&self, cause: &str) -> bool {
+    pub fn accepts(&self, cause: &CauseName) -> bool {
         self.policy.accepts_causes
             && self
                 .known_causes
@@ -29,7 +29,7 @@ impl RunContext<'_> {
                 .is_some_and(|entry| entry.accept)
     }
 
-    pub fn cause_of(&self, fact: &Fact) -> String {
+    pub fn cause_of(&self, fact: &Fact) -> CauseName {
         cause_so_far(
             fact,
             self.policy,
@@ -73,8 +73,7 @@ impl RunContext<'_> {
         if !self.policy.accepts_causes || is_hopeless {
             return None;
         }
-        let fact =
-            Fact::NodeExited { node: id.0, exit: Exit(status), log_tail: self.nodes.log_tail(id) };
+        let fact = self.exit_of(id, status);
         self.accepts(&self.cause_of(&fact)).then_some(fact)
     }
 }

@@ -6,8 +6,8 @@
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::process::ExitStatus;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use facts::Facts;
@@ -15,13 +15,14 @@ use known::AcceptedExits;
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::{Access, Client};
 use quorate_harness::internal::load::{Padded, Recorder, Sizes};
-use quorate_harness::internal::nodes::{Exit, Nodes};
+use quorate_harness::internal::nodes::{Nodes, error_in_tail};
 use quorate_lab::internal::budget::Meter;
 use quorate_lab::proxy::Proxy;
 
 use super::replicas::digests::Digests;
 use super::test_commands::CommandRunner;
 use crate::plan::{KnownCauses, Load, Policy};
+use crate::storage::dated;
 use crate::verdict::record::Fact;
 
 pub(super) mod facts;
@@ -47,8 +48,8 @@ pub(super) struct RunContext<'a> {
     pub digests: &'a Arc<Mutex<Digests>>,
     pub accepted_exits: &'a Mutex<AcceptedExits>,
 
-    /// See [`RunContext::add_failure`].
-    pub has_failure: &'a AtomicBool,
+    /// The time of the first [failure](RunContext::add_failure).
+    pub failed_ns: &'a OnceLock<u64>,
 }
 
 impl RunContext<'_> {
@@ -91,22 +92,34 @@ impl RunContext<'_> {
         // That may be the cause, so it must come first.
         self.meter.measure();
         starvation::record_if_starved(self, &fact);
+        let failed_ns = self.crash_ns(&fact).unwrap_or(self.recorder.now_ns());
         if !self.check_aborted() || matches!(fact, Fact::NodeExited { .. }) {
             self.facts.add(fact);
         }
-        self.has_failure.store(true, Ordering::Release);
+        self.failed_ns.get_or_init(|| failed_ns);
+    }
+
+    /// The time at which a node has logged its crash. The checker notices its exit only later.
+    fn crash_ns(&self, fact: &Fact) -> Option<u64> {
+        let Fact::NodeExited { log_tail, .. } = fact else { return None };
+        error_in_tail(log_tail, true)?;
+        let times = log_tail.lines().filter_map(|line| dated(line, self.recorder.started_at()).0);
+        times.max()?.try_into().ok()
     }
 
     pub fn has_failure(&self) -> bool {
-        self.has_failure.load(Ordering::Acquire)
+        self.failed_ns.get().is_some()
     }
 
     /// Records the nodes that have exited, and that no supervisor restarts.
     pub fn record_exits(&self) {
         for (id, status) in self.nodes.ended() {
-            let log_tail = self.nodes.log_tail(id);
-            self.add_failure(Fact::NodeExited { node: id.0, exit: Exit(status), log_tail });
+            self.add_failure(self.exit_of(id, status));
         }
+    }
+
+    pub fn exit_of(&self, id: NodeId, status: ExitStatus) -> Fact {
+        Fact::exit(id, status, self.nodes.log_end(id, Some(status)))
     }
 
     /// Whether the run must end at once, without its final checks. Records the reason.

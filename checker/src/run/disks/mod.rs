@@ -73,7 +73,7 @@ pub(super) fn failure_ns(
     plan: &DiskPlan<'_>,
 ) -> Option<(u64, Option<u64>)> {
     let of_history = early::failure_ns(&plan.checking, context.history);
-    of_history.or(context.has_failure().then_some((u64::MAX, None)))
+    of_history.or(context.failed_ns.get().map(|failed_ns| (*failed_ns, None)))
 }
 
 /// The index of the first power loss of a node after the lost data was last seen, or else that of the

@@ -4,8 +4,7 @@
 //! phase its part of the plan. In virtual time, the guest of the scheduler calls it.
 
 use std::fs::File;
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use assertions::add_to_record;
@@ -120,7 +119,7 @@ pub(super) fn perform(
         history: &history,
         sizes: &Arc::default(),
         digests: &Arc::default(),
-        has_failure: &AtomicBool::new(false),
+        failed_ns: &OnceLock::new(),
     };
 
     let narrator = Narrator::new(

@@ -119,7 +119,7 @@ pub(crate) fn history(verdict: Verdict) -> HistoryVerdict {
 }
 
 pub(crate) fn exited(node: u16) -> Fact {
-    Fact::NodeExited { node, exit: Default::default(), log_tail: String::new() }
+    Fact::exit(quorate_client::wire::NodeId(node), Default::default(), Default::default())
 }
 
 pub(crate) fn disk_failed(node: u16) -> Fact {

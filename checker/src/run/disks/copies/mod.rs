@@ -10,7 +10,7 @@ use std::{fs, io};
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::faults::kinds::kill::KILL;
-use quorate_harness::internal::nodes::{Exit, LoneStart};
+use quorate_harness::internal::nodes::LoneStart;
 use quorate_lab::internal::disk::DiskState;
 use quorate_scheduler::guest;
 use serde::{Deserialize, Serialize};
@@ -215,12 +215,7 @@ impl Tester<'_> {
         let nodes = self.context.nodes;
         let symptom = match nodes.start_on(id, state, START_TIME_MAX)? {
             LoneStart::Exited(status) => {
-                let exit = Fact::NodeExited {
-                    node: id.0,
-                    exit: Exit(status),
-                    log_tail: nodes.log_tail(id),
-                };
-                Some(self.context.cause_of(&exit))
+                Some(self.context.cause_of(&self.context.exit_of(id, status)).name)
             }
             LoneStart::Silent => Some(format!("no answer within {} s", START_TIME_MAX.as_secs())),
             LoneStart::Runs => match self.reads.as_ref().zip(events) {
