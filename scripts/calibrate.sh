@@ -12,8 +12,8 @@
 #               by default 2
 #   JOBS        number of deterministic runs side by side; by default one for each core.
 #               Beside them, three times as many run in real time, because those mostly wait
-#   BIN         directory with checker, quorate-node, examples/reference-store and examples/maelstrom-node;
-#               by default a release build of this checkout
+#   BIN         directory with checker, quorate-node, quorate-etcd, examples/reference-store and
+#               examples/maelstrom-node; by default a release build of this checkout
 #   STORE       directory for the results; by default store. Only unexpected runs keep all their files
 #   TIMEOUT     seconds after which a run is stopped; by default 600
 #   TABLE       another file with rows; they need not have all ways

@@ -22,7 +22,7 @@ read_table() { # read_table FILE PATTERN
             refuse "$1 has the row '$line'; expected gate, slow or full, correct or broken, and six more columns"
         row=$((row + 1))
         row_ways=()
-        add_cell "$2" "$part" run - "$expected" "$rule" "$words"
+        [ "$expected" = - ] || add_cell "$2" "$part" run - "$expected" "$rule" "$words"
     done < <(grep -vE '^(#|$)' "$1")
     explain_missing_ways "$2"
 }
@@ -63,7 +63,7 @@ has_run() { # has_run NUMBER: whether the current way has this run. The determin
 explain_missing_ways() { # explain_missing_ways PATTERN: finds the reason for each way that the current row lacks
     local way exempt_way exempt_rows reason
     [[ $row -gt 0 && -z ${TABLE-} ]] || return 0
-    for way in schedule search cluster; do
+    for way in run schedule search cluster; do
         [[ " ${row_ways[*]} " != *" $way "* ]] || continue
         while IFS=$'\t' read -r exempt_way exempt_rows reason; do
             if [[ $exempt_way == "$way" && "$system $switches $options" =~ $exempt_rows ]]; then break; fi

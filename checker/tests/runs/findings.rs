@@ -1,5 +1,6 @@
 //! A team's second day: kept findings as regression tests, several causes in one run, and known bugs.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::shared::machine::{self, Feature};
@@ -184,4 +185,100 @@ fn full_store_is_named_with_its_remedy() {
         let line = format!("unshare --map-root-user --mount sh -c '{mount} && {run}'");
         project.shell(&line, 255, &["No space left", "use another --store"]);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn accepted_crash_covers_no_other_below_its_banner_and_a_former_name_still_matches() {
+    let Some(project) = Project::with_python(&[Feature::Scheduler]) else { return };
+    project.write("compacting.py", include_str!("../../../scripts/calibration/compacting.py"));
+    let run = |bug: &str, entries: &str, code| {
+        let store = format!("store = ['PYTHON', '-S', 'compacting.py', '{bug}', '5']");
+        project.describe(&[&store, "operations = ['read', 'write']", entries]);
+        project.expect(&format!("run db.toml {SHORT} --nemesis none"), code, &[])
+    };
+    let start = "node-exited exit status: 1: ";
+    let footer = "Fatal error please report this bug";
+
+    run("two-leaders", "", 4);
+    let cause = format!("{start}STORE PANIC two leaders have one ballot {footer}.");
+    assert_eq!(causes(&project)[0].0, cause);
+    run("two-leaders", &entry("x", &cause, "accept = true"), 0).lacks(&["names only one line"]);
+    run("two-leaders", &entry("x", &cause.replace("ballot", "log"), "accept = true"), 4);
+    run("two-leaders", &entry("x", &format!("{start}{footer}."), "accept = true"), 4);
+
+    let former = entry("x", &format!("{start}{footer}"), "accept = true");
+    run("two-leaders", &former, 0).has(&["names only one line of this crash"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn finding_with_a_former_name_is_known_in_its_replay_and_is_shrunk() {
+    let Some(project) = with_store("", "crashes", "") else { return };
+    project.expect(&format!("run db.toml {SHORT} --nemesis none"), 4, &["sessions is full.\"]"]);
+    let results = project.latest().join("results.json");
+    project
+        .write(&results, project.read(&results).replace("sessions is full.", "sessions is full"));
+    let stored = project.latest().display().to_string();
+
+    project.expect(&format!("run --replay {stored}"), 4, &[]).lacks(&["a new finding"]);
+    project.expect(&format!("run --replay {stored} --shrink"), 4, &["needed"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn power_loss_after_a_crash_is_not_its_possible_cause() {
+    let Some(project) = Project::with_python(machine::FOR_SEARCH) else { return };
+    project.write("node.py", include_str!("../../../scripts/calibration/replicas.py"));
+    project.write("relay.py", include_str!("../../../scripts/calibration/quorum/relay.py"));
+    let crash =
+        "if [ {{node}} = n2 ] && mkdir ../crashed; then sleep 3; echo 'fatal: bad sum'; exit 1; fi";
+    project.describe(&[
+        &format!("processes.crash = \"{crash}; exec sleep 1000\""),
+        "processes.db = 'exec PYTHON -S {{here | quote}}/node.py {{node}} none'",
+        "client = ['PYTHON', '-S', 'relay.py']\nport = 8080\noperations = ['read', 'write']",
+        "survives = 'nothing'\npromises.register = 'eventual'",
+    ]);
+    let run = |schedule: &str| {
+        let options = "--schedule - --deterministic --rate 20 --keys 1 --seed 1";
+        project.shell(
+            &format!("printf '{schedule}' | checker run db.toml {options}"),
+            4,
+            &["bad sum"],
+        )
+    };
+    run("wait 5s\\npower-loss n1 for 100ms").lacks(&["a possible cause"]);
+    run("wait 500ms\\npower-loss n3 for 100ms\\nwait 5s")
+        .has_once(&["a possible cause: the power loss of n3 at 1."]);
+}
+
+/// The reports of Redis end with the same advice, after hundreds of lines of statistics.
+#[test]
+#[ignore = "slow"]
+fn each_crash_of_redis_has_one_cause_of_its_own() {
+    let Some(project) = Project::with(&[Feature::Scheduler]) else { return };
+    if !machine::has_program("redis-server") {
+        return;
+    }
+    project.describe(&[
+        "run = 'exec redis-server --protected-mode no --enable-debug-command yes --appendonly yes'",
+        "client = 'redis'\nnodes = 1\nset.crash = 'panic'",
+        "faults.crash.run = 'redis-cli -h {{ip}} debug {{set.crash}}; sleep 1'",
+    ]);
+    let mut names = BTreeSet::new();
+    for crash in ["panic", "assert", "segfault", "oom"] {
+        for (seed, workload) in [(1, "register"), (2, "set")] {
+            let options = format!(
+                "--set crash={crash} --seed {seed} --workload {workload} --rate 20 --time-limit 2"
+            );
+            project.expect(
+                &format!("run db.toml --deterministic --nemesis crash {options}"),
+                4,
+                &[],
+            );
+            names.insert((crash, causes(&project).swap_remove(0).0));
+        }
+    }
+    assert_eq!(names.len(), 4, "{names:#?}");
+    assert_eq!(BTreeSet::from_iter(names.iter().map(|(_, name)| name)).len(), 4, "{names:#?}");
 }

@@ -22,6 +22,9 @@ cases! {
     slow slow_disk_stalls_for_longer_than_a_failover,
     slow search_that_spares_a_role_is_vacuous,
     slow coverage_counts_deletes,
+    slow search_says_once_that_no_node_has_compacted,
+    slow client_that_never_replies_ends_a_run_and_a_search_with_that_cause,
+    slow slow_start_of_a_client_fails_no_expectation,
 }
 
 #[test]

@@ -62,8 +62,7 @@ fn free_addresses<const N: usize>() -> [SocketAddr; N] {
 
 fn project_with(programs: &[&str]) -> Option<Project> {
     for program in programs {
-        if Command::new(program).arg("--version").output().is_err() {
-            machine::skip(&format!("a test that needs {program}"));
+        if !machine::has_program(program) {
             return None;
         }
     }

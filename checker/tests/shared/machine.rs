@@ -65,6 +65,15 @@ pub fn python() -> Option<&'static str> {
     PATH.as_deref()
 }
 
+/// Reports a skipped test unless `program` is installed.
+pub fn has_program(program: &str) -> bool {
+    let is_installed = Command::new(program).arg("--version").output().is_ok();
+    if !is_installed {
+        skip(&format!("a test that needs {program}"));
+    }
+    is_installed
+}
+
 pub fn has_faketime() -> bool {
     let is_installed = Command::new("faketime").arg("--version").output().is_ok();
     if !is_installed {
