@@ -3,6 +3,7 @@
 times-out        it has a timeout of its own
 starts-slowly    it needs a long time before it reads its first request
 connects-slowly  it needs more than its timeout after it has read its first request
+prefers-first    the same, but only for other nodes than the first
 never-replies    it reads its requests, and prints nothing
 """
 
@@ -23,7 +24,8 @@ if "starts-slowly" in switches:
 for number, line in enumerate(sys.stdin):
     if "never-replies" in switches:
         continue
-    if "connects-slowly" in switches and number == 0:
+    is_slow = "connects-slowly" in switches or ("prefers-first" in switches and os.environ["NODE"] != "n1")
+    if is_slow and number == 0:
         time.sleep(CONNECT_S)
 
     outcome = "fail"

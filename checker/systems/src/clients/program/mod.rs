@@ -55,7 +55,16 @@ pub(crate) struct Program {
     repeats_ids: bool,
     /// The latest reply, if it has the `id` of its request.
     last_reply: Option<Reply>,
+    /// The first request, if it has timed out although the program may still be connecting.
+    overdue: Option<Overdue>,
     state: State,
+}
+
+struct Overdue {
+    operation: Operation,
+    request: Json,
+    /// The time after which no reply is expected any more.
+    deadline: Instant,
 }
 
 /// The state of a program between two operations.
@@ -93,6 +102,7 @@ impl Program {
             requests: 0,
             repeats_ids: false,
             last_reply: None,
+            overdue: None,
             state: State::Ready,
         })
     }
@@ -118,10 +128,37 @@ impl Program {
         });
         self.count_traceback();
         let completion = completion.unwrap_or_else(Completion::Indeterminate);
+        // Other workloads may leave state in the program, such as a lock, of which the history would not know.
         if operation.workload.is_basic {
             self.mistakes.observe(operation, &completion);
+            if self.requests == 1 && self.state == State::Late {
+                let deadline = Instant::now() + START;
+                self.overdue = Some(Overdue { operation: operation.clone(), request, deadline });
+            }
         }
         completion
+    }
+
+    /// Whether the program may yet become ready, by a late reply to its first request.
+    pub fn may_catch_up(&self) -> bool {
+        self.overdue.as_ref().is_some_and(|overdue| Instant::now() < overdue.deadline)
+    }
+
+    /// Takes the late reply to the first request, if it has arrived. The operation stays indeterminate.
+    pub fn catch_up(&mut self) {
+        let Some(overdue) = self.overdue.take() else { return };
+        let output = self.process.next(Instant::now());
+        match output.and_then(|output| output.map(|output| self.line_in(output)).transpose()) {
+            Ok(Some(Line::Reply(reply))) => {
+                let completion = self.completion(&overdue.operation, &overdue.request, &reply);
+                if !matches!(completion, Ok(Completion::Indeterminate(_)) | Err(_)) {
+                    self.last_reply = Some(reply).filter(|reply| reply.has_id_of(&overdue.request));
+                    self.state = State::Ready;
+                }
+            }
+            Ok(_) => self.overdue = Some(overdue),
+            Err(_) => {}
+        }
     }
 
     /// Sends a request. Returns the next reply, and the time at which the program has read the request.

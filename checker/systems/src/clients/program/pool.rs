@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
@@ -19,12 +19,19 @@ const IDLE_MAX: usize = 7;
 /// never connect again.
 const HOPELESS: Duration = Duration::from_secs(5);
 
-/// The idle programs of one client: at most one for each node.
+/// The programs of one client that are not in use.
 #[derive(Clone)]
 pub(crate) struct Pool {
-    idle: Arc<Mutex<BTreeMap<NodeId, Member>>>,
+    programs: Arc<Mutex<Programs>>,
     /// Whether programs replace their broken connections, so that they can continue after any reply.
     do_programs_reconnect: bool,
+}
+
+#[derive(Default)]
+struct Programs {
+    idle: BTreeMap<NodeId, Member>,
+    /// Those that may still be connecting. If each were killed at its timeout, none might ever get further.
+    late: BTreeMap<NodeId, Member>,
 }
 
 struct Member {
@@ -42,14 +49,35 @@ struct Lease {
     is_reusable: bool,
 }
 
+impl Programs {
+    /// Makes the late programs idle that have replied, and ends those that will not.
+    fn update(&mut self) {
+        for (node, mut member) in std::mem::take(&mut self.late) {
+            member.program.catch_up();
+            if member.program.state() == State::Ready {
+                member.failing_since = None;
+                self.idle.entry(node).or_insert(member);
+            } else if member.program.may_catch_up() {
+                self.late.insert(node, member);
+            }
+        }
+    }
+}
+
 impl Pool {
     pub fn new(do_programs_reconnect: bool) -> Pool {
-        Pool { idle: Arc::default(), do_programs_reconnect }
+        Pool { programs: Arc::default(), do_programs_reconnect }
     }
 
     /// Whether a program for `node` waits for its next operation.
     pub fn has_idle(&self, node: NodeId) -> bool {
-        lock(&self.idle).contains_key(&node)
+        self.updated().idle.contains_key(&node)
+    }
+
+    fn updated(&self) -> MutexGuard<'_, Programs> {
+        let mut programs = lock(&self.programs);
+        programs.update();
+        programs
     }
 
     /// Returns the program for `node`. `start`: starts one if there is none.
@@ -58,7 +86,7 @@ impl Pool {
         node: NodeId,
         start: impl FnOnce() -> io::Result<Program>,
     ) -> io::Result<Box<dyn Connection>> {
-        let idle = lock(&self.idle).remove(&node);
+        let idle = self.updated().idle.remove(&node);
         let member = match idle {
             Some(member) => member,
             None => Member { program: start()?, failing_since: None },
@@ -69,6 +97,7 @@ impl Pool {
 
 impl Connection for Lease {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
+        lock(&self.pool.programs).update();
         let Member { program, failing_since } = self.member.as_mut().expect("it is not dropped");
         let completion = program.perform(process, operation);
         *failing_since = (!completion.is_ok()).then(|| failing_since.unwrap_or_else(Instant::now));
@@ -82,9 +111,15 @@ impl Connection for Lease {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        let mut idle = lock(&self.pool.idle);
-        if self.is_reusable && idle.len() < IDLE_MAX {
-            idle.extend(self.member.take().map(|member| (self.node, member)));
+        let Some(member) = self.member.take() else { return };
+        let Programs { idle, late } = &mut *lock(&self.pool.programs);
+        if idle.len() + late.len() >= IDLE_MAX {
+            return;
+        }
+        if self.is_reusable {
+            idle.insert(self.node, member);
+        } else if member.program.may_catch_up() {
+            late.entry(self.node).or_insert(member);
         }
     }
 }
