@@ -1,7 +1,7 @@
 //! Notices from its calls that a program has taken a snapshot or compacted its log. There are three signs:
 //!
 //! - It removes, replaces or empties a log: a file that it has written or synced again and again.
-//! - It does the same to a file that is large enough for a snapshot, and that was not its only data.
+//! - It does the same to a file that is large enough for a snapshot, was not its only data, and has outlasted a commit.
 //! - It writes a series of numbered files.
 //!
 //! Only files that the present process has written after its start count. So a recovery is not a sign, and neither
@@ -43,6 +43,8 @@ pub(super) struct Detector {
 struct Calls {
     writes: u32,
     syncs: u32,
+    /// The syncs of older files meanwhile, which are probably commits.
+    commits: u32,
 }
 
 impl Detector {
@@ -70,16 +72,19 @@ impl Detector {
                     is_first && self.series_length(inode, files) >= SERIES_FILES_MIN;
             }
             Access::Sync(inode) => {
-                self.written
-                    .entry(inode)
-                    .and_modify(|calls| calls.syncs = calls.syncs.saturating_add(1));
+                let Some(calls) = self.written.get_mut(&inode) else { return };
+                calls.syncs = calls.syncs.saturating_add(1);
+                for (_, newer) in self.written.range_mut(inode + 1..) {
+                    newer.commits = newer.commits.saturating_add(1);
+                }
             }
             Access::Rename(inode) => {
                 self.written.entry(inode).and_modify(|calls| *calls = Calls::default());
             }
             Access::Discard(inode) => {
                 let Some(calls) = self.written.remove(&inode) else { return };
-                self.has_seen_sign = calls.are_of_log() || is_snapshot(inode, files);
+                self.has_seen_sign =
+                    calls.are_of_log() || (!calls.are_of_one_commit() && is_snapshot(inode, files));
             }
         }
     }
@@ -93,10 +98,16 @@ impl Detector {
 }
 
 impl Calls {
-    /// A program may write a small file piece by piece, but syncs it only once.
+    /// A program may write a small file piece by piece, but syncs it only once. If it syncs another file instead,
+    /// that one is its log.
     fn are_of_log(&self) -> bool {
-        let calls = if self.syncs == 0 { self.writes } else { self.syncs };
+        let calls = if self.syncs == 0 && self.commits == 0 { self.writes } else { self.syncs };
         calls >= LOG_CALLS_MIN
+    }
+
+    /// As those of a rollback journal, or of a file with the index of the latest commit.
+    fn are_of_one_commit(&self) -> bool {
+        (1..LOG_CALLS_MIN).contains(&self.commits)
     }
 }
 
@@ -163,7 +174,18 @@ mod tests {
         let appends = "write log 100; sync log; ".repeat(3);
         let snapshot = "write new 300; sync new; mv new state";
         let vote = "write new 4; write new 4; write new 4; sync new; mv new vote";
+        let commit = "write log 100; sync log";
+        let journal =
+            format!("write journal 4096; sync journal; sync journal; {commit}; rm journal");
+        let term = "write term 4; write term 4; write term 4";
         for (script, is_sign) in [
+            (format!("serve; {appends}{snapshot}; {appends}{snapshot}"), true),
+            (
+                format!("serve; {appends}{snapshot}; {commit}; {snapshot}; {commit}; {snapshot}"),
+                false,
+            ),
+            (format!("serve; {appends}{journal}; {journal}"), false),
+            (format!("serve; {appends}{term}; {appends}rm term"), false),
             (format!("serve; {appends}write new 9; mv new log"), true),
             (format!("serve; {appends}rm log"), true),
             (String::from("serve; write log 5; write log 5; write log 5; rm log"), true),
