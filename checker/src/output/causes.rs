@@ -29,7 +29,13 @@ pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> CauseName {
         Fact::NodeExited { exit: Exit(status), log_tail, former_error, .. } => {
             let report = error_in_tail(log_tail, status.code().is_some());
             let start = format!("{} {status}", rule.name);
-            return cause_of_crash(&start, ": ", report.as_deref(), former_error.as_deref(), run);
+            let mut cause =
+                cause_of_crash(&start, ": ", report.as_deref(), former_error.as_deref(), run);
+            // Without the full stop, it would be the former name of crashes that have a report.
+            if report.is_none() {
+                cause.name.push('.');
+            }
+            return cause;
         }
         Fact::NodeNotReady { fatal_message, former_error, .. } => {
             return cause_of_crash(

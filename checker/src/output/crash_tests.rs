@@ -7,7 +7,7 @@ use std::process::ExitStatus;
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::{LogEnd, former_error_of_log, tail_of_log};
+use quorate_harness::internal::nodes::{LogEnd, error_in_tail, former_error_of_log, tail_of_log};
 
 use super::causes::cause_of_fact;
 use crate::plan::CauseName;
@@ -22,8 +22,9 @@ const BUGS: [&str; 4] = [
     "index 12 is out of order",
 ];
 
-/// `BUG` stands for the message, `DUMP` for many random lines, and `SLEEP` for a pause of a second.
-const LAYOUTS: [&str; 17] = [
+/// `BUG` stands for the message, `DUMP` for many random lines, `CHANCE` for random words, `FIELDS` for many
+/// constant ones, and `SLEEP` for a pause of a second.
+const LAYOUTS: [&str; 30] = [
     "!!!!!!!!\nDB PANIC\n!!!!!!!!\n\nBUG, aborting.",
     "!!!!!!!!\nDB PANIC\n!!!!!!!!\n\nBUG",
     "DB PANIC\nBUG\nDUMP\nSuspect an error of your memory? Run the test.",
@@ -41,6 +42,20 @@ const LAYOUTS: [&str; 17] = [
     "Traceback (most recent call last):\n  File \"db.py\", line 7\n    put()\nRuntimeError: BUG\nDB PANIC",
     "thread 'raft' panicked at src/db.rs:3:5:\nBUG\nFOLLOWERS",
     "panic: BUG\n\ngoroutine 1 [running]:\nmain.put()\n\tdb.go:7 +0x1d\nexit status 2",
+    "ERROR raft: BUG\nSLEEP\nFATAL main: unrecoverable error, shutting down",
+    "level=error msg=BUG\nlevel=info msg=closed\nlevel=fatal msg=\"the state machine has stopped working\"",
+    "CRITICAL BUG\nINFO closing the listeners\nINFO goodbye from here",
+    "ERROR BUG\nSLEEP\nINFO no port\nINFO no log\nINFO no peers\nINFO no timer\nINFO no cache\nINFO no disk",
+    "ERROR BUG\nSLEEP\nINFO CHANCE",
+    "FATAL BUG\nSLEEP\nINFO a\nINFO b\nSLEEP\nINFO c\nINFO d\nSLEEP\nINFO e\nINFO f",
+    "WARN non-fatal error: CHANCE\nSLEEP\nFATAL BUG",
+    "[warn] CHANCE has crashed\nSLEEP\n[error] BUG",
+    "ERROR in a thread\njava.io.IOException: BUG\n\tat Db.put(Db.java:3)\nSLEEP\n\
+     WARN while waiting\njava.lang.InterruptedException\n\tat Db.send(Db.java:9)",
+    "Error: cannot apply\n\nCaused by:\n    0: storage failure\n    1: BUG",
+    "PANIC:  could not continue the recovery\nDETAIL:  BUG",
+    "FATAL FIELDS BUG",
+    "E0115 00:00:01.5 raft.cc:3] BUG\nI0115 00:00:01.5 main.cc:3] CHANCE",
 ];
 
 /// What a healthy node logs again and again.
@@ -100,6 +115,8 @@ fn log_of(layout: &str, bug: &str, random: &mut Rng) -> String {
     let report = layout
         .replace("BUG REPORT", "bug report")
         .replace("BUG", &bug.replace('7', &random.u32(..).to_string()))
+        .replace("CHANCE", &sentence(random))
+        .replace("FIELDS", &"on ".repeat(70))
         .replace("DUMP", &dump(random))
         .replace("FOLLOWERS", &follower.repeat(random.usize(..3)));
     for part in report.split("SLEEP\n") {
@@ -156,8 +173,54 @@ fn crash_without_a_word_has_one_cause_whichever_routine_line_came_last() {
     for last in 0..lines.len() {
         let dated = |at: usize| format!("2027-01-15T00:00:{at:02}Z {}\n", lines[at % lines.len()]);
         let log = String::from_iter((0..20 + last).map(dated));
-        assert_eq!(cause_of(&log).name, "node-exited exit status: 1");
+        assert_eq!(cause_of(&log).name, "node-exited exit status: 1.");
     }
+}
+
+#[test]
+fn crashes_differ_by_their_place_if_their_message_says_nothing() {
+    for layout in [
+        "InnoDB: Assertion failure in file /src/db.cc line 7",
+        "Traceback (most recent call last):\n  File \"db.py\", line 1\n    f(table_7[at])\nKeyError: 3",
+        "Exception in thread \"main\" java.lang.IllegalStateException\n\
+         \tat com.google.common.base.Preconditions.checkState(Preconditions.java:1)\n\tat Db.put(Db.java:7)",
+    ] {
+        let other = layout.replace("table_7", "index").replace('7', "8");
+        assert_ne!(cause_of(layout).name, cause_of(&other).name, "{layout}");
+    }
+}
+
+#[test]
+fn last_error_is_not_routine_because_of_one_that_differs_in_a_word() {
+    let [one, other] = ["log", "snapshot"].map(|file| {
+        cause_of(&format!(
+            "2027-01-15T00:00:01Z ERROR raft: socket write failed\n\
+             2027-01-15T00:00:09Z ERROR raft: {file} write failed\n\
+             2027-01-15T00:00:09Z shutting down\n"
+        ))
+    });
+    assert_ne!(one.name, other.name);
+}
+
+#[test]
+fn error_counts_in_a_log_that_has_only_json() {
+    let [one, other] = [BUGS[1], BUGS[2]].map(|bug| {
+        let lines = [("error", bug), ("info", "closed"), ("fatal", "raft node has stopped")];
+        let dated = |(level, text)| {
+            format!("2027-01-15T00:00:01Z {{\"level\": \"{level}\", \"msg\": \"{text}\"}}\n")
+        };
+        cause_of(&lines.map(dated).concat()).name
+    });
+    assert_ne!(one, other);
+}
+
+#[test]
+fn signal_is_explained_by_a_last_error_but_not_by_a_warning() {
+    let report = |log| error_in_tail(&tail_of_log(log, false), false);
+    for line in ["ERROR two leaders", "raft.cc:3] Check failed: term > 0"] {
+        assert_eq!(report(line).as_deref(), Some(line));
+    }
+    assert_eq!(report("WARN dropping a corrupt frame"), None);
 }
 
 #[test]

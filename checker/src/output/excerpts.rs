@@ -9,8 +9,11 @@ use crate::storage::dated;
 
 /// The most characters of a message that a sentence quotes.
 const QUOTED_CHARS_MAX: usize = 300;
-/// The most words of a cause, and of each of its lines. A limit in characters would depend on the lengths of paths and numbers.
+/// The most words of a cause. A limit in characters would depend on the lengths of paths and numbers.
 const STABLE_WORDS_MAX: usize = 60;
+
+const SOURCE_EXTENSIONS: [&str; 12] =
+    [".js", ".mjs", ".ts", ".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
 
 /// The start of a crash report, for a sentence.
 pub(super) fn in_one_line(report: &str) -> String {
@@ -20,8 +23,11 @@ pub(super) fn in_one_line(report: &str) -> String {
 /// The [stable words](stable_words) of all lines of a crash report, without dates. A hash stands for those beyond the
 /// limit. They end with a full stop, unlike the names of releases up to 0.7, which may match other crashes, too.
 pub(super) fn words_of_report(report: &str, run: &Path) -> String {
-    let lines = Vec::from_iter(report.lines().map(|line| stable_words(line, run)));
-    let mut words = Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace()));
+    // The word `line` between a file and a number is another way to write a place.
+    let report = SOURCE_EXTENSIONS.iter().fold(report.to_string(), |report, extension| {
+        report.replace(&format!("{extension} line "), &format!("{extension}:"))
+    });
+    let mut words = Vec::from_iter(report.lines().flat_map(|line| all_stable_words(line, run)));
     words.retain(|word| !is_date_word(word));
     if words.len() <= STABLE_WORDS_MAX {
         return words.join(" ") + ".";
@@ -34,6 +40,12 @@ pub(super) fn words_of_report(report: &str, run: &Path) -> String {
 /// code. These differ between two crashes with one cause.
 /// `run`: the directory of the run, whose name may have spaces.
 pub(super) fn stable_words(message: &str, run: &Path) -> String {
+    let mut words = all_stable_words(message, run);
+    words.truncate(STABLE_WORDS_MAX);
+    words.join(" ")
+}
+
+fn all_stable_words(message: &str, run: &Path) -> Vec<String> {
     let mut message = without_thread(message);
     for dir in run.canonicalize().ok().as_deref().into_iter().chain([run]) {
         message = message.replace(&*dir.to_string_lossy(), "");
@@ -46,8 +58,7 @@ pub(super) fn stable_words(message: &str, run: &Path) -> String {
         words.extend(parts.filter(|part| !part.is_empty() && !is_number(part, name)));
         words.extend(line_of_source(name));
     }
-    words.truncate(STABLE_WORDS_MAX);
-    words.join(" ")
+    words.into_iter().map(String::from).collect()
 }
 
 /// Removes the name of the thread from a heading of Rust or Java.
@@ -71,11 +82,9 @@ fn is_number(part: &str, word: &str) -> bool {
 
 /// The number of the line in a place such as `raft.rs:120:5`.
 fn line_of_source(word: &str) -> Option<&str> {
-    const EXTENSIONS: [&str; 12] =
-        [".js", ".mjs", ".ts", ".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
     let (file, rest) = word.split_once(':')?;
     let line = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-    (!line.is_empty() && EXTENSIONS.iter().any(|extension| file.ends_with(extension)))
+    (!line.is_empty() && SOURCE_EXTENSIONS.iter().any(|extension| file.ends_with(extension)))
         .then_some(line)
 }
 

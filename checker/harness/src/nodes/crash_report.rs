@@ -10,14 +10,20 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::log_entries::{Entry, Line, by_process};
+use super::log_levels::Level;
 use super::log_words::{are_alike, is_message, words_of};
-use super::runtime_errors::{HEADINGS, announces_message, has_fatal_level, message, of_trace};
+use super::runtime_errors::{
+    HEADINGS, announces_message, further_lines, has_fatal_level, message, of_trace,
+};
 
 /// The last lines of a log, which are always searched and quoted.
 pub(super) const TAIL_LINES: usize = 5;
 
 /// A process has survived what it logged longer than this before its last line.
 const SHUTDOWN_TIME_MAX: Duration = Duration::from_secs(2);
+
+/// Unless it has called that fatal, and then logged at most this many harmless entries.
+const SHUTDOWN_ENTRIES_MAX: usize = 50;
 
 /// A longer pause ends a burst.
 const BURST_GAP_MAX: Duration = Duration::from_millis(10);
@@ -74,6 +80,7 @@ struct Alarm<'a> {
     /// The position of its entry.
     at: usize,
     sign: Sign,
+    level: Option<Level>,
     lines: Vec<Line<'a>>,
 }
 
@@ -97,6 +104,11 @@ pub(super) fn find(log: &[&str]) -> Option<Report> {
 }
 
 impl<'a> Alarm<'a> {
+    /// Whether the program itself calls it less than an error.
+    fn is_mild(&self) -> bool {
+        self.sign < Sign::Heading && self.level.is_some_and(|level| level < Level::Error)
+    }
+
     fn words(&self) -> Vec<&'a str> {
         self.lines.iter().flat_map(|line| words_of(line.body)).collect()
     }
@@ -127,15 +139,22 @@ impl<'e, 'a> Process<'e, 'a> {
     fn report(&self) -> Option<(Option<Sign>, Report)> {
         let mut alarms = self.alarms();
         let neighbours = self.neighbours(&alarms).into_iter();
-        // A shutdown may take long, and log little.
-        let earlier = (0..self.first_recent).rev().take_while(|at| self.is_in_tail(*at));
+        // A shutdown may take long.
+        let is_harmless = |at: usize| self.level_at(at).is_some_and(|level| level < Level::Error);
+        let may_be_fatal = |alarm: &Alarm<'_>| match self.is_in_tail(alarm.at) {
+            true => alarm.sign >= Sign::FatalWord,
+            false => {
+                alarm.level == Some(Level::Fatal)
+                    && (alarm.at + 1..self.entries.len()).all(is_harmless)
+            }
+        };
+        let earlier = (0..self.first_recent).rev().take(SHUTDOWN_ENTRIES_MAX);
         let earlier = earlier.filter_map(|at| self.alarm_at(at));
-        alarms.extend(
-            earlier.filter(|alarm| alarm.sign >= Sign::FatalWord && !self.is_routine(alarm)),
-        );
+        alarms.extend(earlier.filter(|alarm| may_be_fatal(alarm) && !self.is_routine(alarm)));
         let sign = alarms.iter().map(|alarm| alarm.sign).max();
 
         let mut lines = Vec::from_iter(alarms.iter().flat_map(|alarm| alarm.lines.clone()));
+        lines.extend(alarms.iter().flat_map(|alarm| further_lines(self.entries, alarm.at)));
         lines.extend(neighbours.flat_map(|at| message(self.entries, at)));
         lines.sort_by_key(|line| line.number);
         lines.dedup_by_key(|line| line.number);
@@ -144,8 +163,11 @@ impl<'e, 'a> Process<'e, 'a> {
         lines
             .retain(|line| seen.insert(line.body.replace(char::is_numeric, "")) || line.is_frame());
 
+        let ends_with_error = |alarm: &Alarm<'_>| {
+            alarm.level == Some(Level::Error) && self.is_in_last_burst(alarm.at)
+        };
         let report = Report {
-            is_alarming: sign > Some(Sign::ErrorWord),
+            is_alarming: sign > Some(Sign::ErrorWord) || alarms.iter().any(ends_with_error),
             lines: lines.iter().map(|line| line.number).collect(),
         };
         (!report.lines.is_empty()).then_some((sign, report))
@@ -162,10 +184,23 @@ impl<'e, 'a> Process<'e, 'a> {
         if alarms.iter().all(|alarm| alarm.sign == Sign::ErrorWord)
             && let Some(alarm) = routine.into_iter().find(|alarm| alarm.sign >= Sign::Trace)
             && self.last_message_after(alarm.at).is_none()
+            && !alarms.iter().any(|other| other.at > alarm.at && self.is_error_message(other))
         {
             alarms.push(alarm);
         }
         alarms.sort_by_key(|alarm| alarm.at);
+
+        // Beside a serious message, a warning counts only if it leads up to that.
+        let is_serious = |alarm: &&Alarm<'_>| !alarm.is_mild() && !self.is_banner(alarm);
+        let serious = alarms.iter().rfind(|alarm| {
+            is_serious(alarm) && (alarm.level.is_some() || alarm.sign >= Sign::Trace)
+        });
+        if let Some(&Alarm { at, .. }) = serious {
+            let leads_up = |other: usize| other < at && self.bursts[other] == self.bursts[at];
+            alarms.retain(|alarm| !alarm.is_mild() || leads_up(alarm.at));
+        } else if alarms.iter().all(|alarm| alarm.is_mild() && alarm.sign == Sign::ErrorWord) {
+            alarms.drain(..alarms.len().saturating_sub(1));
+        }
 
         let is_kept = Vec::from_iter(alarms.iter().map(|alarm| self.belongs_with(alarm, &alarms)));
         alarms
@@ -179,7 +214,8 @@ impl<'e, 'a> Process<'e, 'a> {
     fn alarm_at(&self, at: usize) -> Option<Alarm<'a>> {
         let entries = self.entries;
         let entry = &entries[at];
-        let alarm = |sign, lines| Some(Alarm { at, sign, lines });
+        let level = self.level_at(at);
+        let alarm = |sign, lines| Some(Alarm { at, sign, level, lines });
 
         if let Some(lines) = of_trace(entries, at) {
             let sign = if lines[0].has(&HEADINGS) { Sign::Heading } else { Sign::Trace };
@@ -188,10 +224,12 @@ impl<'e, 'a> Process<'e, 'a> {
         if at > 0 && announces_message(&entries[at - 1]) {
             return alarm(Sign::Heading, message(entries, at - 1));
         }
-        if entry.head.has(&HEADINGS) {
+        let is_mild = level.is_some_and(|level| level < Level::Error);
+        if entry.head.has(&HEADINGS) && !is_mild {
             return alarm(Sign::Heading, message(entries, at));
         }
-        if has_fatal_level(&entry.head) {
+        let is_fatal = has_fatal_level(&entry.head) || entry.head.has(&["Check failed: "]);
+        if level == Some(Level::Fatal) || (is_fatal && !is_mild) {
             return alarm(Sign::FatalWord, message(entries, at));
         }
         if entry.precedes_error() {
@@ -210,10 +248,25 @@ impl<'e, 'a> Process<'e, 'a> {
                 lines.splice(..0, message(entries, at));
             }
             if !lines.is_empty() {
-                return alarm(sign, lines);
+                let may_be_fatal = sign == Sign::FatalWord && self.is_in_last_burst(at);
+                return alarm(if is_mild && !may_be_fatal { Sign::ErrorWord } else { sign }, lines);
             }
         }
-        None
+        if level == Some(Level::Error) {
+            alarm(Sign::ErrorWord, message(entries, at))
+        } else {
+            None
+        }
+    }
+
+    /// A stack trace has no level of its own, but may continue a warning.
+    fn level_at(&self, at: usize) -> Option<Level> {
+        let continues =
+            at > 0 && self.entries[at].has_trace() && self.bursts[at - 1] == self.bursts[at];
+        // The name of the first field of a structured line can pass for that of a process.
+        let level = |line: Line<'_>| Level::of(line.body).or_else(|| Level::of(line.text));
+        let above = continues.then(|| level(self.entries[at - 1].head)).flatten();
+        level(self.entries[at].head).or(above.filter(|level| *level == Level::Warning))
     }
 
     /// Whether the process has logged such an entry without crashing.
@@ -261,8 +314,27 @@ impl<'e, 'a> Process<'e, 'a> {
                     |other: &Alarm<'_>| other.sign == Sign::Trace && other.at < alarm.at;
                 strong.clone().find(|other| is_simultaneous(other)).is_some_and(is_above)
                     || (is_last && strong.all(is_handled))
+                    || self.is_reason_for_shutdown(alarm, all)
             }
         }
+    }
+
+    fn is_error_message(&self, alarm: &Alarm<'_>) -> bool {
+        alarm.level == Some(Level::Error) && !self.is_banner(alarm)
+    }
+
+    /// Whether an alarm is the last message with the level of an error, and what follows may be its consequence.
+    fn is_reason_for_shutdown(&self, alarm: &Alarm<'_>, all: &[Alarm<'_>]) -> bool {
+        let follows = |other: &Alarm<'_>| {
+            let is_simultaneous = self.bursts[other.at] == self.bursts[alarm.at];
+            other.sign == Sign::FatalWord
+                && other.at > alarm.at
+                && (is_simultaneous || self.is_banner(other))
+        };
+        all.iter()
+            .rfind(|other| self.is_error_message(other))
+            .is_some_and(|last| last.at == alarm.at)
+            && all.iter().filter(|other| other.sign >= Sign::Trace).all(follows)
     }
 
     /// The positions of the entries that belong to the report without being alarming.
@@ -312,8 +384,12 @@ impl<'e, 'a> Process<'e, 'a> {
     /// The position of the message with which the log ends, perhaps above a footer, if it follows the entry `at`.
     fn last_message_after(&self, at: usize) -> Option<usize> {
         let last = (at + 1..self.entries.len()).rev().take(NEIGHBOURS_MAX);
+        // A line that calls itself harmless does not outrank an error.
+        let is_outranked = |other: usize| {
+            self.level_at(at) >= Some(Level::Error) && self.level_at(other) == Some(Level::Info)
+        };
         last.take_while(|other| self.is_in_last_burst(*other))
-            .find(|other| self.is_new_message(*other, at))
+            .find(|other| self.is_new_message(*other, at) && !is_outranked(*other))
     }
 
     /// The innermost frames of the first stack, as glibc prints them: `db(put+0x1a)[0x55a1]`.
@@ -356,9 +432,15 @@ impl<'e, 'a> Process<'e, 'a> {
         &self.words[at][..pairs.take_while(|(word, own)| at != other && word == own).count()]
     }
 
+    /// At the very end, one similar line is not enough: the word in which they differ may be all that names the bug.
     fn was_logged_before(&self, at: usize) -> bool {
-        let mut earlier = (0..at).take_while(|other| self.bursts[*other] < self.bursts[at]);
-        earlier.any(|other| are_alike(&self.words[other], &self.words[at]))
+        let earlier = (0..at).take_while(|other| self.bursts[*other] < self.bursts[at]);
+        let own = &self.words[at];
+        let alike = BTreeSet::from_iter(
+            earlier.map(|other| &self.words[other]).filter(|other| are_alike(other, own)),
+        );
+        let is_final_error = self.is_in_last_burst(at) && self.level_at(at) >= Some(Level::Error);
+        alike.contains(own) || alike.len() > usize::from(is_final_error)
     }
 
     fn is_in_tail(&self, at: usize) -> bool {

@@ -49,6 +49,7 @@ mod former_error;
 mod hosts;
 mod lifecycle;
 mod log_entries;
+mod log_levels;
 mod log_words;
 mod logs;
 mod runtime_errors;

@@ -4,6 +4,7 @@
 //! `checker/tests/crashes` has the output of real crashes.
 
 use super::log_entries::{Entry, Line};
+use super::log_words::words_of;
 
 /// The most lines of one message.
 const MESSAGE_LINES_MAX: usize = 6;
@@ -115,6 +116,27 @@ pub(super) fn message<'a>(entries: &[Entry<'a>], at: usize) -> Vec<Line<'a>> {
         None
     };
     [head].into_iter().chain(completion.copied()).collect()
+}
+
+/// What distinguishes the error in an entry from others with the same [`message`].
+pub(super) fn further_lines<'a>(entries: &[Entry<'a>], at: usize) -> Vec<Line<'a>> {
+    const CHECKS: [&str; 4] = ["at java.", "Preconditions.", "Assert.", "Validate."];
+    let entry = &entries[at];
+    let mut lines = Vec::new();
+    // The chain of a Rust error ends with its root.
+    if entry.head.body == "Caused by:" {
+        lines.extend(entry.details.iter().take(MESSAGE_LINES_MAX));
+    }
+    if entry.head.body.rsplit(' ').next().is_some_and(is_class) {
+        lines.extend(entry.frames().find(|frame| !frame.has(&CHECKS)));
+    }
+    // The failed statement, if the error has only a number.
+    if at > 0 && entries[at - 1].precedes_error() && words_of(entry.head.body).len() == 1 {
+        lines.extend(entries[at - 1].lines().next_back());
+    }
+    let next = entries.get(at + 1).map(|next| next.head);
+    lines.extend(next.filter(|next| next.has(&["DETAIL: "])));
+    lines
 }
 
 /// The innermost frame outside the runtime.
