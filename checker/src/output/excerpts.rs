@@ -15,9 +15,16 @@ const STABLE_WORDS_MAX: usize = 60;
 const SOURCE_EXTENSIONS: [&str; 12] =
     [".js", ".mjs", ".ts", ".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
 
-/// The start of a crash report, for a sentence.
+/// A crash report for a sentence. A long one keeps its start and its last line, which is often the fatal one.
 pub(super) fn in_one_line(report: &str) -> String {
-    format!("{:.QUOTED_CHARS_MAX$}", report.replace('\n', " "))
+    let whole = report.replace('\n', " ");
+    match report.rsplit_once('\n') {
+        Some((start, last)) if whole.chars().count() > QUOTED_CHARS_MAX => {
+            let start = start.replace('\n', " ");
+            format!("{start:.QUOTED_CHARS_MAX$} … {last:.QUOTED_CHARS_MAX$}")
+        }
+        _ => format!("{whole:.QUOTED_CHARS_MAX$}"),
+    }
 }
 
 /// The [stable words](stable_words) of all lines of a crash report, without dates. A hash stands for those beyond the
@@ -244,6 +251,13 @@ mod tests {
         }
         assert_eq!(cause(&["healthy, errors=0", "cannot reach metrics"], false), None);
         assert_eq!(cause(&[], true), None);
+    }
+
+    #[test]
+    fn quote_of_a_long_report_has_its_last_line() {
+        let quote = in_one_line(&("error: no answer\n".repeat(90) + "fatal: bad sum"));
+        assert!(quote.ends_with(" … fatal: bad sum") && quote.len() < 400, "{quote}");
+        assert_eq!(in_one_line("DB PANIC\nbad sum"), "DB PANIC bad sum");
     }
 
     #[test]
