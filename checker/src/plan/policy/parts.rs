@@ -307,12 +307,9 @@ impl Plan {
             self.faults.search().and_then(|search| search.patient)
         {
             let wait = Duration::from_millis(wait_ms);
-            PatientClients {
-                count: clients,
-                wait,
-                only_write: false,
-                chase: Some(Chase::new(wait)),
-            }
+            // A single node has no failover to meet.
+            let chase = (self.target.nodes > 1).then(|| Chase::new(wait));
+            PatientClients { count: clients, wait, only_write: false, chase }
         } else if !latency.is_zero() {
             // Each function must still succeed at another writer.
             let only_write = self.load.concurrency > 2;

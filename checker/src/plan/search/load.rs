@@ -92,7 +92,7 @@ impl SearchPlanner<'_> {
     /// Lets a reader and up to two writers wait for several failovers. Another writer must remain.
     fn add_patient_clients(&self, plan: &mut Plan, style: Style) {
         // Each node keeps a reader with a short timeout: only a new read can be stale.
-        let clients = plan.load.concurrency.max(2 * usize::from(plan.target.nodes) + 2);
+        let clients = plan.load.concurrency.max(2 * usize::from(plan.target.nodes.max(2)) + 2);
         if !plan.load.workload.is_of_maelstrom() {
             self.set_clients(plan, clients);
         }
