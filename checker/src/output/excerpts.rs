@@ -15,7 +15,7 @@ const STABLE_WORDS_MAX: usize = 60;
 const SOURCE_EXTENSIONS: [&str; 12] =
     [".js", ".mjs", ".ts", ".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
 
-/// A crash report for a sentence. A long one keeps its start and its last line, which is often the fatal one.
+/// A crash report for a sentence. A long report keeps its start and its last line, which is often fatal.
 pub(super) fn in_one_line(report: &str) -> String {
     let whole = report.replace('\n', " ");
     match report.rsplit_once('\n') {

@@ -22,7 +22,7 @@ pub(super) const TAIL_LINES: usize = 5;
 /// A process has survived what it logged longer than this before its last line.
 const SHUTDOWN_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// Unless it has called that fatal, and then logged at most this many harmless entries.
+/// An older entry with a fatal level counts if at most this many entries follow it, and all are harmless.
 const SHUTDOWN_ENTRIES_MAX: usize = 50;
 
 /// A longer pause ends a burst.
@@ -103,10 +103,14 @@ pub(super) fn find(log: &[&str]) -> Option<Report> {
     reports.max_by_key(|(sign, report)| (*sign, report.lines[0])).map(|(_, report)| report)
 }
 
+fn is_below_error(level: Option<Level>) -> bool {
+    level.is_some_and(|level| level < Level::Error)
+}
+
 impl<'a> Alarm<'a> {
     /// Whether the program itself calls it less than an error.
     fn is_mild(&self) -> bool {
-        self.sign < Sign::Heading && self.level.is_some_and(|level| level < Level::Error)
+        self.sign < Sign::Heading && is_below_error(self.level)
     }
 
     fn words(&self) -> Vec<&'a str> {
@@ -139,18 +143,7 @@ impl<'e, 'a> Process<'e, 'a> {
     fn report(&self) -> Option<(Option<Sign>, Report)> {
         let mut alarms = self.alarms();
         let neighbours = self.neighbours(&alarms).into_iter();
-        // A shutdown may take long.
-        let is_harmless = |at: usize| self.level_at(at).is_some_and(|level| level < Level::Error);
-        let may_be_fatal = |alarm: &Alarm<'_>| match self.is_in_tail(alarm.at) {
-            true => alarm.sign >= Sign::FatalWord,
-            false => {
-                alarm.level == Some(Level::Fatal)
-                    && (alarm.at + 1..self.entries.len()).all(is_harmless)
-            }
-        };
-        let earlier = (0..self.first_recent).rev().take(SHUTDOWN_ENTRIES_MAX);
-        let earlier = earlier.filter_map(|at| self.alarm_at(at));
-        alarms.extend(earlier.filter(|alarm| may_be_fatal(alarm) && !self.is_routine(alarm)));
+        alarms.extend(self.alarms_before_shutdown());
         let sign = alarms.iter().map(|alarm| alarm.sign).max();
 
         let mut lines = Vec::from_iter(alarms.iter().flat_map(|alarm| alarm.lines.clone()));
@@ -171,6 +164,20 @@ impl<'e, 'a> Process<'e, 'a> {
             lines: lines.iter().map(|line| line.number).collect(),
         };
         (!report.lines.is_empty()).then_some((sign, report))
+    }
+
+    /// The fatal entries that are not recent, because the shutdown has taken long.
+    fn alarms_before_shutdown(&self) -> impl Iterator<Item = Alarm<'a>> {
+        let may_be_fatal = |alarm: &Alarm<'_>| {
+            if self.is_in_tail(alarm.at) {
+                return alarm.sign >= Sign::FatalWord;
+            }
+            let mut later = alarm.at + 1..self.entries.len();
+            alarm.level == Some(Level::Fatal) && later.all(|at| is_below_error(self.level_at(at)))
+        };
+        let earlier = (0..self.first_recent).rev().take(SHUTDOWN_ENTRIES_MAX);
+        let alarms = earlier.filter_map(|at| self.alarm_at(at));
+        alarms.filter(move |alarm| may_be_fatal(alarm) && !self.is_routine(alarm))
     }
 
     /// The recent alarming entries of the report, in their order.
@@ -224,7 +231,7 @@ impl<'e, 'a> Process<'e, 'a> {
         if at > 0 && announces_message(&entries[at - 1]) {
             return alarm(Sign::Heading, message(entries, at - 1));
         }
-        let is_mild = level.is_some_and(|level| level < Level::Error);
+        let is_mild = is_below_error(level);
         if entry.head.has(&HEADINGS) && !is_mild {
             return alarm(Sign::Heading, message(entries, at));
         }

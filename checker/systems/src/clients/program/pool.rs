@@ -30,7 +30,7 @@ pub(crate) struct Pool {
 #[derive(Default)]
 struct Programs {
     idle: BTreeMap<NodeId, Member>,
-    /// Those that may still be connecting. If each were killed at its timeout, none might ever get further.
+    /// Programs that missed the timeout of their first request. A slow connect would never end if each were killed.
     late: BTreeMap<NodeId, Member>,
 }
 
