@@ -169,7 +169,7 @@ fn accepted_cause_hides_no_similar_one_that_follows() {
     let line = "printf 'wait 2s\\nkill for 1ms' | checker run db.toml --schedule - --deterministic --rate 20 --keys 1 --seed 1";
     let accepted = entry("x", "node-exited exit status: 1: *", "accept = true");
     write_store(&project, "", "crashes vanishes", &accepted);
-    project.shell(line, 4, &["causes = [\"node-exited exit status: 1\", "]);
+    project.shell(line, 4, &["causes = [\"node-exited exit status: 1.\", "]);
 
     write_store(&project, "", "lags forgets", &entry("x", "violation stale-read", "accept = true"));
     project.shell(line, 1, &["heal kill", "\"violation lost-data\""]);
