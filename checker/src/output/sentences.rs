@@ -5,7 +5,7 @@ use quorate_systems::described::{COMMANDS_LOG, EARLIER_DATA_ADVICE};
 
 use super::excerpts::{in_one_line, on_clock_of_history};
 use super::{Output, seconds};
-use crate::verdict::coverage::{Gap, Remedy};
+use crate::verdict::coverage::{Extension, Gap};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault, MissingWrite};
 use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
 use crate::verdict::{Evidence, Finding};
@@ -270,7 +270,7 @@ impl Output<'_> {
             return reason.clone();
         }
         let is_client_at_fault = self.record.has_client_lost_most();
-        if gap.remedy == Remedy::Wait
+        if gap.extension == Extension::Wait
             && !is_client_at_fault
             && let Some(failure) = self.constant_failure()
         {
@@ -283,11 +283,11 @@ impl Output<'_> {
         let failover_s = self.policy.failover.as_secs_f64();
         let cause = if is_client_at_fault {
             String::from("correct the mistakes of the client")
-        } else if gap.remedy != Remedy::Wait && self.policy.has_outside_faults {
+        } else if gap.extension != Extension::Wait && self.policy.has_outside_faults {
             String::from(
                 "the cluster did not serve without that node; if the fault is shorter than its failover, raise `lasts`",
             )
-        } else if gap.remedy != Remedy::Wait && failover_s > 0.0 {
+        } else if gap.extension != Extension::Wait && failover_s > 0.0 {
             format!(
                 "the system needs more than its `failover` of {failover_s} s, or this machine is too slow"
             )
@@ -378,10 +378,10 @@ impl Output<'_> {
 
 /// Whether a faster system or machine would have closed a gap.
 pub(super) fn lacks_successes(gap: &Gap) -> bool {
-    match gap.remedy {
-        Remedy::Wait => [FEW_SUCCESSES, KIND_UNTESTED].contains(&gap.rule),
-        Remedy::InjectLong(_) | Remedy::TestAim(..) => true,
-        Remedy::Inject(_) | Remedy::Repeat(_) | Remedy::None => false,
+    match gap.extension {
+        Extension::Wait => [FEW_SUCCESSES, KIND_UNTESTED].contains(&gap.rule),
+        Extension::InjectLong(_) | Extension::TestAim(..) => true,
+        Extension::Inject(_) | Extension::Repeat(_) | Extension::None => false,
     }
 }
 

@@ -25,7 +25,7 @@ use super::context::{RunContext, starvation};
 use super::progress;
 use super::replicas::audit::Auditor;
 use crate::plan::{Claim, DiskPlan, NemesisPlan};
-use crate::verdict::coverage::{self, Remedy};
+use crate::verdict::coverage::{self, Extension};
 use crate::verdict::record::{Fact, LoadRecord, Waits};
 
 mod cuts;
@@ -211,25 +211,25 @@ impl<'a> Nemesis<'a> {
     /// Closes one gap of the coverage after another. Gives up at the first one that stays, because
     /// closing the others would not help then.
     fn extend(&mut self) -> io::Result<()> {
-        let mut tried: Vec<(Remedy, Instant)> = Vec::new();
+        let mut tried: Vec<(Extension, Instant)> = Vec::new();
         while !self.context.has_seen_violation()
-            && let Some(remedy) = self.next_remedy()
+            && let Some(extension) = self.next_extension()
         {
             self.context.facts.add_once(Fact::LoadExtended);
-            if remedy == Remedy::Wait && self.await_operations() {
+            if extension == Extension::Wait && self.await_operations() {
                 continue;
             }
 
-            let mut earlier = tried.iter().filter(|(other, _)| *other == remedy);
+            let mut earlier = tried.iter().filter(|(other, _)| *other == extension);
             let turn = earlier.clone().count();
             let has_extra_time =
                 earlier.next().is_none_or(|(_, first)| first.elapsed() < EXTRA_TRIES_TIME);
-            let Some(step) = self.step_for(&remedy, turn, has_extra_time) else { break };
+            let Some(step) = self.step_for(&extension, turn, has_extra_time) else { break };
             let plan = self.plan;
             let policy = self.context.policy;
             let mut actions =
                 vec![Action::SetClock(0), Action::At(GAP_MS), Action::Await(Wait::Recovery)];
-            let has_node = matches!(remedy, Remedy::TestAim(Claim { node: Some(_), .. }));
+            let has_node = matches!(extension, Extension::TestAim(Claim { node: Some(_), .. }));
             let spare = step.order.iter().filter(|node| policy.roles.can_spare(&[node.0]));
             if !has_node
                 && spare.count() != 1
@@ -242,7 +242,7 @@ impl<'a> Nemesis<'a> {
             let schedule = Schedule { steps: vec![step] };
             actions.extend(plan.faults.round(plan.pauses_commands, &schedule, 0..1, &[]));
 
-            tried.push((remedy, Instant::now()));
+            tried.push((extension, Instant::now()));
             if !self.execute(&schedule, &actions)? {
                 break;
             }
@@ -250,23 +250,23 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    fn next_remedy(&self) -> Option<Remedy> {
+    fn next_extension(&self) -> Option<Extension> {
         if self.context.policy.is_search_seed {
-            return coverage::remedy_of_seed(self.context.policy, &self.load_record());
+            return coverage::extension_of_seed(self.context.policy, &self.load_record());
         }
         let gaps = coverage::load_gaps(self.context.policy, &self.load_record());
-        gaps.into_iter().next().map(|gap| gap.remedy)
+        gaps.into_iter().next().map(|gap| gap.extension)
     }
 
-    /// The fault of a remedy, planned for the time 0; `None` if it was tried often enough. `turn`: the
+    /// The fault of an extension, planned for the time 0; `None` if it was tried often enough. `turn`: the
     /// number of earlier tries.
-    fn step_for(&self, remedy: &Remedy, turn: usize, has_extra_time: bool) -> Option<Step> {
+    fn step_for(&self, extension: &Extension, turn: usize, has_extra_time: bool) -> Option<Step> {
         let plan = self.plan;
         let test = |claim: Claim| claim.test(&plan.script, &self.context.policy.roles, turn);
         let has_tries = turn < TRIES;
-        match *remedy {
-            Remedy::Inject(request) if has_tries => Some(plan.script.step(request, turn, 0)),
-            Remedy::Repeat(ref fault) if has_tries => {
+        match *extension {
+            Extension::Inject(request) if has_tries => Some(plan.script.step(request, turn, 0)),
+            Extension::Repeat(ref fault) if has_tries => {
                 let mut step = plan.script.step_of(fault.clone(), turn, 0);
                 // A system may rarely sync or need more space.
                 if matches!(fault.kind().idle, Idle::Unused(_)) {
@@ -274,12 +274,12 @@ impl<'a> Nemesis<'a> {
                 }
                 Some(step)
             }
-            Remedy::TestAim(claim) => {
+            Extension::TestAim(claim) => {
                 let has_extra_try =
                     has_extra_time && !plan.acts_as(claim.request.kind).needs_failover;
                 (has_tries || has_extra_try).then(|| test(claim))
             }
-            Remedy::InjectLong(mut request) if has_tries || has_extra_time => {
+            Extension::InjectLong(mut request) if has_tries || has_extra_time => {
                 // Without an aim, it hits the leader and a follower in turn.
                 let in_turn = FaultRequest::of_one_node(request.kind, turn.is_multiple_of(2));
                 request.aim = request.aim.or(in_turn.aim);
@@ -319,7 +319,8 @@ impl<'a> Nemesis<'a> {
     /// Waits until a load without faults no longer helps. Returns `false` if that takes too long.
     fn await_operations(&self) -> bool {
         let timeout = self.context.policy.pace.coverage_timeout;
-        self.recovery.wait_for(timeout, POLL_INTERVAL, || self.next_remedy() != Some(Remedy::Wait))
+        self.recovery
+            .wait_for(timeout, POLL_INTERVAL, || self.next_extension() != Some(Extension::Wait))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use quorate_harness::internal::nodes::CommandKind;
 
-use super::{Gap, Remedy};
+use super::{Extension, Gap};
 use crate::plan::Policy;
 use crate::verdict::record::{CommandRecord, RunRecord};
 use crate::verdict::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, KIND_UNTESTED};
@@ -36,5 +36,5 @@ pub(super) fn gap(policy: &Policy, record: &RunRecord) -> Option<Gap> {
     } else {
         return None;
     };
-    Some(Gap { rule, reason, remedy: Remedy::None })
+    Some(Gap { rule, reason, extension: Extension::None })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_harness::internal::faults::{FaultRequest, Idle, Kind};
 use quorate_harness::internal::load::Tally;
 
-use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy, has_successes, shortage};
+use super::{Extension, Gap, OK_MIN, QUORUM_NS_MIN, has_successes, shortage};
 use crate::plan::Policy;
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
@@ -22,7 +22,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let mut gaps = Vec::new();
     if policy.load.wants_faults && policy.load.requests.is_empty() {
         let reason = String::from("no fault was injected: the schedule is empty");
-        gaps.push(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::None });
+        gaps.push(Gap { rule: FAULT_MISSING, reason, extension: Extension::None });
     }
 
     let left_out = left_out(policy, load);
@@ -45,7 +45,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         }
         if effective_faults(request, load).next().is_none() {
             let reason = format!("no {request} fault was injected");
-            gaps.push(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::Inject(request) });
+            gaps.push(Gap { rule: FAULT_MISSING, reason, extension: Extension::Inject(request) });
         } else if has_successes(policy, load) {
             let around = no_success_around(request, policy, load);
             gaps.extend(
@@ -63,7 +63,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         gaps.push(Gap {
             rule: FAULT_MISSING,
             reason,
-            remedy: Remedy::Repeat(injected.fault.repetition()),
+            extension: Extension::Repeat(injected.fault.repetition()),
         });
     }
     if gaps.is_empty() {
@@ -142,12 +142,12 @@ fn no_success_around(request: FaultRequest, policy: &Policy, load: &LoadRecord) 
     else {
         let function = absent_before(effective_faults(request, load).last()?)?;
         let reason = format!("no {function} operation succeeded just before the {request} faults");
-        return Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::Inject(request) });
+        return Some(Gap { rule: KIND_UNTESTED, reason, extension: Extension::Inject(request) });
     };
 
     let function = absent_function(policy, first.ok_at_end.as_ref().unwrap_or(&load.ok), &load.ok)?;
     let reason = format!("no {function} operation succeeded after the {request} faults");
-    Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::Wait })
+    Some(Gap { rule: KIND_UNTESTED, reason, extension: Extension::Wait })
 }
 
 /// Returns a gap if too few operations succeeded during all faults of the kind of `request`.
@@ -177,7 +177,7 @@ fn few_successes_during(
     }
     let shortage = shortage(&policy.load.functions, &load.ok_during(request.kind), OK_MIN)?;
     let reason = format!("{shortage} during {} faults", request.kind);
-    Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::InjectLong(request) })
+    Some(Gap { rule: KIND_UNTESTED, reason, extension: Extension::InjectLong(request) })
 }
 
 /// Returns the faults without an effect, except those that were made up for. Of equal faults, only
@@ -219,7 +219,11 @@ fn missed_leader(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     }
     let aimed = load.faults.iter().rfind(|injected| injected.fault.wants_leader())?;
     let reason = String::from("no fault affected a leader, although some were aimed at it");
-    Some(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::Repeat(aimed.fault.repetition()) })
+    Some(Gap {
+        rule: FAULT_MISSING,
+        reason,
+        extension: Extension::Repeat(aimed.fault.repetition()),
+    })
 }
 
 /// The faults that met `request` and had an effect.

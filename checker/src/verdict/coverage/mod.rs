@@ -18,7 +18,7 @@ pub(super) mod search;
 mod written;
 
 pub(crate) use kinds::{absent_function, has_misfired, left_out};
-pub(crate) use progress::{proven_claims, remedy_of_seed, too_long_outage};
+pub(crate) use progress::{extension_of_seed, proven_claims, too_long_outage};
 use search::{Covered, Requirements};
 
 /// The least number of successes of each function, and of operations that overlap.
@@ -43,12 +43,12 @@ const QUORUM_NS_MIN: u64 = 1_000_000_000;
 pub(crate) struct Gap {
     pub rule: Rule,
     pub reason: String,
-    pub remedy: Remedy,
+    pub extension: Extension,
 }
 
 /// What a load must do to close a [`Gap`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Remedy {
+pub(crate) enum Extension {
     /// Continue without faults.
     Wait,
     /// Inject a fault for this request.
@@ -140,7 +140,7 @@ fn no_write(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         return None;
     }
     let reason = String::from("no write of the load succeeded");
-    Some(Gap { rule: FEW_SUCCESSES, reason, remedy: Remedy::None })
+    Some(Gap { rule: FEW_SUCCESSES, reason, extension: Extension::None })
 }
 
 fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
@@ -162,7 +162,7 @@ fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         .collect();
 
     let reason = shortage(&functions, &load.ok, least).or_else(|| shortage(&rare, &load.ok, 1))?;
-    Some(Gap { rule: FEW_SUCCESSES, reason, remedy: Remedy::Wait })
+    Some(Gap { rule: FEW_SUCCESSES, reason, extension: Extension::Wait })
 }
 
 /// Whether a conditional function was tried too seldom to find its value.
@@ -193,7 +193,7 @@ fn no_overlap(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         "only {overlapping} of {} overlapped another, so no race could show: raise --rate or --concurrency",
         counted(answered, "operation")
     );
-    Some(Gap { rule: NO_OVERLAP, reason, remedy: Remedy::Wait })
+    Some(Gap { rule: NO_OVERLAP, reason, extension: Extension::Wait })
 }
 
 /// No read could show a lost write at a key that was never written.
@@ -204,8 +204,9 @@ fn unwritten_keys(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         format!("no write succeeded on {keys}, such as {name}: allow more time, or fewer --keys");
     let are_few = load.unwritten_keys.len() as u64 * WRITES_PER_UNWRITTEN_KEY
         <= load.availability.writes.served;
-    let remedy = if are_few || policy.load.awaits_all_keys { Remedy::Wait } else { Remedy::None };
-    Some(Gap { rule: UNWRITTEN_KEY, reason, remedy })
+    let extension =
+        if are_few || policy.load.awaits_all_keys { Extension::Wait } else { Extension::None };
+    Some(Gap { rule: UNWRITTEN_KEY, reason, extension })
 }
 
 fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
@@ -232,5 +233,5 @@ fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
     } else {
         return None;
     };
-    Some(Gap { rule: FINAL_CHECK_MISSING, reason, remedy: Remedy::None })
+    Some(Gap { rule: FINAL_CHECK_MISSING, reason, extension: Extension::None })
 }

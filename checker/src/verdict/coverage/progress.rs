@@ -4,7 +4,7 @@
 use quorate_harness::internal::faults::FaultRequest;
 use quorate_harness::internal::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
 
-use super::{Gap, QUORUM_NS_MIN, Remedy, left_out};
+use super::{Extension, Gap, QUORUM_NS_MIN, left_out};
 use crate::plan::{Claim, Policy};
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{AIM_UNTESTED, OUTAGE, OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
@@ -60,10 +60,14 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     }
     let mut gaps: Vec<Gap> = Vec::new();
     let mut require = |claim: Claim, faults: &[InjectedFault], lack: &str| {
-        let remedy = Remedy::TestAim(claim);
+        let extension = Extension::TestAim(claim);
         let is_proven = faults.iter().any(|fault| proves(fault, claim, policy, load));
-        if !is_proven && gaps.iter().all(|gap| gap.remedy != remedy) {
-            gaps.push(Gap { rule: AIM_UNTESTED, reason: format!("{lack} during {claim}"), remedy });
+        if !is_proven && gaps.iter().all(|gap| gap.extension != extension) {
+            gaps.push(Gap {
+                rule: AIM_UNTESTED,
+                reason: format!("{lack} during {claim}"),
+                extension,
+            });
         }
     };
     for (at, fault) in load.faults.iter().enumerate().filter(|(_, fault)| is_claimed(fault, policy))
@@ -101,10 +105,10 @@ pub(crate) fn proven_claims(policy: &Policy, load: &LoadRecord) -> Vec<Claim> {
 }
 
 /// The further fault that a seed needs, if its test of a claim has found no leader. Any node may then lead.
-pub(crate) fn remedy_of_seed(policy: &Policy, load: &LoadRecord) -> Option<Remedy> {
+pub(crate) fn extension_of_seed(policy: &Policy, load: &LoadRecord) -> Option<Extension> {
     let held = load.faults.iter().zip(&load.steps).filter(|(_, step)| step.awaits_progress);
     let mut missed = held.filter(|(fault, _)| has_missed_leader(fault) && fault.has_struck());
-    missed.find_map(|(fault, _)| untested_node(fault, policy, load)).map(Remedy::TestAim)
+    missed.find_map(|(fault, _)| untested_node(fault, policy, load)).map(Extension::TestAim)
 }
 
 fn has_missed_leader(fault: &InjectedFault) -> bool {

@@ -4,7 +4,7 @@
 use quorate_harness::internal::faults::{Condition, Idle};
 
 use super::kinds::{UNUSED_DISKS, has_misfired, kept_answering, misses_the_data};
-use super::{Gap, Remedy, absent_function, has_successes, left_out};
+use super::{Extension, Gap, absent_function, has_successes, left_out};
 use crate::plan::Policy;
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
@@ -19,11 +19,11 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         && let Some(function) = absent_function(policy, before, &load.ok)
     {
         let reason = format!("no {function} operation succeeded after the last fault");
-        gaps.push(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::Wait });
+        gaps.push(Gap { rule: KIND_UNTESTED, reason, extension: Extension::Wait });
     }
 
     let left_out = left_out(policy, load);
-    let mut add = |rule, reason| gaps.push(Gap { rule, reason, remedy: Remedy::None });
+    let mut add = |rule, reason| gaps.push(Gap { rule, reason, extension: Extension::None });
     for (line, fault) in lines.iter().zip(&load.faults) {
         let what = &fault.record.what;
         let is_left_out = left_out.iter().any(|(kind, _)| *kind == fault.fault.kind());

@@ -6,42 +6,42 @@ use quorate_harness::internal::service::ClaimedOutage;
 
 use super::*;
 use crate::plan::Claim;
-use crate::verdict::coverage::{Remedy, load_gaps};
+use crate::verdict::coverage::{Extension, load_gaps};
 
 fn without_writes(aim: &str) -> InjectedFault {
     changed(fault("kill", aim), |kill| kill.writes.first_ok_ns = None)
 }
 
-fn remedies(policy: &Policy, faults: &[InjectedFault]) -> Vec<Remedy> {
-    load_gaps(policy, &load(faults)).into_iter().map(|gap| gap.remedy).collect()
+fn extensions(policy: &Policy, faults: &[InjectedFault]) -> Vec<Extension> {
+    load_gaps(policy, &load(faults)).into_iter().map(|gap| gap.extension).collect()
 }
 
-fn test_of(aim: &str, node: Option<u16>) -> Remedy {
-    Remedy::TestAim(Claim { request: request(aim), node })
+fn test_of(aim: &str, node: Option<u16>) -> Extension {
+    Extension::TestAim(Claim { request: request(aim), node })
 }
 
 #[test]
 fn kill_of_a_follower_does_not_make_up_for_that_of_the_leader() {
     let mut faults = vec![without_writes("leader"), good(fault("kill", "one"))];
-    assert_eq!(remedies(&policy("kill"), &faults), [test_of("kill:leader", None)]);
+    assert_eq!(extensions(&policy("kill"), &faults), [test_of("kill:leader", None)]);
     faults.push(good(fault("kill", "leader")));
-    assert_eq!(remedies(&policy("kill"), &faults), []);
+    assert_eq!(extensions(&policy("kill"), &faults), []);
 }
 
 #[test]
 fn kill_of_one_node_does_not_make_up_for_that_of_another() {
     let faults =
         [without_writes("one"), changed(fault("kill", "one"), |kill| kill.minority = vec![2])];
-    assert_eq!(remedies(&policy("kill"), &faults), [test_of("kill:one", Some(1))]);
+    assert_eq!(extensions(&policy("kill"), &faults), [test_of("kill:one", Some(1))]);
 }
 
 #[test]
 fn early_write_or_one_after_the_restart_does_not_count() {
     let early = changed(fault("kill", "leader"), |kill| kill.open_gap_ns = SECOND);
     let restarted = changed(fault("kill", "leader"), |kill| kill.held_until_ns = SECOND - 1);
-    assert_eq!(remedies(&policy("kill"), &[good(early.fault.clone()), early.clone()]).len(), 1);
+    assert_eq!(extensions(&policy("kill"), &[good(early.fault.clone()), early.clone()]).len(), 1);
     for kill in [early, restarted] {
-        assert_eq!(remedies(&policy("kill"), &[kill]).len(), 1);
+        assert_eq!(extensions(&policy("kill"), &[kill]).len(), 1);
     }
 }
 
@@ -89,7 +89,7 @@ fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
         run.add_at_end(Fact::NodeStarved { node: None, what: String::new() });
         assert_eq!(judged(&policies[0], &run).0, Verdict::Unknown);
     }
-    assert_eq!(remedies(&policies[1], &[]), [Remedy::None], "the line has not run");
+    assert_eq!(extensions(&policies[1], &[]), [Extension::None], "the line has not run");
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn system_claims_only_the_faults_that_leave_it_a_quorum_and_a_node_for_clients()
         assert_eq!(policy_of(options).load.survivable.contains(&request(aim)), is_claimed, "{aim}");
     }
     let behind_gateway = Policy { client_nodes: vec![1], ..policy("kill") };
-    assert_eq!(remedies(&behind_gateway, &[without_writes("leader")]), []);
+    assert_eq!(extensions(&behind_gateway, &[without_writes("leader")]), []);
 }
 
 #[test]
@@ -136,6 +136,6 @@ fn each_node_is_killed_if_the_leader_is_unknown() {
     policy.load = policy_of("../scripts/calibration/quorum-unnamed.toml --nemesis kill").load;
     let kills =
         [1, 2, 3].map(|node| changed(fault("kill", "one"), |kill| kill.minority = vec![node]));
-    assert_eq!(remedies(&policy, &kills[..2]), [test_of("kill:one", Some(3))]);
-    assert_eq!(remedies(&policy, &kills), []);
+    assert_eq!(extensions(&policy, &kills[..2]), [test_of("kill:one", Some(3))]);
+    assert_eq!(extensions(&policy, &kills), []);
 }

@@ -4,7 +4,7 @@ use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::faults::kinds::disk;
 
 use super::*;
-use crate::verdict::coverage::{Remedy, load_gaps};
+use crate::verdict::coverage::{Extension, load_gaps};
 
 const IDLE_MAX: usize = 3;
 
@@ -27,19 +27,19 @@ fn unnamed(kind: Kind) -> Policy {
     policy
 }
 
-fn gaps(policy: &Policy, faults: &[InjectedFault]) -> Vec<(String, Remedy)> {
-    load_gaps(policy, &load(faults)).into_iter().map(|gap| (gap.reason, gap.remedy)).collect()
+fn gaps(policy: &Policy, faults: &[InjectedFault]) -> Vec<(String, Extension)> {
+    load_gaps(policy, &load(faults)).into_iter().map(|gap| (gap.reason, gap.extension)).collect()
 }
 
 #[track_caller]
-fn assert_gap(requests: &str, faults: &[InjectedFault], reason: &str, remedy: Remedy) {
-    assert_eq!(gaps(&policy(requests), faults), [(reason.to_string(), remedy)]);
+fn assert_gap(requests: &str, faults: &[InjectedFault], reason: &str, extension: Extension) {
+    assert_eq!(gaps(&policy(requests), faults), [(reason.to_string(), extension)]);
 }
 
 #[test]
 fn every_requested_kind_and_aim_must_happen() {
     assert_eq!(gaps(&policy("kill,pause:one"), &[hit("kill", "leader"), hit("pause", "one")]), []);
-    let inject = |text| Remedy::Inject(request(text));
+    let inject = |text| Extension::Inject(request(text));
     assert_gap("kill,pause", &[hit("pause", "one")], "no kill fault was injected", inject("kill"));
     let reason = "no power-loss:all fault was injected";
     assert_gap("power-loss:all", &[hit("power-loss", "one")], reason, inject("power-loss:all"));
@@ -47,25 +47,30 @@ fn every_requested_kind_and_aim_must_happen() {
     assert_gap("kill:leader", &[blind], "no kill:leader fault was injected", inject("kill:leader"));
     let mut empty = policy("kill");
     empty.load.requests.clear();
-    assert_eq!(gaps(&empty, &[])[0].1, Remedy::None);
+    assert_eq!(gaps(&empty, &[])[0].1, Extension::None);
 }
 
 #[test]
 fn operations_must_succeed_before_during_and_after_a_fault() {
     let early = changed(fault("kill", "one"), |one| one.ok_at_start = tally([1, 1, 0]));
     let reason = "no cas operation succeeded just before the kill faults";
-    assert_gap("kill", &[early], reason, Remedy::Inject(request("kill")));
+    assert_gap("kill", &[early], reason, Extension::Inject(request("kill")));
     let late = changed(fault("kill", "one"), |one| one.ok_at_end = Some(tally([10, 20, 10])));
-    assert_gap("kill", &[late], "no write operation succeeded after the kill faults", Remedy::Wait);
+    assert_gap(
+        "kill",
+        &[late],
+        "no write operation succeeded after the kill faults",
+        Extension::Wait,
+    );
     let stalls =
         |one: &mut InjectedFault| (one.ok_during, one.record.quorum_ns) = (tally([9, 1, 9]), 0);
     let ring = changed(fault("partition", "majorities-ring"), stalls);
     let reason = "only 1 write operation succeeded during partition faults";
-    assert_gap("partition", &[ring], reason, Remedy::InjectLong(request("partition")));
+    assert_gap("partition", &[ring], reason, Extension::InjectLong(request("partition")));
     assert_eq!(gaps(&policy("power-loss"), &[changed(fault("power-loss", "all"), stalls)]), []);
     let with_quorum = changed(fault("power-loss", "one"), |one| one.ok_during = tally([9, 0, 9]));
     let reason = "only 0 write operations succeeded during power-loss faults";
-    assert_gap("power-loss", &[with_quorum], reason, Remedy::InjectLong(request("power-loss")));
+    assert_gap("power-loss", &[with_quorum], reason, Extension::InjectLong(request("power-loss")));
 }
 
 #[test]
@@ -79,7 +84,7 @@ fn fault_of_a_system_that_has_not_recovered_does_not_count() {
     };
     let reason = "no read operation succeeded just before the pause faults";
     let faults = [kill.clone(), pause_after([10; 3])];
-    assert_gap("kill,pause", &faults, reason, Remedy::Inject(request("pause")));
+    assert_gap("kill,pause", &faults, reason, Extension::Inject(request("pause")));
     assert_eq!(gaps(&policy("kill,pause"), &[kill, pause_after([11; 3])]), []);
 }
 
@@ -94,7 +99,7 @@ fn shortage_of_the_whole_run_explains_the_others() {
 #[test]
 fn fault_without_effect_must_be_repeated_with_one() {
     let (reason, repeat) =
-        ("a fault had no effect: kill one", Remedy::Repeat(fault("kill", "one")));
+        ("a fault had no effect: kill one", Extension::Repeat(fault("kill", "one")));
     assert_gap("kill", &[hit("kill", "leader"), missed("kill", "one")], reason, repeat.clone());
     assert_gap("kill", &[missed("kill", "one"), missed("kill", "one")], reason, repeat);
     assert_eq!(gaps(&policy("kill"), &[missed("kill", "one"), hit("kill", "one")]), []);
@@ -107,7 +112,7 @@ fn fault_without_effect_must_be_repeated_with_one() {
 fn leader_is_hit_only_by_a_fault_that_has_an_effect() {
     let reason = "no fault affected a leader, although some were aimed at it";
     let skipped = [hit("replace", "one"), missed("replace", "leader")];
-    assert_gap("member", &skipped, reason, Remedy::Repeat(fault("replace", "leader")));
+    assert_gap("member", &skipped, reason, Extension::Repeat(fault("replace", "leader")));
     let losses = [hit("power-loss", "one"), missed("power-loss", "leader")];
     assert_eq!(gaps(&policy("power-loss"), &losses), []);
 }
@@ -142,15 +147,15 @@ fn rare_reset_is_repeated_as_a_frequent_one() {
             serde_json::json!({"kind": "reset", "target": "all", "weather": {"reset": reset}});
         serde_json::from_value(serde_json::json!({"weather": links})).expect("a fault")
     };
-    let remedies = |faults: &[InjectedFault]| {
-        Vec::from_iter(gaps(&policy("reset"), faults).into_iter().map(|(_, remedy)| remedy))
+    let extensions = |faults: &[InjectedFault]| {
+        Vec::from_iter(gaps(&policy("reset"), faults).into_iter().map(|(_, extension)| extension))
     };
     let frequent = reset(2).repetition();
     assert_eq!(serde_json::json!(frequent)["weather"]["weather"]["reset"], 50);
-    let repeat = [Remedy::Repeat(frequent.clone())];
-    assert_eq!(remedies(&[idle(reset(2))]), repeat);
-    assert_eq!(remedies(&[idle(reset(2)), idle(frequent.clone())]), repeat);
-    assert_eq!(remedies(&[idle(reset(2)), good(frequent)]), []);
+    let repeat = [Extension::Repeat(frequent.clone())];
+    assert_eq!(extensions(&[idle(reset(2))]), repeat);
+    assert_eq!(extensions(&[idle(reset(2)), idle(frequent.clone())]), repeat);
+    assert_eq!(extensions(&[idle(reset(2)), good(frequent)]), []);
 }
 
 #[test]
