@@ -71,7 +71,8 @@ pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
 /// Prints the results, and returns the exit code.
 pub(super) fn run(plan: &Plan, options: RunOptions, junit: &Junit<'_>) -> Result<u8, Error> {
     let narrates = plan.faults.is_written();
-    let options = &RunOptions { narrates, captures: options.captures || narrates, ..options };
+    let captures = options.captures || narrates;
+    let options = &RunOptions { narrates, captures, adds_remedies_to_error: true, ..options };
     print_start(plan);
     let started = Instant::now();
     let result = worker::run_here(plan, options);

@@ -119,7 +119,7 @@ fn search_without_any_finished_seed_asks_for_more_time() {
     let store = tempfile::tempdir().expect("a directory");
     let outcomes = Outcomes::draw(&mut seeded(), true);
     let results = outcomes.run(store.path(), outcomes.shard(1, 1), &[], 0);
-    assert!(decision(&results).contains("no seed ended in time; raise --for"));
+    assert!(results.decide(false, &[]).gaps()[0].starts_with("no seed ended in time; raise --for"));
 }
 
 #[test]

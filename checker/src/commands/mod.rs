@@ -21,6 +21,7 @@ use crate::{error, machine, report, storage, terminal};
 pub(crate) mod benchmark;
 mod bundle;
 pub(crate) mod doctor;
+mod explain;
 pub(crate) mod line;
 mod serve;
 pub(crate) mod summary;
@@ -67,6 +68,9 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
             code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
         }
         Command::Clean { run } => code(done(clean(&run)), error::Error::code),
+        Command::Explain { rule } => {
+            code(done(explain::explain(rule.as_deref())), error::Error::code)
+        }
         Command::Doctor => code(done(doctor::doctor()), failed),
         Command::Internal(command) => run_internal(command),
     })

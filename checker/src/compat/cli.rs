@@ -80,6 +80,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         | Command::Clean { .. }
         | Command::Maelstrom(_)
         | Command::Search(_)
+        | Command::Explain { .. }
         | Command::Serve(_) => None,
     };
     Ok(plan.ok_or_else(|| usage("these options need the program `checker`"))?)

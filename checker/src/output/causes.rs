@@ -227,13 +227,15 @@ impl Output<'_> {
             None
         };
         let is_too_wide = entry.as_ref().is_some_and(|entry| is_too_wide(entry, &name));
+        let is_accepted = entry.as_ref().is_some_and(|entry| entry.accept);
         Cause {
             advice: is_too_wide.then(|| TOO_WIDE.to_string()),
             name: name.name,
             former_name: name.former,
             verdict: finding.verdict().unwrap_or(finding.rule.verdict),
             reason,
-            is_accepted: entry.as_ref().is_some_and(|entry| entry.accept),
+            remedy: (!is_accepted).then(|| self.rule_with_remedy(finding)),
+            is_accepted,
             known: entry.map(|entry| entry.to_string()),
         }
     }

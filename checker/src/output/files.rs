@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
-use crate::storage::{Calls, Expectation, Results, ServiceOutage, StoredFinding};
+use crate::storage::{Calls, Expectation, Results, RuleWithRemedy, ServiceOutage, StoredFinding};
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding};
 
@@ -26,18 +26,17 @@ impl Output<'_> {
             Fact::FinalRestart(restart) => Some((event.time_ns, restart.clone())),
             _ => None,
         });
+        let mut findings = Vec::from_iter(outcome.causes().into_iter().map(|one| self.stored(one)));
+        for accepted in &outcome.accepted {
+            findings.push(StoredFinding { remedy: None, ..self.stored(accepted) });
+        }
         Results {
             verdict: outcome.verdict,
             exit_code: if outcome.is_accepted() { 0 } else { outcome.verdict.code() },
             reasons: self.reasons(),
             cause: causes.first().map(|cause| cause.name.clone()),
             causes,
-            findings: outcome
-                .causes()
-                .into_iter()
-                .chain(&outcome.accepted)
-                .map(|finding| self.stored(finding))
-                .collect(),
+            findings,
             waivers: self.waivers(),
             supervised_exits: BTreeMap::from_iter(
                 self.record
@@ -116,8 +115,9 @@ impl Output<'_> {
     }
 
     fn stored(&self, finding: &Finding) -> StoredFinding {
+        let RuleWithRemedy { rule, waiver, remedy } = self.rule_with_remedy(finding);
         StoredFinding {
-            rule: finding.rule.name.to_string(),
+            rule,
             verdict: finding.verdict(),
             time_ns: finding.time_ns,
             since_ns: match &finding.evidence {
@@ -142,6 +142,8 @@ impl Output<'_> {
                 _ => None,
             },
             text: self.sentence(finding),
+            waiver,
+            remedy: Some(remedy),
         }
     }
 }

@@ -17,9 +17,11 @@ mod introduction;
 mod maelstrom;
 mod progress;
 mod reasons;
+mod remedies;
 mod running_cluster;
 mod schedule;
 mod sentences;
+mod shortage;
 mod status_line;
 #[cfg(test)]
 mod tests;

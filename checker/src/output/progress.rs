@@ -6,28 +6,24 @@ use quorate_harness::internal::service::{ClaimedOutage, Function, ListedOutage};
 
 use super::{Output, seconds};
 use crate::verdict::observation::of_keys;
-use crate::verdict::rules::{OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
+use crate::verdict::rules::{OUTAGE_UNPROVEN, Rule};
 
 /// The most faults that a sentence names.
 const LISTED_MAX: usize = 3;
 
 impl Output<'_> {
     pub(super) fn of_long_outage(&self, outage: &ClaimedOutage, rule: Rule) -> String {
-        let remedy = if rule == OUTAGE_UNPROVEN && outage.recovery_ns > 0 {
-            "; if a node was still recovering from the previous fault, wait longer after that"
-        } else if rule == OUTAGE_UNPROVEN {
-            "; clients tried too seldom to be sure, so raise --concurrency, or lower `timeout` in a description"
-        } else if rule == OUTAGE_WITHOUT_FAILOVER && self.policy.has_foreign_client {
-            "; state `failover` in its description, to allow such an outage or to make it a failure"
-        } else if self.policy.has_foreign_client {
-            "; if it needs longer, raise `failover` in its description"
-        } else {
+        let doubt = if rule != OUTAGE_UNPROVEN {
             ""
+        } else if outage.recovery_ns > 0 {
+            "; a node may still have been recovering from the previous fault"
+        } else {
+            "; clients tried too seldom to be sure"
         };
         let limit = seconds(self.policy.outage_max_ns());
         let start = if rule == OUTAGE_UNPROVEN { "" } else { "outage too long: " };
         format!(
-            "{start}{}. The system claims to survive that with outages below {limit}{remedy}",
+            "{start}{}. The system claims to survive that with outages below {limit}{doubt}",
             self.outage_in_words(outage)
         )
     }
@@ -37,15 +33,7 @@ impl Output<'_> {
         if outage.lost_nodes.is_empty() {
             return format!("{sentence}, although no node was lost: {error}");
         }
-        let remedy = if !self.policy.roles.is_empty() {
-            "a node of this role, list only the other roles in `survives`"
-        } else {
-            "a minority of its nodes, add `survives = \"nothing\"` to its description"
-        };
-        format!(
-            "no failover: {sentence}; if the system need not accept {} without {remedy}",
-            outage.function
-        )
+        format!("no failover: {sentence}")
     }
 
     /// A line for the longest outage of another function or of single keys that no gap between all writes explains.

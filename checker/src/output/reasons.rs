@@ -10,7 +10,6 @@ use quorate_systems::described::LOCAL_READS_ADVICE;
 use quorate_terminal::counted;
 
 use super::causes::cause_of_fact;
-use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
 use crate::exit_code::Verdict;
 use crate::storage::UsedWaiver;
@@ -184,7 +183,9 @@ impl Output<'_> {
     pub(super) fn overload(&self) -> Option<&str> {
         let may_be_timeout = |finding: &Finding| match &finding.evidence {
             Evidence::Outage(_) => true,
-            Evidence::Missing(gap) => lacks_successes(gap),
+            Evidence::Missing(gap) => {
+                self.shortage(gap).is_some_and(|cause| cause.may_be_overload())
+            }
             _ if finding.rule == rules::PROTOCOL_ERROR => false,
             // A server may give up after a timeout of its own, unlike a node for Maelstrom.
             _ if finding.rule == rules::NODE_EXITED && self.record.messages.is_some() => false,
@@ -213,9 +214,7 @@ fn doubt(finding: &Finding) -> Option<String> {
         Fact::LoadInterrupted => String::from(
             "the interrupt has left out the time and the restart that a system may need",
         ),
-        Fact::ClusterOfUser => String::from(
-            "a fault from outside the checker may be the cause; heal your faults before the load ends",
-        ),
+        Fact::ClusterOfUser => String::from("a fault from outside the checker may be the cause"),
         _ => return None,
     };
     Some(format!("the verdict would be {}, but {why}", finding.rule.verdict.name()))

@@ -1,17 +1,14 @@
-//! The sentence for each finding.
+//! The sentence for each finding: what has happened. `remedies` has what the user should change.
 
 use quorate_harness::internal::nodes::{Exit, error_in_tail};
-use quorate_systems::described::{COMMANDS_LOG, EARLIER_DATA_ADVICE};
+use quorate_systems::described::COMMANDS_LOG;
 
 use super::excerpts::{in_one_line, on_clock_of_history};
+use super::shortage::Shortage;
 use super::{Output, seconds};
-use crate::verdict::coverage::{Extension, Gap};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault, MissingWrite};
-use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
+use crate::verdict::rules;
 use crate::verdict::{Evidence, Finding};
-
-/// Fewer errors of a function do not show that it always fails.
-const ERRORS_MIN: u64 = 5;
 
 impl Output<'_> {
     /// Describes a finding.
@@ -21,14 +18,17 @@ impl Output<'_> {
                 if finding.rule == rules::UNDECIDED && !self.outcome.accepted.is_empty() =>
             {
                 String::from(
-                    "the check of the history has reached a limit, so it may have a cause that is not accepted; lower --time-limit",
+                    "the check of the history has reached a limit, so it may have a cause that is not accepted",
                 )
             }
             Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
             Evidence::Fact(fact) => self.of_fact(fact, finding),
             Evidence::Outage(outage) => self.of_long_outage(outage, finding.rule),
             Evidence::Totals => self.of_unavailability(),
-            Evidence::Missing(gap) => self.of_gap(gap),
+            Evidence::Missing(gap) => match self.shortage(gap) {
+                Some(shortage) => format!("{}: {shortage}", gap.reason),
+                None => gap.reason.clone(),
+            },
         }
     }
 
@@ -101,7 +101,7 @@ impl Output<'_> {
                 seconds(finding.time_ns - since_ns)
             ),
             Fact::ElementLate { node, key, element, since_ns } => format!(
-                "{element} was added to {key} {}, and {} did not show it within {} s without a fault. It is lost, or a node is stuck; if the system may lag for longer, raise `start_timeout`",
+                "{element} was added to {key} {}, and {} did not show it within {} s without a fault. It is lost, or a node is stuck",
                 self.time_and_fault(*since_ns, *since_ns),
                 self.name_of(*node),
                 self.policy.lag_max.unwrap_or_default().as_secs()
@@ -110,18 +110,16 @@ impl Output<'_> {
                 "{}. It caught up only after a write to another key",
                 self.of_missing_write(write)
             ),
-            Fact::ReplicaStale(write) => format!(
-                "{}. That replica is stuck; if it may lag for longer, raise `start_timeout`",
-                self.of_missing_write(write)
-            ),
+            Fact::ReplicaStale(write) => {
+                format!("{}. That replica is stuck", self.of_missing_write(write))
+            }
             Fact::WriteLost(write) => {
                 format!("{}. The write is lost: no node shows it", self.of_missing_write(write))
             }
             Fact::LinksCongested { since_ns, waited_ns, bottleneck, moved_bytes, error } => {
                 format!(
                     "writes stopped {}, and none succeeded for over {} s on links of {bottleneck}: {error}. \
-                 Each link could carry {:.0} MB meanwhile, and clients have moved {:.1} MB in the whole run, \
-                 so look for a message that overflows the queue each time that it is repeated",
+                 Each link could carry {:.0} MB meanwhile, and clients have moved {:.1} MB in the whole run",
                     self.start_of_outage(*since_ns),
                     waited_ns / 1_000_000_000,
                     bottleneck.bytes_in(*waited_ns) as f64 / 1e6,
@@ -129,8 +127,7 @@ impl Output<'_> {
                 )
             }
             Fact::NodeGivenUp { node, cause } => format!(
-                "n{node} refuses to start after {cause}. That is allowed, but its data cannot be checked; \
-                 to test the other faults, leave {cause} out of --nemesis"
+                "n{node} refuses to start after {cause}. That is allowed, but its data cannot be checked"
             ),
             Fact::Alarm { node, line } => {
                 format!("n{node} reported an error that must not happen: {line}")
@@ -146,49 +143,42 @@ impl Output<'_> {
             }
             Fact::TestCommandFailed { name, status, .. } => {
                 let time = seconds(finding.time_ns);
-                format!(
-                    "the command {name} failed at {time}: {status}{}",
-                    self.environment_hint(name)
-                )
+                format!("the command {name} failed at {time}: {status}")
             }
             Fact::ExpectationFailed(observation) => observation.to_string(),
-            Fact::TestCommandMisspelt { name, prefix } => format!(
-                "the command {name} never runs; start its name with {prefix}, or with helper_ if it is not a check"
-            ),
-            Fact::TestCommandNotStarted { name, error } => format!(
-                "the command {name} could not start a program: {error}; install it, or correct the command"
-            ),
+            Fact::TestCommandMisspelt { name, .. } => format!("the command {name} never runs"),
+            Fact::TestCommandNotStarted { name, error } => {
+                format!("the command {name} could not start a program: {error}")
+            }
             Fact::TestCommandTimedOut { name, timeout_ms } => format!(
-                "the command {name} did not end within {} s without a fault, and was killed; if it needs \
-                 longer, raise `command_timeout`",
+                "the command {name} did not end within {} s without a fault, and was killed",
                 *timeout_ms as f64 / 1e3
             ),
-            Fact::OtherCheckout { file } => format!(
-                "the replay has not tested {file}, so it does not show a repair there; name the system before --replay"
-            ),
+            Fact::OtherCheckout { file } => {
+                format!("the replay has not tested {file}, so it does not show a repair there")
+            }
             Fact::CommandFailed { error } => format!("the load ended early, because {error}"),
             Fact::MemberChangeUnfinished { node } => {
-                format!(
-                    "the change of member {node} has failed, although all is healed; see nodes/members.log"
-                )
+                format!("the change of member {node} has failed, although all is healed")
             }
             Fact::FunctionStalled { function } => format!(
                 "no {function} operation succeeded within {timeout_s} s without faults, so no further \
                  fault was injected"
             ),
             Fact::NeverWritten => format!(
-                "no write succeeded within {timeout_s} s, so no fault was injected: {}; check that the client and the system support it",
-                self.constant_failure()
+                "no write succeeded within {timeout_s} s, so no fault was injected: {}",
+                Shortage::constant_failure(self.record)
+                    .map(|failure| failure.to_string())
                     .or(self.record.last_error.clone())
                     .unwrap_or(String::from("none was answered"))
             ),
-            Fact::EarlierData => EARLIER_DATA_ADVICE.to_string(),
+            Fact::EarlierData => String::from("the nodes have data of an earlier run"),
             Fact::DataElsewhere => String::from(
-                "no power loss could reach the data: it survived a reset of the nodes' disks; let the nodes keep their files in their working directories",
+                "no power loss could reach the data: it survived a reset of the nodes' disks",
             ),
             Fact::ClientUnreliable => String::from(
                 "the client may have recorded wrong results, so the history proves nothing about the \
-                 system, with or without violations: correct the client first",
+                 system, with or without violations",
             ),
             Fact::FinalReadFailed { node, failure } => match &failure.key {
                 Some(key) => {
@@ -244,9 +234,7 @@ impl Output<'_> {
         let FinalFailure { function, error, .. } = failure;
         let mut sentence = format!("{operation} failed: {error}");
         if rules::may_be_unsupported(failure, self.policy, self.record) {
-            sentence += &format!(
-                "; no {function} succeeded in the whole run: check that the client supports `{function}`"
-            );
+            sentence += &format!("; no {function} succeeded in the whole run");
         }
         sentence
     }
@@ -261,54 +249,6 @@ impl Output<'_> {
             "not available: {} of {invoked} operations did not succeed, but the availability must be {least}",
             invoked - self.record.ok.sum()
         )
-    }
-
-    /// The reason of a gap, with its likely cause if successes are missing.
-    fn of_gap(&self, gap: &Gap) -> String {
-        let reason = &gap.reason;
-        if !lacks_successes(gap) {
-            return reason.clone();
-        }
-        let is_client_at_fault = self.record.has_client_lost_most();
-        if gap.extension == Extension::Wait
-            && !is_client_at_fault
-            && let Some(failure) = self.constant_failure()
-        {
-            return format!("{reason}: {failure}; check that the client and the system support it");
-        }
-        if !self.record.has(&Fact::LoadExtended) || self.record.has(&Fact::LoadInterrupted) {
-            return reason.clone();
-        }
-
-        let failover_s = self.policy.failover.as_secs_f64();
-        let cause = if is_client_at_fault {
-            String::from("correct the mistakes of the client")
-        } else if gap.extension != Extension::Wait && self.policy.has_outside_faults {
-            String::from(
-                "the cluster did not serve without that node; if the fault is shorter than its failover, raise `lasts`",
-            )
-        } else if gap.extension != Extension::Wait && failover_s > 0.0 {
-            format!(
-                "the system needs more than its `failover` of {failover_s} s, or this machine is too slow"
-            )
-        } else {
-            String::from("the system or this machine is too slow")
-        };
-        format!("{reason}, although the run lasted longer for them: {cause}")
-    }
-
-    /// Describes the function with the most failures of those that never succeeded.
-    fn constant_failure(&self) -> Option<String> {
-        let all = self.record.load.availability.failures.iter();
-        let hopeless = all.filter(|(function, _)| self.record.ok.of(function) == 0);
-        let (function, failures) =
-            hopeless.max_by_key(|(_, failures)| failures.errors + failures.mismatches)?;
-        let count = failures.errors + failures.mismatches;
-        let last =
-            if failures.errors > 0 { &failures.last_error } else { "another value than expected" };
-        (count >= ERRORS_MIN).then(|| {
-            format!("`{function}` failed {count} times and never succeeded, last with: {last}")
-        })
     }
 
     /// The time at which an outage began, with the latest fault before it.
@@ -330,18 +270,6 @@ impl Output<'_> {
                 seconds(record.started)
             ),
             None => format!("at {}", seconds(time_ns)),
-        }
-    }
-
-    /// A command that never succeeds, even without faults, may only lack a variable of the user's shell.
-    fn environment_hint(&self, name: &str) -> &'static str {
-        let is_clean = self.plan.time.stored_environment().is_some();
-        let mut commands = self.record.commands.iter();
-        let has_succeeded = commands.any(|command| command.name == name && command.succeeded > 0);
-        if is_clean && !has_succeeded && self.record.load.faults.is_empty() {
-            "; if it needs a variable of your shell, list that in the field `env`"
-        } else {
-            ""
         }
     }
 
@@ -373,15 +301,6 @@ impl Output<'_> {
         self.record
             .started_at
             .map_or_else(|| lines.to_string(), |started| on_clock_of_history(lines, started))
-    }
-}
-
-/// Whether a faster system or machine would have closed a gap.
-pub(super) fn lacks_successes(gap: &Gap) -> bool {
-    match gap.extension {
-        Extension::Wait => [FEW_SUCCESSES, KIND_UNTESTED].contains(&gap.rule),
-        Extension::InjectLong(_) | Extension::TestAim(..) => true,
-        Extension::Inject(_) | Extension::Repeat(_) | Extension::None => false,
     }
 }
 

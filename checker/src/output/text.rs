@@ -60,6 +60,7 @@ impl Output<'_> {
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;
             write!(out, "{}", self.lines_of_causes())?;
+            write!(out, "{}", folded(&self.lines_of_remedies(), 4))?;
             let mut counts = Vec::new();
             self.write_counts(&mut counts, checked)?;
             write!(out, "{}", folded(&String::from_utf8_lossy(&counts), 4))?;
@@ -69,6 +70,18 @@ impl Output<'_> {
         let mut text = Vec::new();
         write(&mut text).expect("writing to memory cannot fail");
         String::from_utf8(text).expect("only text is written")
+    }
+
+    /// A line for each rule that explains the verdict, with its remedy.
+    pub fn lines_of_remedies(&self) -> String {
+        let line = |remedy| {
+            format!(
+                "  {}
+",
+                printable(&format!("{remedy}"))
+            )
+        };
+        self.rules_with_remedies().into_iter().map(line).collect()
     }
 
     fn write_counts(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
@@ -325,6 +338,13 @@ impl Output<'_> {
         let model = plan.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
         let history = crate::terminal::typed(&dir.history().to_string_lossy());
+        if let Some(first) = self.rules_with_remedies().into_iter().next() {
+            writeln!(
+                out,
+                "  about the rule: checker explain {}",
+                first.waiver.unwrap_or(first.rule)
+            )?;
+        }
         if self.policy.has_client {
             writeln!(out, "  check again: checker verify{option} {history}")?;
         }

@@ -77,6 +77,14 @@ impl Load {
         }
     }
 
+    /// The value of `--rate`, in operations per second.
+    pub(crate) fn requested_rate(&self) -> f64 {
+        match self.kind {
+            LoadKind::Phased(_) => self.rate.into(),
+            LoadKind::Maelstrom(AsMaelstrom { rate }) => rate,
+        }
+    }
+
     /// Whether the run follows the rules of `maelstrom test`.
     pub fn is_maelstrom_test(&self) -> bool {
         matches!(self.kind, LoadKind::Maelstrom(_))

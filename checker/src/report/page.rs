@@ -136,6 +136,7 @@ pub(super) fn headline(contents: &Contents<'_>) -> (Verdict, String, Vec<String>
         None if reasons.is_empty() => String::from("no operation succeeded"),
         None => reasons.remove(0),
     };
+    reasons.extend(results.rules_with_remedies().iter().map(ToString::to_string));
     reasons.extend(
         results.waivers.iter().map(|used| format!("waiver {}: {}", used.waiver, used.text)),
     );

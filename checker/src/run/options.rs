@@ -22,6 +22,8 @@ pub(crate) struct RunOptions {
 
     /// Whether to print the course of the run, as for a written schedule.
     pub narrates: bool,
+    /// Whether the error of a run that has no history ends with its rule and remedy.
+    pub adds_remedies_to_error: bool,
 
     // Only for deterministic runs.
     /// Whether the run prints nothing, and leaves nothing if it fails.
@@ -59,6 +61,7 @@ impl RunOptions {
             keeps_data: false,
             replay_command: None,
             narrates: false,
+            adds_remedies_to_error: false,
             // Checkers that run side by side should not all take the first processor.
             turn: std::process::id() as usize,
             is_quiet: false,

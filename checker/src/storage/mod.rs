@@ -46,7 +46,8 @@ pub(crate) use found::{Found, is_journal, journal_name};
 pub(crate) use label::Label;
 pub(crate) use replay::{plan_replay, read_finding};
 pub(crate) use results::{
-    Cause, Expectation, Outage, RESULTS, Results, ServiceOutage, StoredFinding, UsedWaiver,
+    Cause, Expectation, Outage, RESULTS, Results, RuleWithRemedy, ServiceOutage, StoredFinding,
+    UsedWaiver,
 };
 
 pub use crate::error::FileError as Error;

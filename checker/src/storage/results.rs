@@ -1,6 +1,7 @@
 //! The contents of `results.json`.
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Display};
 use std::path::Path;
 
 use quorate_harness::internal::load::{FaultRecord, Tally, Totals};
@@ -152,6 +153,9 @@ pub(crate) struct Cause {
     pub former_name: Option<String>,
     pub verdict: Verdict,
     pub reason: String,
+    /// `None` if the cause is accepted. Releases before 0.8 did not store it.
+    #[serde(flatten)]
+    pub remedy: Option<RuleWithRemedy>,
     /// The entry of `documented` that covers it, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known: Option<String>,
@@ -179,6 +183,45 @@ pub struct StoredFinding {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_ns: Option<u64>,
     pub text: String,
+    /// The waiver that has given it its verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) waiver: Option<String>,
+    /// `None` if the finding is accepted. Releases before 0.8 did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) remedy: Option<String>,
+}
+
+/// The rule of a finding, and what the user should change.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct RuleWithRemedy {
+    pub rule: String,
+    /// The waiver that has given the finding its verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiver: Option<String>,
+    pub remedy: String,
+}
+
+impl RuleWithRemedy {
+    /// Keeps the order, and leaves out repetitions.
+    pub fn distinct(all: impl Iterator<Item = RuleWithRemedy>) -> Vec<RuleWithRemedy> {
+        let mut distinct = Vec::new();
+        for one in all {
+            if !distinct.contains(&one) {
+                distinct.push(one);
+            }
+        }
+        distinct
+    }
+}
+
+impl Display for RuleWithRemedy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "rule: {}", self.rule)?;
+        if let Some(waiver) = &self.waiver {
+            write!(f, " · waiver: {waiver}")?;
+        }
+        write!(f, " · remedy: {}", self.remedy)
+    }
 }
 
 /// A time in which operations failed or had to wait.
@@ -205,6 +248,14 @@ impl Results {
     /// The accusations that are not accepted.
     pub(crate) fn causes_of_findings(&self) -> impl Iterator<Item = &Cause> {
         self.causes.iter().filter(|cause| cause.verdict.is_accusation() && !cause.is_accepted)
+    }
+
+    /// Those of its findings, each once.
+    pub(crate) fn rules_with_remedies(&self) -> Vec<RuleWithRemedy> {
+        RuleWithRemedy::distinct(self.findings.iter().filter_map(|finding| {
+            let StoredFinding { rule, waiver, remedy, .. } = finding.clone();
+            Some(RuleWithRemedy { rule, waiver, remedy: remedy? })
+        }))
     }
 
     /// Reads the results of the run in `dir`.

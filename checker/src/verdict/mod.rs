@@ -12,6 +12,7 @@ mod consequences;
 pub(crate) mod coverage;
 mod decide;
 pub(crate) mod disks;
+pub(crate) mod manual;
 pub(crate) mod many;
 pub(crate) mod observation;
 pub(crate) mod record;

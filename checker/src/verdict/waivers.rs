@@ -17,6 +17,12 @@ pub(crate) struct Waiver {
     pub rules: Option<&'static [Rule]>,
     /// The verdict of such a finding; `None` if the system is allowed to behave so.
     pub verdict: Option<Verdict>,
+    /// When it applies, in words.
+    pub condition: &'static str,
+    /// What the user should do to get a verdict on the system.
+    pub remedy: &'static str,
+    /// Further paragraphs for `checker explain`; may be empty.
+    pub details: &'static str,
     /// Whether a fact starts the waiver for a finding, and whether one ends it.
     starts: fn(&Fact, &Finding) -> bool,
     ends: fn(&Fact, &Finding) -> bool,
@@ -28,6 +34,9 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "disk-failure",
         rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
         verdict: None,
+        condition: "the node's disk has failed, and the node has not yet overcome that",
+        remedy: "none is needed: a node may stop when its disk fails",
+        details: "",
         starts: |fact, finding| matches!(fact, Fact::DiskFailed { node, .. } if finding.node() == Some(*node)),
         ends: |fact, finding| matches!(fact, Fact::DiskRecovered { node } if finding.node() == Some(*node)),
     },
@@ -46,6 +55,9 @@ pub(super) static ALL: [Waiver; 10] = [
             REPLICA_BEHIND,
         ]),
         verdict: Some(Verdict::Vacuous),
+        condition: "Ctrl-C, or the end of `--for`, has ended the load",
+        remedy: "let the run finish",
+        details: "An interrupt leaves out the time and the restart that a system may need.",
         starts: |fact, _| matches!(fact, Fact::LoadInterrupted),
         ends: never,
     },
@@ -53,6 +65,10 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "unreliable-client",
         rules: Some(&[VIOLATION, REPLICA_BEHIND]),
         verdict: Some(Verdict::Vacuous),
+        condition: "the client program was caught recording wrong results",
+        remedy: "correct the client first",
+        details: "The waiver applies from the start of that program, because its earlier mistakes may \
+            have gone unnoticed.",
         starts: |fact, finding| {
             let rests_on_client =
                 finding.rule == VIOLATION || matches!(finding.fact(), Some(Fact::ReplicaStale(_)));
@@ -64,6 +80,9 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "earlier-data",
         rules: None,
         verdict: Some(Verdict::Vacuous),
+        condition: "the load read a value of an earlier run",
+        remedy: "delete the old data, and let the nodes keep their files in their working directories",
+        details: "",
         starts: |fact, _| matches!(fact, Fact::EarlierData),
         ends: never,
     },
@@ -71,6 +90,9 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "over-budget",
         rules: None,
         verdict: Some(Verdict::Unknown),
+        condition: "a node has exceeded a budget",
+        remedy: "raise that budget, and run again",
+        details: "",
         starts: |fact, _| matches!(fact, Fact::BudgetExceeded { .. }),
         ends: never,
     },
@@ -78,6 +100,9 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "inexact-fault",
         rules: None,
         verdict: Some(Verdict::Unknown),
+        condition: "a `power-loss` or `clock` fault ran on a machine without seccomp",
+        remedy: "repeat the run on a machine with seccomp; `checker doctor` shows the obstacle",
+        details: "",
         starts: |fact, _| matches!(fact, Fact::InexactFault { .. }),
         ends: never,
     },
@@ -85,6 +110,11 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "scheduler-limit",
         rules: None,
         verdict: Some(Verdict::Unknown),
+        condition: "a deterministic run has reached a limit of the scheduler",
+        remedy: "repeat the test in real time, with `checker run` and without --deterministic",
+        details: "If the kernel has dropped TCP packets, the waiver applies to all later findings. \
+            Other limits excuse only crashes, and expectations that depend on speed: a thread \
+            spun or waited in real time, or a socket option had no effect.",
         starts: |fact, finding| match fact {
             Fact::PacketsDropped { .. } => true,
             // A delay cannot excuse a wrong result.
@@ -107,6 +137,10 @@ pub(super) static ALL: [Waiver; 10] = [
             REPLICA_BEHIND,
         ]),
         verdict: Some(Verdict::Unknown),
+        condition: "the machine was too busy with other work to run the node",
+        remedy: "use a quieter machine, or --deterministic",
+        details: "The waiver excuses neither a node with a spinning thread, nor a failed `expect no \
+            writes` or `expect no reads`.",
         starts: |fact, finding| {
             finding.depends_on_speed()
                 && matches!(fact, Fact::NodeStarved { node, .. } if finding.node() == *node)
@@ -117,6 +151,9 @@ pub(super) static ALL: [Waiver; 10] = [
         name: "failed-command",
         rules: None,
         verdict: Some(Verdict::Vacuous),
+        condition: "the command of a fault of your own has failed",
+        remedy: "correct the command of that fault",
+        details: "The waiver applies from the start of that command.",
         starts: |fact, _| matches!(fact, Fact::CommandFailed { .. }),
         ends: never,
     },
@@ -131,6 +168,10 @@ pub(super) static ALL: [Waiver; 10] = [
             REPLICA_BEHIND,
         ]),
         verdict: Some(Verdict::Vacuous),
+        condition: "the cluster is a running one, whose user may stop nodes at any time",
+        remedy: "heal your faults before the load ends; if you caused none, read the logs of the \
+            cluster",
+        details: "",
         starts: |fact, _| matches!(fact, Fact::ClusterOfUser),
         ends: never,
     },

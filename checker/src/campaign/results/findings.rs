@@ -229,6 +229,9 @@ impl Display for Findings {
                 printable(&reason)
             )?;
             writeln!(f, "  replay: {}", printable(shown.replay()))?;
+            if let Some(remedy) = shown.remedy() {
+                writeln!(f, "  {}", printable(&remedy.to_string()))?;
+            }
             for remark in &cause.remarks {
                 writeln!(f, "  {}", printable(remark))?;
             }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaign::execute::FinishedRun;
 use crate::exit_code::Verdict;
-use crate::storage::{Cause, RunDir};
+use crate::storage::{Cause, RuleWithRemedy, RunDir};
 use crate::verdict::many::RunResult;
 
 /// One run of a campaign.
@@ -175,6 +175,11 @@ impl Row {
     /// That entry, and what to change in it.
     pub fn remarks(&self) -> impl Iterator<Item = &String> {
         self.own_cause().into_iter().flat_map(|cause| cause.known.iter().chain(&cause.advice))
+    }
+
+    /// The rule of its cause, with the remedy.
+    pub fn remedy(&self) -> Option<&RuleWithRemedy> {
+        self.own_cause()?.remedy.as_ref()
     }
 
     fn own_cause(&self) -> Option<&Cause> {

@@ -63,7 +63,8 @@ fn run_jobs(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     let mut text = if jobs.lists_seeds {
         let run = survey.as_ref().and_then(Row::finished);
         let of_survey = run.map(|run| format!("the survey before the first seed:\n{}", run.text));
-        of_survey.unwrap_or_default() + &Table { label, rows: &rows }.to_string()
+        let table = Table { label, rows: &rows };
+        format!("{}{table}{}", of_survey.unwrap_or_default(), table.remedies())
     } else {
         rows.retain(Row::has_run);
         causes::describe(&Table { label, rows: &rows }, survey.as_ref())

@@ -2,12 +2,23 @@
 
 use std::fmt;
 
+use quorate_terminal::printable::printable;
+
 use crate::campaign::results::row::{Finished, Row, State};
-use crate::storage::Label;
+use crate::storage::{Label, RuleWithRemedy};
 
 pub(crate) struct Table<'a> {
     pub label: &'a Label,
     pub rows: &'a [Row],
+}
+
+impl Table<'_> {
+    /// A line for each rule that some seed has broken, with its remedy.
+    pub fn remedies(&self) -> String {
+        let rows = Vec::from_iter(self.rows.iter().flat_map(Row::by_cause));
+        let all = RuleWithRemedy::distinct(rows.iter().filter_map(Row::remedy).cloned());
+        all.iter().map(|remedy| format!("{}\n", printable(&remedy.to_string()))).collect()
+    }
 }
 
 impl fmt::Display for Table<'_> {

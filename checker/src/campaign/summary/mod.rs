@@ -251,6 +251,7 @@ impl Summary {
             let mut text = String::new();
             if let Some(results) = &run.results {
                 text.extend(results.reasons.iter().map(|reason| format!("{reason}\n")));
+                text.extend(results.rules_with_remedies().iter().map(|line| format!("{line}\n")));
                 text += &format!("  replay: {}\n", results.replay);
             }
             others.add(

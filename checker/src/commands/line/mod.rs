@@ -117,6 +117,14 @@ pub enum Command {
     /// List the features that work on this machine, and how to enable the others
     Doctor,
 
+    /// Print what a rule of the verdict means, and its remedy
+    ///
+    /// A run that is not valid names its rule. Without an argument, lists all rules.
+    Explain {
+        /// A rule, such as few-successes; a verdict; or the directory of a run, such as store/latest
+        rule: Option<String>,
+    },
+
     Verify(VerifyLine),
 
     #[command(after_long_help = manual::BENCH)]

@@ -5,7 +5,7 @@ use quorate_harness::internal::nodes::CommandKind;
 use super::{Extension, Gap};
 use crate::plan::Policy;
 use crate::verdict::record::{CommandRecord, RunRecord};
-use crate::verdict::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, KIND_UNTESTED};
+use crate::verdict::rules::{COMMAND_TIMEOUT, FEW_SUCCESSES, FINAL_CHECK_MISSING, KIND_UNTESTED};
 
 pub(super) fn gap(policy: &Policy, record: &RunRecord) -> Option<Gap> {
     let commands = &record.commands;
@@ -20,21 +20,22 @@ pub(super) fn gap(policy: &Policy, record: &RunRecord) -> Option<Gap> {
     // A search needs that only of all its seeds together.
     let needs_driver = !drivers.is_empty() && !policy.is_search_seed;
 
-    let (rule, reason) = if needs_driver && drivers.iter().all(|driver| driver.succeeded == 0) {
-        (FEW_SUCCESSES, String::from("no driver succeeded; see nodes/commands.log"))
-    } else if !policy.has_client && latest_success_ns.is_none() {
-        (FEW_SUCCESSES, String::from("no command succeeded; see nodes/commands.log"))
-    } else if is_ending_due && !endings.iter().any(|command| command.has_ended()) {
-        (FINAL_CHECK_MISSING, String::from("no eventually_ or finally_ command ran to its end"))
-    } else if has_kill && has(CommandKind::Finally) && !has(CommandKind::Eventually) {
-        let reason = "a command was killed, so no finally_ command ran; add an eventually_ command that allows for kills";
-        (FINAL_CHECK_MISSING, String::from(reason))
-    } else if !policy.has_client && first_fault_ns > latest_success_ns {
-        let reason =
-            "no command succeeded after the first fault; add an eventually_ or finally_ command";
-        (KIND_UNTESTED, String::from(reason))
-    } else {
-        return None;
-    };
-    Some(Gap { rule, reason, extension: Extension::None })
+    let (rule, reason, remedy) =
+        if needs_driver && drivers.iter().all(|driver| driver.succeeded == 0) {
+            (FEW_SUCCESSES, "no driver succeeded", COMMAND_TIMEOUT.remedy)
+        } else if !policy.has_client && latest_success_ns.is_none() {
+            (FEW_SUCCESSES, "no command succeeded", COMMAND_TIMEOUT.remedy)
+        } else if is_ending_due && !endings.iter().any(|command| command.has_ended()) {
+            let reason = "no eventually_ or finally_ command ran to its end";
+            (FINAL_CHECK_MISSING, reason, FINAL_CHECK_MISSING.remedy)
+        } else if has_kill && has(CommandKind::Finally) && !has(CommandKind::Eventually) {
+            let reason = "a command was killed, so no finally_ command ran";
+            (FINAL_CHECK_MISSING, reason, "add an eventually_ command that allows for kills")
+        } else if !policy.has_client && first_fault_ns > latest_success_ns {
+            let reason = "no command succeeded after the first fault";
+            (KIND_UNTESTED, reason, "add an eventually_ or finally_ command")
+        } else {
+            return None;
+        };
+    Some(Gap::new(rule, reason, Extension::None).with_remedy(remedy))
 }

@@ -14,15 +14,13 @@ use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
 /// [`Idle::Unused`]. If no fault of that kind had an effect, it is left out.
 const IDLE_MAX: usize = 3;
 
-/// The end of the reason for a power loss that [misses the data](misses_the_data).
-pub(super) const UNUSED_DISKS: &str =
-    "; no running node has written to its data directory, so let the nodes keep their files there";
-
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let mut gaps = Vec::new();
     if policy.load.wants_faults && policy.load.requests.is_empty() {
-        let reason = String::from("no fault was injected: the schedule is empty");
-        gaps.push(Gap { rule: FAULT_MISSING, reason, extension: Extension::None });
+        let reason = "no fault was injected: the schedule is empty";
+        gaps.push(Gap::new(FAULT_MISSING, reason, Extension::None).with_remedy(
+            "raise --time-limit or lower --nemesis-interval; for a run without faults, use --nemesis none",
+        ));
     }
 
     let left_out = left_out(policy, load);
@@ -45,7 +43,12 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         }
         if effective_faults(request, load).next().is_none() {
             let reason = format!("no {request} fault was injected");
-            gaps.push(Gap { rule: FAULT_MISSING, reason, extension: Extension::Inject(request) });
+            let gap = Gap::new(FAULT_MISSING, reason, Extension::Inject(request));
+            if request.names_leader() && of_kind(request.kind, load).any(has_effect) {
+                gaps.push(gap.with_remedy(remedy_for_missed_leader(policy)));
+            } else {
+                gaps.push(gap);
+            }
         } else if has_successes(policy, load) {
             let around = no_success_around(request, policy, load);
             gaps.extend(
@@ -55,16 +58,9 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     }
 
     for injected in idle {
-        let mut reason = format!("a fault had no effect: {}", injected.record.what);
-        if misses_the_data(injected, load) {
-            reason += UNUSED_DISKS;
-        }
-        reason += kept_answering(injected, policy);
-        gaps.push(Gap {
-            rule: FAULT_MISSING,
-            reason,
-            extension: Extension::Repeat(injected.fault.repetition()),
-        });
+        let reason = format!("a fault had no effect: {}", injected.record.what);
+        let gap = Gap::new(FAULT_MISSING, reason, Extension::Repeat(injected.fault.repetition()));
+        gaps.push(explain_idle_fault(gap, injected, policy, load));
     }
     if gaps.is_empty() {
         gaps.extend(missed_leader(policy, load));
@@ -79,12 +75,40 @@ pub(crate) fn has_misfired(injected: &InjectedFault, policy: &Policy) -> bool {
         && (policy.has_outside_faults || injected.fault.has_clients())
 }
 
-/// The end of the reason for a fault without an effect, if that is a user's command which has succeeded.
-pub(super) fn kept_answering(injected: &InjectedFault, policy: &Policy) -> &'static str {
-    if policy.has_outside_faults && !injected.has_missed {
-        "; the node kept answering, so correct the command, or remove its `alias`"
+/// Adds the cause and its remedy to the gap of a fault without an effect, if that cause is known.
+pub(super) fn explain_idle_fault(
+    gap: Gap,
+    injected: &InjectedFault,
+    policy: &Policy,
+    load: &LoadRecord,
+) -> Gap {
+    let (cause, remedy) = if misses_the_data(injected, load) {
+        (
+            "no running node has written to its data directory",
+            "let the nodes keep their files there",
+        )
+    } else if injected.has_missed {
+        return gap;
+    } else if policy.has_outside_faults {
+        ("the node kept answering", "correct the command, or remove its `alias`")
+    } else if let Idle::Unused(why) = injected.fault.kind().idle {
+        (why, "let such faults last longer, or leave them out")
+    } else if load.are_links_unused && injected.fault.kind().affects_only_messages {
+        (
+            "no node has sent a message to another node",
+            "check that the nodes form one cluster; if they need no peers, leave such faults out",
+        )
     } else {
-        ""
+        return gap;
+    };
+    Gap { reason: format!("{}; {cause}", gap.reason), ..gap }.with_remedy(remedy)
+}
+
+fn remedy_for_missed_leader(policy: &Policy) -> &'static str {
+    if policy.has_foreign_client {
+        "check the field `leader` with `checker try`; if elections take long, raise --nemesis-interval"
+    } else {
+        "the cluster had no leader at those times; raise --nemesis-interval, or use a quieter machine"
     }
 }
 
@@ -142,12 +166,14 @@ fn no_success_around(request: FaultRequest, policy: &Policy, load: &LoadRecord) 
     else {
         let function = absent_before(effective_faults(request, load).last()?)?;
         let reason = format!("no {function} operation succeeded just before the {request} faults");
-        return Some(Gap { rule: KIND_UNTESTED, reason, extension: Extension::Inject(request) });
+        return Some(
+            Gap::new(KIND_UNTESTED, reason, Extension::Inject(request)).for_shortage_of(function),
+        );
     };
 
     let function = absent_function(policy, first.ok_at_end.as_ref().unwrap_or(&load.ok), &load.ok)?;
     let reason = format!("no {function} operation succeeded after the {request} faults");
-    Some(Gap { rule: KIND_UNTESTED, reason, extension: Extension::Wait })
+    Some(Gap::new(KIND_UNTESTED, reason, Extension::Wait).for_shortage_of(function))
 }
 
 /// Returns a gap if too few operations succeeded during all faults of the kind of `request`.
@@ -175,9 +201,10 @@ fn few_successes_during(
     if !(had_time || allows_operations && had_quorum) {
         return None;
     }
-    let shortage = shortage(&policy.load.functions, &load.ok_during(request.kind), OK_MIN)?;
+    let (function, shortage) =
+        shortage(&policy.load.functions, &load.ok_during(request.kind), OK_MIN)?;
     let reason = format!("{shortage} during {} faults", request.kind);
-    Some(Gap { rule: KIND_UNTESTED, reason, extension: Extension::InjectLong(request) })
+    Some(Gap::new(KIND_UNTESTED, reason, Extension::InjectLong(request)).for_shortage_of(function))
 }
 
 /// Returns the faults without an effect, except those that were made up for. Of equal faults, only
@@ -218,12 +245,9 @@ fn missed_leader(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         return None;
     }
     let aimed = load.faults.iter().rfind(|injected| injected.fault.wants_leader())?;
-    let reason = String::from("no fault affected a leader, although some were aimed at it");
-    Some(Gap {
-        rule: FAULT_MISSING,
-        reason,
-        extension: Extension::Repeat(aimed.fault.repetition()),
-    })
+    let reason = "no fault affected a leader, although some were aimed at it";
+    let gap = Gap::new(FAULT_MISSING, reason, Extension::Repeat(aimed.fault.repetition()));
+    Some(gap.with_remedy(remedy_for_missed_leader(policy)))
 }
 
 /// The faults that met `request` and had an effect.

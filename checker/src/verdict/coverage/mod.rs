@@ -6,7 +6,7 @@ use quorate_harness::internal::load::Tally;
 use quorate_harness::internal::workloads::key_name;
 use quorate_terminal::counted;
 
-use super::many;
+use super::many::BrokenRule;
 use super::record::{Fact, LoadRecord, RunRecord};
 use super::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, NO_OVERLAP, Rule, UNWRITTEN_KEY};
 use crate::plan::{Claim, Policy};
@@ -44,6 +44,31 @@ pub(crate) struct Gap {
     pub rule: Rule,
     pub reason: String,
     pub extension: Extension,
+    pub remedy: Remedy,
+}
+
+/// What the user should change to close a [`Gap`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Remedy {
+    /// The general remedy of the rule.
+    OfRule,
+    Exact(String),
+    /// It depends on why too few operations succeeded: of this function, or of any.
+    ForShortage(Option<String>),
+}
+
+impl Gap {
+    fn new(rule: Rule, reason: impl Into<String>, extension: Extension) -> Gap {
+        Gap { rule, reason: reason.into(), extension, remedy: Remedy::OfRule }
+    }
+
+    fn with_remedy(self, remedy: impl Into<String>) -> Gap {
+        Gap { remedy: Remedy::Exact(remedy.into()), ..self }
+    }
+
+    fn for_shortage_of(self, function: &str) -> Gap {
+        Gap { remedy: Remedy::ForShortage(Some(function.to_string())), ..self }
+    }
 }
 
 /// What a load must do to close a [`Gap`].
@@ -68,7 +93,7 @@ struct Requirement {
     /// Whether a run must meet it by itself.
     applies: fn(&Policy, &LoadRecord) -> bool,
     in_run: fn(&Policy, &LoadRecord) -> Vec<Gap>,
-    in_search: fn(&Requirements, &Covered) -> Option<(many::rules::Rule, String)>,
+    in_search: fn(&Requirements, &Covered) -> Option<BrokenRule>,
 }
 
 /// In the order in which their gaps are best closed.
@@ -117,10 +142,7 @@ pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
 }
 
 /// Each rule that a search breaks, with its remedy.
-pub(super) fn search_gaps(
-    search: &Requirements,
-    covered: &Covered,
-) -> Vec<(many::rules::Rule, String)> {
+pub(super) fn search_gaps(search: &Requirements, covered: &Covered) -> Vec<BrokenRule> {
     REQUIREMENTS.iter().filter_map(|row| (row.in_search)(search, covered)).collect()
 }
 
@@ -139,8 +161,7 @@ fn no_write(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     if !policy.awaits_first_write || load.availability.writes.served > 0 {
         return None;
     }
-    let reason = String::from("no write of the load succeeded");
-    Some(Gap { rule: FEW_SUCCESSES, reason, extension: Extension::None })
+    Some(Gap::new(FEW_SUCCESSES, "no write of the load succeeded", Extension::None))
 }
 
 fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
@@ -161,8 +182,11 @@ fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         .filter(|name| !policy.load.functions.contains(name))
         .collect();
 
-    let reason = shortage(&functions, &load.ok, least).or_else(|| shortage(&rare, &load.ok, 1))?;
-    Some(Gap { rule: FEW_SUCCESSES, reason, extension: Extension::Wait })
+    let (function, shortage) =
+        shortage(&functions, &load.ok, least).or_else(|| shortage(&rare, &load.ok, 1))?;
+    // The totals of a run also count its final reads and writes.
+    let reason = format!("{shortage} during the load");
+    Some(Gap::new(FEW_SUCCESSES, reason, Extension::Wait).for_shortage_of(function))
 }
 
 /// Whether a conditional function was tried too seldom to find its value.
@@ -172,10 +196,11 @@ fn was_only_unlucky(function: &'static str, policy: &Policy, load: &LoadRecord) 
         && failures.is_none_or(|failures| (1..=MISMATCHES_MAX).contains(&failures.mismatches))
 }
 
-/// Names a function that has succeeded fewer than `least` times.
-fn shortage(functions: &[&str], ok: &Tally, least: u64) -> Option<String> {
+/// A function that has succeeded fewer than `least` times, and that fact in words.
+fn shortage<'a>(functions: &[&'a str], ok: &Tally, least: u64) -> Option<(&'a str, String)> {
     let function = functions.iter().find(|function| ok.of(function) < least)?;
-    Some(format!("only {} succeeded", counted(ok.of(function), &format!("{function} operation"))))
+    let operations = counted(ok.of(function), &format!("{function} operation"));
+    Some((function, format!("only {operations} succeeded")))
 }
 
 fn no_overlap(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
@@ -190,23 +215,22 @@ fn no_overlap(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         return None;
     }
     let reason = format!(
-        "only {overlapping} of {} overlapped another, so no race could show: raise --rate or --concurrency",
+        "only {overlapping} of {} overlapped another, so no race could show",
         counted(answered, "operation")
     );
-    Some(Gap { rule: NO_OVERLAP, reason, extension: Extension::Wait })
+    Some(Gap::new(NO_OVERLAP, reason, Extension::Wait))
 }
 
 /// No read could show a lost write at a key that was never written.
 fn unwritten_keys(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     let name = key_name(*load.unwritten_keys.first()?);
     let keys = counted(load.unwritten_keys.len() as u64, "key");
-    let reason =
-        format!("no write succeeded on {keys}, such as {name}: allow more time, or fewer --keys");
+    let reason = format!("no write succeeded on {keys}, such as {name}");
     let are_few = load.unwritten_keys.len() as u64 * WRITES_PER_UNWRITTEN_KEY
         <= load.availability.writes.served;
     let extension =
         if are_few || policy.load.awaits_all_keys { Extension::Wait } else { Extension::None };
-    Some(Gap { rule: UNWRITTEN_KEY, reason, extension })
+    Some(Gap::new(UNWRITTEN_KEY, reason, extension))
 }
 
 fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
@@ -229,9 +253,16 @@ fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
             _ => None,
         });
         let detail = detail.unwrap_or("a node reports no digest of its state");
-        format!("replicas were not compared: {detail}")
+        let reason = format!("replicas were not compared: {detail}");
+        let gap = Gap::new(FINAL_CHECK_MISSING, reason, Extension::None);
+        if !policy.has_foreign_client {
+            return Some(gap);
+        }
+        return Some(gap.with_remedy(
+            "let `digest` succeed on each replica, and print positions that the replicas share",
+        ));
     } else {
         return None;
     };
-    Some(Gap { rule: FINAL_CHECK_MISSING, reason, extension: Extension::None })
+    Some(Gap::new(FINAL_CHECK_MISSING, reason, Extension::None))
 }

@@ -4,7 +4,7 @@
 use quorate_harness::internal::faults::FaultRequest;
 use quorate_harness::internal::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
 
-use super::{Extension, Gap, QUORUM_NS_MIN, left_out};
+use super::{Extension, Gap, QUORUM_NS_MIN, Remedy, left_out};
 use crate::plan::{Claim, Policy};
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{AIM_UNTESTED, OUTAGE, OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
@@ -63,11 +63,8 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         let extension = Extension::TestAim(claim);
         let is_proven = faults.iter().any(|fault| proves(fault, claim, policy, load));
         if !is_proven && gaps.iter().all(|gap| gap.extension != extension) {
-            gaps.push(Gap {
-                rule: AIM_UNTESTED,
-                reason: format!("{lack} during {claim}"),
-                extension,
-            });
+            let gap = Gap::new(AIM_UNTESTED, format!("{lack} during {claim}"), extension);
+            gaps.push(Gap { remedy: Remedy::ForShortage(None), ..gap });
         }
     };
     for (at, fault) in load.faults.iter().enumerate().filter(|(_, fault)| is_claimed(fault, policy))

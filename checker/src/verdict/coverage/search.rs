@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::{Claim, Plan};
 use crate::verdict::coverage::OK_MIN;
-use crate::verdict::many::rules::{self, Rule};
+use crate::verdict::many::{BrokenRule, rules};
 
 /// What a whole search must cover.
 #[derive(Clone, Serialize, Deserialize)]
@@ -96,46 +96,41 @@ impl Covered {
     }
 }
 
-type Gap = Option<(Rule, String)>;
+type Gap = Option<BrokenRule>;
 
 pub(super) fn few_successes(_: &Requirements, covered: &Covered) -> Gap {
     if covered.has_driver_succeeded == Some(false) {
-        let reason =
-            "no driver succeeded in any seed; if they need longer, raise `command_timeout`";
-        return Some((rules::FEW_SUCCESSES, reason.to_string()));
+        let gap = BrokenRule::new(rules::FEW_SUCCESSES, "no driver succeeded in any seed");
+        return Some(gap.with_remedy("if they need longer, raise `command_timeout`"));
     }
     let (function, count) = covered.successes.iter().find(|(_, count)| **count < OK_MIN)?;
     let operations = counted(*count, &format!("{function} operation"));
-    let reason = format!("only {operations} succeeded; search for longer, or check the client");
-    Some((rules::FEW_SUCCESSES, reason))
+    Some(BrokenRule::new(rules::FEW_SUCCESSES, format!("only {operations} succeeded")))
 }
 
 pub(super) fn no_overlap(search: &Requirements, covered: &Covered) -> Gap {
-    let reason = "too few operations overlapped; raise --rate or --concurrency".to_string();
-    (search.needs_overlap && covered.overlapping < OK_MIN).then_some((rules::NO_OVERLAP, reason))
+    (search.needs_overlap && covered.overlapping < OK_MIN)
+        .then(|| BrokenRule::new(rules::NO_OVERLAP, "too few operations overlapped"))
 }
 
 pub(super) fn untested_claim(search: &Requirements, covered: &Covered) -> Gap {
     let mut untested = search.claims.iter().filter(|claim| !covered.claims.contains(claim));
     // Another rule reports a kind without an effect.
     let claim = untested.find(|claim| covered.faults.contains_key(&claim.request.kind))?;
-    let reason = format!("no valid seed has tested progress during {claim}; search for longer");
-    Some((rules::AIM_UNTESTED, reason))
+    let reason = format!("no valid seed has tested progress during {claim}");
+    Some(BrokenRule::new(rules::AIM_UNTESTED, reason))
 }
 
 pub(super) fn nothing_reached(_: &Requirements, covered: &Covered) -> Gap {
-    let reason = "no assertion was reached; check that the system serves, or search for longer";
-    (covered.has_reached_assertion == Some(false)).then(|| (rules::NOTHING_REACHED, reason.into()))
+    (covered.has_reached_assertion == Some(false))
+        .then(|| BrokenRule::new(rules::NOTHING_REACHED, "no assertion was reached"))
 }
 
-pub(crate) fn missing_ending(covered: &Covered, seeds: &str) -> Option<(Rule, String)> {
+pub(in crate::verdict) fn missing_ending(covered: &Covered, seeds: &str) -> Gap {
     let is_ending = |name: &&str| CommandKind::of(name).is_some_and(CommandKind::is_ending);
     let name = covered.unfinished_commands().find(is_ending)?;
-    let reason = format!(
-        "the command {name} ran to its end in {seeds}; run more seeds. After a killed command, only \
-         eventually_ commands run"
-    );
-    Some((rules::ENDING_MISSING, reason))
+    let reason = format!("the command {name} ran to its end in {seeds}");
+    Some(BrokenRule::new(rules::ENDING_MISSING, reason))
 }
 
 fn missing_kind(requirements: &Requirements, covered: &Covered) -> Option<Kind> {
@@ -153,11 +148,13 @@ pub(super) fn missing_fault(search: &Requirements, covered: &Covered) -> Gap {
         (_, Some(role)) => format!("fault of the role {role}"),
         _ => return missing_ending(covered, "no seed with a fault"),
     };
-    let mut reason = format!(
-        "no {what} had an effect in a valid seed; search for longer, or change --nemesis or --time-limit"
-    );
+    let reason = format!("no {what} had an effect in a valid seed");
+    let gap = BrokenRule::new(rules::FAULT_MISSING, reason);
     if kind.is_some_and(|kind| kind.needs == Needs::Disks) {
-        reason += "; it affects only files in the data directories of the nodes";
+        return Some(gap.with_remedy(
+            "search for longer, or change --nemesis or --time-limit; it affects only files in the data \
+             directories of the nodes",
+        ));
     }
-    Some((rules::FAULT_MISSING, reason))
+    Some(gap)
 }

@@ -1,9 +1,9 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
-use quorate_harness::internal::faults::{Condition, Idle};
+use quorate_harness::internal::faults::Condition;
 
-use super::kinds::{UNUSED_DISKS, has_misfired, kept_answering, misses_the_data};
+use super::kinds::{explain_idle_fault, has_misfired, misses_the_data};
 use super::{Extension, Gap, absent_function, has_successes, left_out};
 use crate::plan::Policy;
 use crate::verdict::observation::LineResult;
@@ -19,52 +19,53 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         && let Some(function) = absent_function(policy, before, &load.ok)
     {
         let reason = format!("no {function} operation succeeded after the last fault");
-        gaps.push(Gap { rule: KIND_UNTESTED, reason, extension: Extension::Wait });
+        gaps.push(Gap::new(KIND_UNTESTED, reason, Extension::Wait).for_shortage_of(function));
     }
 
     let left_out = left_out(policy, load);
-    let mut add = |rule, reason| gaps.push(Gap { rule, reason, extension: Extension::None });
+    let gap =
+        |rule, reason: String, remedy| Gap::new(rule, reason, Extension::None).with_remedy(remedy);
     for (line, fault) in lines.iter().zip(&load.faults) {
         let what = &fault.record.what;
         let is_left_out = left_out.iter().any(|(kind, _)| *kind == fault.fault.kind());
-        if has_misfired(fault, policy) || (!fault.has_struck() && !is_left_out) {
-            let mut reason = format!("line {line} had no effect, so it has tested nothing: {what}");
-            if let Idle::Unused(why) = fault.fault.kind().idle
-                && !fault.has_missed
-            {
-                reason += &format!("; let such faults last longer, because {why}");
-            }
-            reason += kept_answering(fault, policy);
-            add(FAULT_MISSING, reason);
+        let reason = if has_misfired(fault, policy) || (!fault.has_struck() && !is_left_out) {
+            format!("line {line} had no effect, so it has tested nothing: {what}")
         } else if misses_the_data(fault, load) {
-            add(FAULT_MISSING, format!("line {line} could undo no write: {what}{UNUSED_DISKS}"));
-        }
+            format!("line {line} could undo no write: {what}")
+        } else {
+            continue;
+        };
+        let remedy = if fault.has_missed {
+            "let that line hit another node, or remove the line"
+        } else {
+            "let that fault last longer, or remove its line"
+        };
+        gaps.push(explain_idle_fault(gap(FAULT_MISSING, reason, remedy), fault, policy, load));
     }
+
+    let ended_early = "look in the output for what ended the load";
     if let Some(line) = lines.get(load.faults.len()) {
-        add(FAULT_MISSING, format!("the load ended before line {line}"));
+        gaps.push(gap(FAULT_MISSING, format!("the load ended before line {line}"), ended_early));
     } else if let Some(line) = policy.load.observed_lines.get(load.observations.len()) {
-        add(LINE_UNTESTED, format!("the load ended before line {line} was decided"));
+        let reason = format!("the load ended before line {line} was decided");
+        gaps.push(gap(LINE_UNTESTED, reason, ended_early));
     }
     for (line, node) in &load.idle_heals {
-        add(
-            FAULT_MISSING,
-            format!(
-                "line {line} had no effect, because no fault held n{node}; name the fault as it was written"
-            ),
-        );
+        let reason = format!("line {line} had no effect, because no fault held n{node}");
+        gaps.push(gap(FAULT_MISSING, reason, "name the fault as it was written"));
     }
+
     for observation in load.observations.iter().filter(|one| one.outcome == LineResult::Untested) {
-        if observation.returned_node.is_some() {
-            let remedy = "correct the command, so that the node stays down until `heal`";
-            add(FAULT_MISSING, format!("{observation}; {remedy}"));
-            continue;
-        }
-        let remedy = match observation.condition {
-            Condition::Writes { .. } => "heal a fault before this line, or wait for a time",
-            _ if observation.is_leader_hidden => "heal the fault of the clients before this line",
-            _ => "state a longer time, raise --concurrency, or lower `timeout` in a description",
+        let (rule, remedy) = if observation.returned_node.is_some() {
+            (FAULT_MISSING, "correct the command, so that the node stays down until `heal`")
+        } else if let Condition::Writes { .. } = observation.condition {
+            (LINE_UNTESTED, "heal a fault before this line, or wait for a time")
+        } else if observation.is_leader_hidden {
+            (LINE_UNTESTED, "heal the fault of the clients before this line")
+        } else {
+            (LINE_UNTESTED, LINE_UNTESTED.remedy)
         };
-        add(LINE_UNTESTED, format!("{observation}; {remedy}"));
+        gaps.push(gap(rule, observation.to_string(), remedy));
     }
     gaps
 }

@@ -52,61 +52,61 @@ pub(crate) struct Decision {
 }
 
 #[derive(Clone, Debug)]
-struct BrokenRule {
+pub(super) struct BrokenRule {
     rule: Rule,
-    /// A sentence with the remedy; `None` if a single run explains it.
+    /// `None` if a single run explains it.
     reason: Option<String>,
+    remedy: &'static str,
 }
 
 pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
     let of_runs = runs.results.iter().filter_map(|result| result.rule(runs.search.is_some()));
-    let mut broken = Vec::from_iter(of_runs.map(|rule| BrokenRule { rule, reason: None }));
+    let mut broken =
+        Vec::from_iter(of_runs.map(|rule| BrokenRule { rule, reason: None, remedy: rule.remedy }));
 
     let mut gaps = Vec::new();
     if let Some(file) = runs.changed_file {
-        let reason = format!(
-            "{file} has changed while the seeds ran; run them again, and leave it alone meanwhile. If a node writes \
-             it, move it into that node's data directory"
-        );
-        gaps.push((rules::BUILD_CHANGED, reason));
+        let reason = format!("{file} has changed while the seeds ran");
+        gaps.push(BrokenRule::new(rules::BUILD_CHANGED, reason));
     }
     if runs.is_interrupted {
-        gaps.push((
-            rules::INTERRUPTED,
-            String::from("it did not run to its end; --resume continues it"),
-        ));
+        gaps.push(BrokenRule::new(rules::INTERRUPTED, "it did not run to its end"));
     }
-    gaps.extend(runs.missing.iter().map(|gap| (rules::SEEDS_MISSING, format!("missing: {gap}"))));
+    for gap in runs.missing {
+        gaps.push(BrokenRule::new(rules::SEEDS_MISSING, format!("missing: {gap}")));
+    }
 
     if let Some(obstacle) = runs.obstacle {
-        gaps.push((rules::NOT_STARTED, obstacle.to_string()));
+        gaps.push(BrokenRule::new(rules::NOT_STARTED, obstacle).with_remedy(""));
     } else if !runs.results.iter().any(|result| result.passes()) {
         if broken.is_empty() && runs.changed_file.is_none() {
             let is_too_short =
                 runs.search.is_some() && runs.results.is_empty() && !runs.is_interrupted;
-            let reason = if is_too_short {
-                "no seed ended in time; raise --for, which includes the survey"
+            gaps.push(if is_too_short {
+                BrokenRule::new(rules::NO_VALID_RUN, "no seed ended in time")
+                    .with_remedy("raise --for, which includes the survey")
+            } else if runs.results.is_empty() {
+                BrokenRule::new(rules::NO_VALID_RUN, "no seed was valid").with_remedy("")
             } else {
-                "no seed was valid"
-            };
-            gaps.push((rules::NO_VALID_RUN, String::from(reason)));
+                BrokenRule::new(rules::NO_VALID_RUN, "no seed was valid")
+            });
         }
     } else if let Some((requirements, covered)) = runs.search {
         if runs.vacuous_seeds > runs.valid_seeds {
             let all = runs.vacuous_seeds + runs.valid_seeds;
-            gaps.push((
+            gaps.push(BrokenRule::new(
                 rules::MOSTLY_VACUOUS,
                 format!("most seeds were vacuous: {} of {all}", runs.vacuous_seeds),
             ));
         }
         gaps.extend(coverage::search_gaps(requirements, covered));
         // Another shard may have the seed that tests the claims.
-        gaps.retain(|(rule, _)| *rule != rules::AIM_UNTESTED || runs.whole_series.is_some());
+        gaps.retain(|gap| gap.rule != rules::AIM_UNTESTED || runs.whole_series.is_some());
     } else if let Some(covered) = runs.whole_series {
         gaps.extend(coverage::search::missing_ending(covered, "no seed"));
     }
 
-    broken.extend(gaps.into_iter().map(|(rule, reason)| BrokenRule { rule, reason: Some(reason) }));
+    broken.extend(gaps);
     let accepted = runs.results.iter().filter_map(|result| match result {
         RunResult::Accepted(verdict) => Some(*verdict),
         _ => None,
@@ -216,7 +216,17 @@ impl Decision {
 }
 
 impl BrokenRule {
+    pub fn new(rule: Rule, reason: impl Into<String>) -> BrokenRule {
+        BrokenRule { rule, reason: Some(reason.into()), remedy: rule.remedy }
+    }
+
+    /// Replaces the remedy of the rule. `remedy`: empty if the output has one elsewhere.
+    pub fn with_remedy(self, remedy: &'static str) -> BrokenRule {
+        BrokenRule { remedy, ..self }
+    }
+
     fn sentence(&self) -> Option<String> {
-        Some(format!("{} [{}]", self.reason.as_ref()?, self.rule.name))
+        let separator = if self.remedy.is_empty() { "" } else { "; " };
+        Some(format!("{}{separator}{} [{}]", self.reason.as_ref()?, self.remedy, self.rule.name))
     }
 }

@@ -1,5 +1,4 @@
-//! The table of rules for many runs. The first row that applies gives the exit code. The manual has the
-//! same table.
+//! The rules for many runs, each with its remedy. The first row that applies gives the exit code.
 
 use crate::exit_code::Verdict;
 use crate::exit_code::Verdict::{Crashed, Invalid, Unknown, Unproven, Unreadable, Vacuous};
@@ -11,57 +10,96 @@ pub(crate) struct Rule {
     pub verdict: Option<Verdict>,
     pub verdict_of_summary: Verdict,
     pub condition: &'static str,
+    pub remedy: &'static str,
+    /// Further paragraphs for `checker explain`; may be empty.
+    pub details: &'static str,
 }
 
 /// Defines a constant for each rule, and the list of all.
 macro_rules! rules {
-    ($($constant:ident, $name:literal, $verdict:expr, $of_summary:expr, $condition:literal;)*) => {
+    ($(
+        $constant:ident, $name:literal, $verdict:expr, $of_summary:expr,
+        condition: $condition:literal, remedy: $remedy:expr $(, details: $details:literal)?;
+    )*) => {
         $(pub(crate) const $constant: Rule = Rule {
-            name: $name, verdict: $verdict, verdict_of_summary: $of_summary, condition: $condition,
+            name: $name,
+            verdict: $verdict,
+            verdict_of_summary: $of_summary,
+            condition: $condition,
+            remedy: $remedy,
+            details: concat!($($details)?),
         };)*
 
         pub(crate) const ALL: &[Rule] = &[$($constant),*];
     };
 }
 
+const SEE_THE_RUN: &str = "follow the remedy of that run";
+
 rules! {
     RUN_UNPROVEN, "run-unproven", Some(Unproven), Unproven,
-        "the checker failed in a run";
+        condition: "the checker failed in a run",
+        remedy: SEE_THE_RUN;
     RUN_INVALID, "run-invalid", Some(Invalid), Invalid,
-        "a run is invalid";
+        condition: "a run is invalid",
+        remedy: SEE_THE_RUN;
     RUN_FAILED, "run-failed", None, Crashed,
-        "a run has no verdict, for example because a node did not start";
+        condition: "a run has no verdict, as when a node did not start",
+        remedy: "remove the cause of that run's error",
+        details: "Wrong arguments end a campaign at once, with the exit code 254.";
     RUN_CRASHED, "run-crashed", Some(Crashed), Crashed,
-        "a run crashed";
+        condition: "a run crashed",
+        remedy: SEE_THE_RUN;
     FILE_UNREADABLE, "file-unreadable", Some(Unreadable), Unreadable,
-        "a summary cannot read a result, or the first line of a journal";
+        condition: "a summary cannot read a result or a journal",
+        remedy: "copy that file again, or remove its directory";
     RUN_UNKNOWN, "run-unknown", Some(Unknown), Unknown,
-        "a run is unknown";
+        condition: "a run is unknown",
+        remedy: SEE_THE_RUN;
     RUN_VACUOUS, "run-vacuous", Some(Vacuous), Vacuous,
-        "a run is vacuous; in a search, for another reason than its coverage";
+        condition: "a run is vacuous",
+        remedy: SEE_THE_RUN,
+        details: "A search tolerates a vacuous seed if it lacks nothing but the minimum coverage.";
     BUILD_CHANGED, "build-changed", Some(Vacuous), Vacuous,
-        "a program or a file of the test changed while the seeds ran";
+        condition: "a program or a file of the test changed while the seeds ran",
+        remedy: "run them again, and leave it alone meanwhile. If a node writes it, move it into that node's \
+            data directory";
     NOT_STARTED, "not-started", Some(Vacuous), Vacuous,
-        "the first run of a search did not start, or did not end in time";
+        condition: "the first run of a search did not start, or did not end in time",
+        remedy: "test the description with `checker try`; if the time ran out, raise --for";
     NO_VALID_RUN, "no-valid-run", Some(Vacuous), Vacuous,
-        "no run is valid";
+        condition: "no run is valid",
+        remedy: "follow the remedies of the seeds",
+        details: "If no seed of a search ended in time, raise --for, which includes its trial run (\"survey\").";
     INTERRUPTED, "interrupted", Some(Vacuous), Vacuous,
-        "the campaign was interrupted. A summary sees only its missing seeds";
+        condition: "the campaign was interrupted",
+        remedy: "--resume continues it",
+        details: "A summary sees only the missing seeds of such a campaign.";
     SEEDS_MISSING, "seeds-missing", Some(Vacuous), Vacuous,
-        "`checker summary --complete` lacks a seed or a shard";
+        condition: "`summary --complete` lacks a seed or a shard",
+        remedy: "finish each shard with --resume, and merge all of them";
     MOSTLY_VACUOUS, "mostly-vacuous", Some(Vacuous), Vacuous,
-        "a search has more vacuous seeds than valid ones";
+        condition: "a search has more vacuous seeds than valid ones",
+        remedy: "follow the remedies of the seeds";
     FEW_SUCCESSES, "few-successes", Some(Vacuous), Vacuous,
-        "in a whole search, some function succeeded fewer than five times, or no driver did";
+        condition: "in a whole search, an operation type succeeded fewer than five times, or no load command did",
+        remedy: "search for longer, or check the client";
     NO_OVERLAP, "no-overlap", Some(Vacuous), Vacuous,
-        "in a whole search, fewer than five operations overlapped another";
+        condition: "in a whole search, fewer than five operations overlapped",
+        remedy: "raise --rate or --concurrency";
     FAULT_MISSING, "fault-missing", Some(Vacuous), Vacuous,
-        "a named or essential kind of fault had no effect in any valid seed of a search, or no fault reached some role";
+        condition: "a named or essential kind of fault had no effect in any valid seed, or none reached some role",
+        remedy: "search for longer, or change --nemesis or --time-limit";
     AIM_UNTESTED, "aim-untested", Some(Vacuous), Vacuous,
-        "no valid seed of a whole search has held a fault long enough to test a claim of progress";
+        condition: "no valid seed of a search held a fault long enough to test progress",
+        remedy: "search for longer",
+        details: "A search tests the claims of progress in its first short seed. Its line `progress not tested \
+            during` lists the kinds of faults that lasted long enough in no seed.";
     ENDING_MISSING, "ending-missing", Some(Vacuous), Vacuous,
-        "an `eventually_` or `finally_` command ended in no seed of a whole campaign, or in no seed \
-         of a search that had a fault";
+        condition: "an `eventually_` or `finally_` command ended in no seed",
+        remedy: "run more seeds. After a killed command, only eventually_ commands run",
+        details: "The rule applies to a whole campaign, not to a shard. A search counts only seeds with a fault.";
     NOTHING_REACHED, "nothing-reached", Some(Vacuous), Vacuous,
-        "a search knows assertions that must be reached, and reached no assertion";
+        condition: "a search reached none of its assertions",
+        remedy: "check that the system serves, or search for longer";
 }

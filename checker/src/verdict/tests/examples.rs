@@ -7,7 +7,7 @@ use super::*;
 use crate::verdict::record::CheckerPart;
 
 /// Facts about a node, each with the verdict of a run that is otherwise valid.
-pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
+pub(crate) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
     let text = String::new;
     let bottleneck = quorate_lab::internal::Bottleneck { rate_kbit: 1, queue_bytes: 1 };
     let error = text();

@@ -93,7 +93,7 @@ fn shortage_of_the_whole_run_explains_the_others() {
     let faults = vec![changed(fault("kill", "one"), |one| one.ok_during = Tally::default())];
     let gaps = load_gaps(&policy("kill"), &LoadRecord { ok: tally([20, 20, 4]), ..load(&faults) });
     let reasons: Vec<&str> = gaps.iter().map(|gap| gap.reason.as_str()).collect();
-    assert_eq!(reasons, ["only 4 cas operations succeeded"]);
+    assert_eq!(reasons, ["only 4 cas operations succeeded during the load"]);
 }
 
 #[test]

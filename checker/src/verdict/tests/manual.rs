@@ -1,51 +1,46 @@
-//! Holds the tables of the manual against those of the code.
+//! The table of the manual is generated from the rules. `REWRITE=1` writes it again.
 
-use crate::exit_code::{CHECKER_FAILED, Verdict};
-use crate::verdict::{many, rules, waivers};
+use std::{env, fs};
 
-/// The cells of the table whose first column has this heading.
-fn table(heading: &str) -> Vec<Vec<String>> {
-    let page = std::fs::read_to_string("../docs/reference/verdicts.md").expect("the manual");
-    let lines = page.lines().skip_while(|line| !line.starts_with(&format!("| {heading} |")));
-    let rows = lines.skip(2).take_while(|line| line.starts_with('|'));
-    rows.map(|row| row.trim_matches('|').split('|').map(|cell| cell.trim().to_string()).collect())
-        .collect()
-}
+use crate::commands::line::grammar;
+use crate::verdict::manual::{Entry, entries};
+
+const PAGE: &str = "../docs/reference/verdicts.md";
+const HEADER: &str = "| rule | result | condition | remedy |\n|---|---|---|---|\n";
 
 #[test]
 fn manual_has_exactly_the_rules_of_the_code() {
-    let row = |rule: &rules::Rule| {
-        [format!("`{}`", rule.name), rule.verdict.name().into(), rule.condition.into()]
+    let row = |entry: &Entry| {
+        let Entry { name, scope, condition, remedy, .. } = entry;
+        format!("| `{name}` | {} | {condition} | {remedy} |\n", scope.label())
     };
-    assert_eq!(table("rule"), Vec::from_iter(rules::ALL.iter().map(row)));
-}
+    let rows = String::from_iter(entries().iter().map(row));
+    let page = fs::read_to_string(PAGE).expect("the manual");
+    let (before, rest) = page.split_once(HEADER).expect("the page has the table");
+    let after =
+        String::from_iter(rest.split_inclusive('\n').skip_while(|line| line.starts_with('|')));
 
-#[test]
-fn manual_has_exactly_the_waivers_of_the_code() {
-    let rows = table("waiver");
-    assert_eq!(rows.len(), waivers::ALL.len());
-    for (row, waiver) in rows.iter().zip(&waivers::ALL) {
-        let rules = match waiver.rules {
-            Some(rules) => {
-                Vec::from_iter(rules.iter().map(|rule| format!("`{}`", rule.name))).join(", ")
-            }
-            None => String::from("all that are invalid or crashed"),
-        };
-        let verdict = waiver.verdict.map_or("allowed", Verdict::name).to_string();
-        assert_eq!(row[..3], [format!("`{}`", waiver.name), rules, verdict]);
+    let expected = format!("{before}{HEADER}{rows}{after}");
+    if env::var_os("REWRITE").is_some() {
+        fs::write(PAGE, &expected).expect("the manual is writable");
+    } else {
+        assert!(page == expected, "{PAGE} is stale; run this test with REWRITE=1");
     }
 }
 
 #[test]
-fn manual_has_exactly_the_rules_for_many_runs() {
-    let row = |rule: &many::rules::Rule| {
-        let code = rule.verdict.map_or(CHECKER_FAILED, Verdict::code);
-        [
-            format!("`{}`", rule.name),
-            code.to_string(),
-            rule.verdict_of_summary.code().to_string(),
-            rule.condition.into(),
-        ]
-    };
-    assert_eq!(table("rule for many runs"), Vec::from_iter(many::rules::ALL.iter().map(row)));
+fn each_rule_has_a_remedy_whose_options_exist() {
+    let grammar = grammar();
+    let arguments = grammar.get_subcommands().flat_map(|command| {
+        command.get_subcommands().chain([command]).flat_map(clap::Command::get_arguments)
+    });
+    let options = Vec::from_iter(arguments.filter_map(clap::Arg::get_long));
+    for Entry { name, condition, remedy, details, .. } in entries() {
+        assert!(!remedy.is_empty(), "{name}");
+        let text = [condition, remedy, details].join(" ");
+        let words = text.split(|c: char| !c.is_ascii_lowercase() && c != '-');
+        for option in words.filter_map(|word| word.strip_prefix("--")) {
+            assert!(options.contains(&option), "{name} names --{option}");
+        }
+    }
 }

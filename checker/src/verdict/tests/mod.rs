@@ -19,6 +19,8 @@ mod kinds;
 mod manual;
 mod properties;
 
+pub(crate) use examples::facts;
+
 const SECOND: u64 = 1_000_000_000;
 
 /// Random numbers from `SEED`, or from a fixed seed.
