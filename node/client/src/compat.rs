@@ -1,5 +1,5 @@
 //! Names and forms that released programs depend on. Each module here is re-exported by the module of the
-//! same name. `docs/CHANGELOG.md` lists the items for which an alias is not enough.
+//! same name. `docs/old-releases.md` lists the items for which an alias is not enough.
 
 pub mod client {
     use crate::client::{Cause, Request};

@@ -1,5 +1,5 @@
-//! The names and types that released programs depend on. `docs/CHANGELOG.md` lists the items for which an
-//! alias is not enough.
+//! The names and types that released programs depend on. `docs/old-releases.md` lists the items for
+//! which an alias is not enough.
 
 pub mod cli;
 
