@@ -140,6 +140,51 @@
 //!   that case the node refuses all older tokens of the address.
 //! - Decoding never panics, whatever the bytes, and never allocates more than was received. A
 //!   datagram is authenticated as a whole. Drops are counted by reason ([`Drops`]).
+//!
+//! # The cluster id
+//!
+//! A founder computes the id when the cluster forms. A joining node gets it from the first member
+//! that has recorded its disk, after `kv member add` or `replace` has listed the node. A client
+//! takes it from the first reply that carries a result, not from a redirect. The client inside
+//! `quorate-etcd` gets it from the node in the same process: it looks up the results of its writes
+//! in that node's log, so it must never write to another cluster.
+//!
+//! # Slow is not lost
+//!
+//! A late message may still be waiting in a stream, and sending it again would only add to the
+//! load. So the stream retransmits lost data, and the layers above it check before they send
+//! anything again:
+//!
+//! - If a follower does not acknowledge entries, the leader sends an empty accept. It sends the
+//!   entries again only if the follower reports a gap.
+//! - If a write has reached a node but gets no reply, the client sends an *inquiry* about it. The
+//!   client retries the write only if the node does not hold it. A node drops retries and
+//!   duplicates of a write that it still holds.
+//! - A client that looks for the leader of a group retries only one write and one read. Its other
+//!   requests wait until the leader is found.
+//!
+//! A node that refuses a write responds with *busy*, and reports that this attempt has not reached
+//! the log. If the client has sent the write only once, it knows that the write has failed. If it
+//! has also sent a retry, the write may still take effect. `wire/inquiry.rs` encodes that report so
+//! that clients of earlier releases ignore it.
+//!
+//! A write carries the time for which its client still waits, if the node has offered that in its
+//! token. The node then also reports a write that is too late to finish, and one that has reached a
+//! majority and waits only for their disks.
+//!
+//! # Addresses
+//!
+//! A node keeps several addresses for each peer: that in the roster, those in the cluster file, and
+//! the latest sources of the peer's authenticated packets. It probes them, and uses one that
+//! replies. A replaced node may still run at its old address, so the sender prefers the address
+//! whose reply has a disk number that the roster lists.
+//!
+//! A node that listens at all addresses replies from the address at which the request arrived, so
+//! that firewalls and NAT let the reply pass.
+//!
+//! A client tries the addresses from the cluster file, and those that nodes have reported. While a
+//! member does not reply, nodes and clients reread the addresses in their cluster file, and resolve
+//! the host names again.
 
 mod cipher;
 pub(crate) mod client;

@@ -1,4 +1,9 @@
 //! The keys of all secrets that a node or client accepts. Opens packets of every format.
+//!
+//! During a change of the secrets, a node's `cluster.secret` has two secrets, one on each line, and
+//! the node accepts both. It sends to other nodes with the secret on the first line, and replies to
+//! a client with the secret that the client has used. A packet does not name its secret, so the
+//! receiver tries both.
 
 use super::cipher::{Cipher, Series};
 use super::packet::Unopened;

@@ -18,6 +18,22 @@
 //! Differences from QUIC: acknowledgements name bytes, as in TCP; probes are empty; and the window also
 //! shrinks if a queue on the path grows, because heartbeats wait in the same queue. A queue on the return path
 //! makes acknowledgements rarer instead.
+//!
+//! A client uses a stream for the values that it reads, and for its requests if it has many in
+//! flight. Small messages that bypass the stream are sent at once, and are retransmitted if no
+//! reply comes.
+//!
+//! **Loss.** If later packets are acknowledged while a segment stays missing, the sender
+//! retransmits that segment. It does so without segmentation offload (GSO), which some kernels
+//! break behind NAT. As in BBR, a loss of up to 20 % counts as random, not as congestion, unless
+//! the delay grows too. So a stream slows down little for a policer, which drops packets without
+//! queueing them.
+//!
+//! **Reordering.** If a segment that seemed lost arrives after all, the path reorders packets. As
+//! in RFC 8985, the sender then waits longer before it declares a loss. This wait delays the repair
+//! of real losses, so it is bounded, and ends some time after the reordering has stopped. A
+//! receiver does not report duplicates, so a segment that arrives after its own retransmission
+//! still counts as lost.
 
 mod congestion;
 pub(super) mod frames;

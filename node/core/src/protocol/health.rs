@@ -6,6 +6,17 @@
 //! A slow link or disk causes neither. Bytes that still move are progress, and an entry that waits for the disks of a
 //! quorum would wait under any leader. While all disks pause, no replica replies to heartbeats (see `watchdog.rs`), but
 //! all still send them. No replica misses an entry then, so none is cut off.
+//!
+//! A leader is stuck, for example, if its link loses large packets. After its handover, it waits 16
+//! times as long as usual before it takes the lead back. If the next leader has the same trouble,
+//! that one stays.
+//!
+//! A replica that is slow to apply its log would be a slow leader. A replica has a *backlog* if its
+//! decided entries have waited for an election timeout without being applied. Such a replica leads
+//! only if no other replica can, and a joining node is not made a voter while it has a backlog. The
+//! replica signals its backlog by reporting the lowest possible ballot in its heartbeat replies,
+//! which the other replicas read as "not a candidate". A follower that acknowledges later than the
+//! others learns that from the leader, and does not take the lead.
 
 use super::Replica;
 use super::ballot::{Ballot, Index, NodeId, NodeSet};
