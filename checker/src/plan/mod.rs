@@ -9,6 +9,16 @@
 //! the plan, but the [`Policy`] and their own part from `policy/parts.rs`. So the differences between kinds of runs
 //! end in this directory. Nothing here prints, reads a run or starts a process. Only `test_json.rs` knows the stored
 //! formats and the earlier releases.
+//!
+//! - `target.rs`: the `Deployment` of a target is Quorate, a description, or a cluster that the
+//!   user runs.
+//! - `load.rs`: the `LoadKind` of a load is in phases, or by the rules of Maelstrom.
+//! - `faults/`: the `FaultSource` of the faults is drawn, written, or a seed of a search.
+//! - `purpose.rs`: the time is real or virtual. The purpose is a new run, a replay, a regression
+//!   test, a try of the shrinker, or a survey.
+//!
+//! A setting that only one variant has is a field of that variant. Only this directory can change a
+//! plan; `derive` makes those of replays, surveys and tries.
 
 use quorate_lab::internal::budget::Budgets;
 

@@ -10,6 +10,28 @@
 //! The private code takes a plan, and returns a record of facts; it names no verdict. Start with `local`, which calls the
 //! phases: `clients`, `nemesis` and `watch` during the load, and then `final_checks` and `disks`. `deterministic` runs the
 //! same below the scheduler.
+//!
+//! Each phase gets the shared `RunContext`, which has the `Load` and the `Policy`, and its own part
+//! from `plan/policy/parts.rs`. So if a phase must act differently in some kind of run, add a value
+//! to its part.
+//!
+//! - `clients` (`ClientsPlan`) has the threads of the load and of the probes.
+//! - `nemesis` (`NemesisPlan`) hands the faults to the executor, waits for recoveries, and records
+//!   their effects.
+//! - `watch` (`WatchPlan`) notices exits, alarms, leaders and violations during the load.
+//! - `test_commands` (`CommandsPlan`) runs the user's own commands.
+//! - `final_checks` (`FinalPlan`) heals, restarts, reads and writes every key, and compares the
+//!   replicas.
+//! - `disks` (`DiskPlan`) records crash points and power losses, and tests crash states.
+//!
+//! The phases share `replicas`, which compares the data of nodes, and `progress`, which decides
+//! expectations and the ends of waits. It does so from the one list of outages, which the module
+//! `service` of the harness makes from the events of the load, the probes and the faults. That
+//! module also chooses the probes, and `load/probes.rs` of the harness sends them. Neither
+//! `service` nor `progress` has a clock, a lock or a socket, so tables of events test both.
+//!
+//! `verdict/coverage` lists what a test must have exercised to be valid. Each row states the
+//! requirement for a single run, and for all seeds of a search together.
 
 use quorate_lab::sandbox::{self, Host};
 

@@ -11,6 +11,10 @@
 //! invalid · [..]               A whole line of the output. `[..]` is any text.
 //! [exit 1]                     The exit code, unless it is 0.
 //! ```
+//!
+//! Mark each name in that list as `quick` or `slow`. The runner of the manual executes the
+//! sections. Systems and histories that several modules use are in `fixtures.rs` of each test
+//! program.
 
 use std::time::Duration;
 

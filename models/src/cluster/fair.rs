@@ -6,6 +6,9 @@
 //! the members that it reaches must first agree on a log without a new request, and then serve a
 //! write and a read. Last, the leader must complete the next change of members, or else hand over:
 //! to any node, and then to a named one.
+//!
+//! One node may stay cut off if the others are a quorum. The phase may take 200 rounds of
+//! heartbeats.
 
 use super::reductions::Reductions;
 use super::{Action, Bounds, Budget, Elections, Machine, Network, World, is_heartbeat};

@@ -1,5 +1,10 @@
 //! `models check` without a model: random walks, small exhaustive searches and seeds of the simulator, on all
 //! cores, until the first violation. `models check walks` runs only the walks.
+//!
+//! The check spends most of its time in the simulator, and selects seeds so that all kinds of runs
+//! take turns. It prints a random seed first. A panic or an endless loop in the core counts as a
+//! violation. The counterexample of a search or a walk ends with the command that opens it in the
+//! explorer. That command needs a build with the same protocol and models.
 
 use super::campaign::campaign;
 use super::failed_seed::FailedSeed;

@@ -5,6 +5,9 @@
 //!
 //! Not covered: preferred replicas; stalled disks; timeouts that adapt, because no path is long
 //! enough for two silences. The simulator checks those, and that a leader is elected *in time*.
+//!
+//! The small searches also run the fair phase from each state, and the leader must then stay. Only
+//! the simulator finds the mutants `timeout-never-adapts` and `outage-lengthens-timeout`.
 
 use super::append::{ModelProperty, search, search_after};
 use super::overrides::Overrides;

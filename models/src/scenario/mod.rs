@@ -7,6 +7,8 @@
 //!                                                    nodes.rs, network.rs, clients.rs
 //! ```
 //! `language.rs` lists the commands. `check.rs` runs a scenario as a test.
+//!
+//! If the traces of a lesson change, read its captions again.
 
 pub mod check;
 mod clients;

@@ -5,6 +5,10 @@
 //! stateright's `spawn_simulation` does not fit. It has one model for all walks, while each of these has other
 //! nodes and limits. It lists all actions at each step, here each message that was ever sent. And in 0.31 it
 //! records actions without an effect in the path, which then cannot be replayed.
+//!
+//! The steps of a walk are elections, handovers, writes, reads, late and duplicate messages, slow
+//! disks, crashes, snapshots and changes of members. Some walks have clients whose results
+//! stateright's tester checks for linearizability.
 
 mod argument;
 mod coverage;

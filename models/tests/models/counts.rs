@@ -1,6 +1,9 @@
 //! Runs the small searches of every model, or with `SEARCHES=all` each search. All properties must hold, all goals
 //! must be reached, and the numbers of states must be those in `counts.tsv`. So a change that shrinks a search
 //! does not go unnoticed. `REWRITE=1` records new numbers, but only if all searches pass.
+//!
+//! A correct change of the protocol can alter the numbers. To record them again, run `REWRITE=1
+//! cargo test --profile models -p models --test models counts -- --ignored`.
 
 use crate::{models, result};
 
