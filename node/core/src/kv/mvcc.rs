@@ -8,6 +8,10 @@
 //! ```
 //! No command depends on the history, because replicas hold different amounts of it.
 //!
+//! The *revision* is a counter that grows with each log entry that changes a key. A *watch* is a
+//! stream of the changes of some keys. A *lease* is a timer that deletes its keys, or frees its
+//! lock, unless a client renews it in time.
+//!
 //! # Why level 2 is safe
 //!
 //! One log entry raises the level, so all replicas switch at the same position in the log. That
