@@ -1,4 +1,11 @@
 //! `checker run` with several schedules: the campaign of each in turn, with one JUnit file and one exit code.
+//!
+//! - A mistake in any file is refused before the first run starts.
+//! - Each schedule starts at the next seed. `--seeds`, `--for`, `--jobs`, `--shard` and `--resume`
+//!   apply to each schedule.
+//! - The JUnit file has a case for each run, such as `slow-links.txt · seed 8`.
+//! - The remaining schedules are skipped after Ctrl-C, after a finding with `--stop-at-first`, and
+//!   after a run that has not passed on a running cluster.
 
 use quorate_harness::internal::nodes;
 use quorate_terminal::stdio;

@@ -6,6 +6,15 @@
 //! ```
 //! If the system has words for a packet, these are its second comment, and their importance is the third.
 //! The time of a frame is that at which it was sent or written. Only a copy has the time of its arrival.
+//!
+//! - The importance of a datagram of Quorate is `background`, `usual` or `notable`.
+//! - A packet is delivered when it reaches the node's host, even if the node is down. TCP repeats a
+//!   lost packet, which then shows as late.
+//! - A capture has no truncations, renames or removals. Without simulated disks, it also lacks
+//!   writes through `mmap`.
+//! - Beyond its limit, a capture keeps the part just before the violation.
+//! - A capture that release 0.5 wrote may call an overwritten or deleted write kept. A replay
+//!   corrects that.
 
 use std::fmt::{self, Display};
 

@@ -1,4 +1,8 @@
 //! Reads a history, checks it as the operations that it contains, and puts the verdict into words.
+//!
+//! `--max-memory-mib` limits the search for one key or one isolation level, and each core searches
+//! one key at a time. The history and its graph need further memory, in proportion to the file.
+//! `--max-time-s` includes the time to read the file.
 
 mod anomalies;
 mod check;

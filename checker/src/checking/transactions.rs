@@ -1,4 +1,10 @@
 //! The verdict on transactions, as text and as JSON.
+//!
+//! If a register gets the same value twice, a search decides strict serializability. For a weaker
+//! level, the checker only guesses which write each read saw: the verdict is unknown unless a guess
+//! fits, or other keys show a violation.
+//!
+//! Only the level that `--consistency` selects may use the limits of time and memory in full.
 
 use std::io::{self, Write};
 use std::time::Instant;

@@ -6,6 +6,11 @@
 //! new, although the seed again decides whether it is the latest value or the one before. After the
 //! first difference in timing, the key would rarely have the recorded value, and then all further
 //! compare-and-sets would fail.
+//!
+//! A replay uses the `--node-bin` of its run, unless it is given another. If the directory of the
+//! description is gone, it uses the run's copies of those files. A run that has tested too little
+//! at its time limit was extended with extra faults. A replay in real time, or by another release,
+//! does not repeat these; it adds its own if it needs them.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};

@@ -9,6 +9,11 @@
 //! ```
 //! The search is that of `models check`, also on stateright's page. The one of stateright's server
 //! rebuilds the path of each state that it visits, and has no limit on memory.
+//!
+//! The address of a page is a link to its path. A path through a model has up to 2,000 steps, and
+//! needs an explorer with the same arguments. A scenario of `walks` has up to 50,000 steps. A large
+//! search, such as that of `--elections 2 --entries 2`, starts only at a click on *Search all
+//! states*, or on *Run to completion* on stateright's page.
 
 mod http;
 pub mod pages;

@@ -2,6 +2,20 @@
 //!
 //! Old SDKs empty their file when they start. So each start of a program gets a new directory, outside the
 //! simulated disk. In a sandbox, each of its processes even gets a file of its own.
+//!
+//! These directories are below `nodes/assertions` in the directory of the run.
+//!
+//! - A line that cannot be read makes the run vacuous: one that is malformed or cut off, has a
+//!   misspelt key, or is in another file of the directory. So does a file that shrinks, because an
+//!   old SDK may have erased the lines of another process.
+//! - The line `ignored` of the output lists other files, and other events such as
+//!   `antithesis_guidance`.
+//! - The C++ SDK does not flush. In a search or a deterministic run, the checker makes glibc do
+//!   that.
+//! - The Python SDK prints a notice on standard output. In a client program, the checker reports
+//!   that as a harmless mistake.
+//! - The random numbers of the SDKs come from their usual sources, which repeat in a deterministic
+//!   run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,5 +1,8 @@
 //! Tests the kind of crash of a finding whose call no longer occurs. A repair may have removed that call, but any
 //! other change may have renamed it.
+//!
+//! For a finding of a search, it tests the crash states of the present calls. For other findings,
+//! it makes a few further runs.
 
 use std::time::Duration;
 

@@ -1,4 +1,13 @@
 //! `--resume`: the seeds that earlier campaigns of the same test have finished.
+//!
+//! Their results count. Without `--seed`, the campaign starts from the same seed as the latest one
+//! of its test. With `--for`, the whole time goes to new seeds.
+//!
+//! - If a file of the build has changed, all seeds run again.
+//! - If the build is unknown, as in a running cluster, the seeds with a finding are kept, and the
+//!   others run again.
+//! - The same holds if an environment variable has changed. Variables that CI systems set for each
+//!   job, such as its number, do not count.
 
 use std::collections::BTreeMap;
 use std::fs;

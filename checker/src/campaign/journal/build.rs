@@ -2,6 +2,8 @@
 //!
 //! Only the scheduler sees these files. So each campaign starts with a survey in virtual time, which is the
 //! same for all its shards, and deterministic seeds add the files that only they use.
+//!
+//! A summary does not merge shards of different builds, unless one of these builds is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,4 +1,11 @@
 //! What the seeds of a campaign have covered.
+//!
+//! - The number of elections is a lower limit, because the checker only polls for the leader.
+//! - A crash point is a class of a node's system calls to its disk.
+//! - The line `copies of disks` counts the tested crash states: the files that a crash at such a
+//!   point would leave.
+//! - A behaviour is a crash point, or a pair of consecutive lines in a node's log, without their
+//!   numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};

@@ -1,5 +1,9 @@
 //! Writes the runs of a campaign in the XML format of JUnit, which CI systems display. The file
 //! follows `junit-10.xsd` of the xUnit plugin of Jenkins.
+//!
+//! An invalid or crashed run is a `failure`, and any other run that is not valid an `error`. A seed
+//! that did not run, or whose causes are all accepted, is `skipped`. If the campaign as a whole
+//! breaks a rule, for example because it was interrupted, the test case `coverage` has an `error`.
 
 use std::path::Path;
 use std::sync::Mutex;

@@ -8,6 +8,10 @@
 //! Each smaller plan starts from what has happened in the smallest run so far. The first try of a deterministic
 //! plan has the order of threads of that run, and so repeats it up to the first change. Further tries have other
 //! orders.
+//!
+//! In real time, chance decides whether a missed write first shows as a stale read or as a lost
+//! write, so these count as one cause. A run with fewer faults is rejected if it is longer than the
+//! original, both in operations and in the time until it fails.
 
 use std::collections::BTreeMap;
 use std::path::Path;

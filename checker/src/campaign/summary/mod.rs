@@ -1,6 +1,9 @@
 //! The runs and the campaigns below a directory, as text, as a page and as JUnit XML.
 //!
 //! It reads only the files of a store, and starts no run.
+//!
+//! `summary.html` has the smallest run of each cause. For a search, or a campaign of over 1,000
+//! seeds, `summary.xml` has test cases only for the first three seeds of each cause.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,9 @@
 //! The identity of a test. It comes from values, so that no spelling and no path changes it.
 //! `campaign/journal/build.rs` compares the programs that ran.
+//!
+//! Two campaigns are of the same test if they agree in the values of their options, the fields of
+//! the description, the files and variables that it names, the possible kinds of faults, and the
+//! version of the checker.
 
 use std::collections::BTreeMap;
 

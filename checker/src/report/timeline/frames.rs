@@ -1,4 +1,8 @@
 //! The rows that come from a capture: packets, and writes to disks.
+//!
+//! For Quorate and `quorate-etcd`, an arrow lists the messages of its datagram, in the words of the
+//! explorer; the page explains them below the timeline. Heartbeats are folded, and elections are
+//! not. A large message shows at the datagram that completes it.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};

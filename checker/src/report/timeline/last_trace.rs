@@ -1,4 +1,13 @@
 //! Selects the last rows with the value of a violation. They may be many screens above the violation.
+//!
+//! - For a node that wrote the value to disk, the trace shows the last such write.
+//! - For another node, it shows the last message with the value, and the last such message that was
+//!   dropped.
+//! - If no write contains the value, or the value was overwritten, it adds the last write that a
+//!   disk lost.
+//!
+//! The trace has up to five rows with the value. They are only hints: a small number may match by
+//! chance, and the lost write need not be the cause.
 
 use super::{CLIENTS, Kind, Row, Timeline};
 use crate::capture::Fate;

@@ -1,4 +1,6 @@
 //! Finds the values of the counterexample in messages, writes and logs.
+//!
+//! A value is found only as plain text, of at least three characters.
 
 use memchr::memmem::Finder;
 use serde_json::Value as Json;

@@ -1,4 +1,6 @@
 //! The part of a timeline that fits into a page.
+//!
+//! The page holds up to 1.5 MB of rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 

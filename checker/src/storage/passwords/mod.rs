@@ -2,6 +2,11 @@
 //!
 //! The process learns them from all inputs of its test. Wherever it then prints or stores text, a placeholder
 //! takes the place of each. A replay learns them again, and puts them back.
+//!
+//! That covers messages, results, pages, journals and logs. A replay takes the passwords from the
+//! original files and from the environment, for example from `CHECKER_PASSWORD`. Without them, and
+//! in a bundle, nodes and clients use the placeholder as their password. A variable with the name
+//! of a secret is not stored at all.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

@@ -1,4 +1,8 @@
 //! Notices that the system of a stored run is not the one in the user's present checkout.
+//!
+//! A plain replay uses the stored description, and the files in the directory that its run used. In
+//! another checkout of those files, it would not test the user's changes. So it warns, and is at
+//! best vacuous.
 
 use std::env;
 use std::fs;

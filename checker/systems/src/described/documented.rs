@@ -1,4 +1,9 @@
 //! The field `documented`: anomalies that the manual of a system allows, and a team's known bugs.
+//!
+//! An entry matches by cause, so it can hide a second bug with the same symptom. For example, a
+//! stale read of a counter looks like lost adds, so the cause of both is `violation lost-data`. The
+//! cause of a failed load command is only the command's name. An accepted entry switches no other
+//! check off.
 
 use std::collections::BTreeMap;
 use std::fmt;

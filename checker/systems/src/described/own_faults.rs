@@ -1,4 +1,7 @@
 //! The field `faults`: faults of the user's own, as shell commands.
+//!
+//! They are recorded like the built-in faults. If `run` fails, for example during a partition, the
+//! fault has had no effect, and the checker prints the first such failure.
 
 use quorate_client::wire::NodeId;
 use serde::Deserialize;

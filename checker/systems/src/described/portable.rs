@@ -1,4 +1,9 @@
 //! Selects the files that a description needs, so that it can be published and run on another machine.
+//!
+//! A bundle has the text files that the description names in and below its directory; its
+//! `run/test.json` has a second copy. Its `run/` also has the files that a power loss has left. For
+//! a deterministic run, `checker bundle` replays the bundle in a clean environment, and prints
+//! `repeated exactly` or a warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

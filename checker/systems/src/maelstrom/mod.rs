@@ -5,6 +5,37 @@
 //!   client ◄──────────► network ◄── pipes ──► node        messages of clients have no latency and no faults
 //!   services ◄─ latency ─┘  └─ latency ─► switch ─┘       only the links between nodes pass the switch
 //! ```
+//!
+//! Clients with ids from `c800000000` upwards send `init` and `topology`, and those from
+//! `c1000000000` upwards send the final reads. `node-logs/n0.log` is a link to `nodes/0/node.log`,
+//! whose lines have times. `results.edn` uses Maelstrom's names. `results.json` also has
+//! `messages`, and `stable_latencies_ms` in `history`.
+//!
+//! # Differences from Maelstrom
+//!
+//! `docs/tasks/maelstrom.md` has those that change a verdict or a command. In detail:
+//!
+//! - Maelstrom runs on any machine with Java, and exits with 0, 1, or 2 for unknown. It writes
+//!   Jepsen's log, `history.edn` and plots, ends `--test-count` at the first invalid run, and
+//!   serves on all addresses.
+//! - Maelstrom requires only the last final read of `broadcast` and `g-set` to be complete. It
+//!   ignores a final read that keeps failing, and a read of a missing key in `lin-kv`. It passes an
+//!   element that no client added, and a node that stops serving. We report the latter only if the
+//!   nodes have served side by side before.
+//! - Maelstrom's latency also holds up client requests that are queued behind a delayed message, so
+//!   adds are acknowledged later.
+//! - Maelstrom refuses further fields in a reply. We ignore them.
+//! - Maelstrom's clients of `kafka` sometimes crash on purpose. Ours restart only after a request
+//!   has timed out, and at the end poll each node for all acknowledged offsets.
+//! - Maelstrom requests committed offsets, but neither uses nor checks them: a client starts a new
+//!   key at 0. Ours starts at the committed offset, or at 0 if that is negative.
+//! - Maelstrom's partitions start at a random time, and may miss a short run. Our first one cuts
+//!   all links between two sides; later ones may cut only one direction. If the nodes send each
+//!   other no messages, a run can be valid although its partitions dropped nothing.
+//! - In Maelstrom, a message with the `src` of a client has no latency, and passes any partition.
+//!   Here it has the latency and the partitions of the node that printed it.
+//! - The replicas of Maelstrom's `lww-kv` never exchange their values. Ours eventually agree.
+//! - Maelstrom's nodes run in the temporary directory. Ours each get an empty directory.
 
 use std::fs;
 use std::io;

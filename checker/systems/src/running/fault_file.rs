@@ -1,4 +1,7 @@
 //! The file of `--faults`: the user's shell commands that break and heal a running cluster.
+//!
+//! The names of built-in faults are reserved, except `bandwidth` and `terminate`. So are `all`,
+//! `none` and `note`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

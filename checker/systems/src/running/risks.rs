@@ -1,4 +1,9 @@
 //! What a prefix does not isolate: the ways in which a run may harm the other users of a cluster.
+//!
+//! With a built-in client, each run looks for them before its first write, and exits with 254 if it
+//! finds one that is not accepted. A server that does not let the checker read its limits or
+//! catalogs counts as having the risk. A subscriber of PostgreSQL stops replicating when it meets a
+//! table that it lacks.
 
 use std::io;
 use std::str::FromStr;

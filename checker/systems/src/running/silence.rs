@@ -1,5 +1,9 @@
 //! Watches whether a node stops answering after a command that stands for a kill or a pause. The exit code of a
 //! command does not show that: it may have hit no process, or its signal may need time.
+//!
+//! If the node keeps answering, the fault has had no effect. If it returns before its heal, an
+//! expectation that needs the fault, such as `no writes`, is untested instead of failed. Of other
+//! faults, the checker knows only the exit codes.
 
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};

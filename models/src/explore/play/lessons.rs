@@ -1,5 +1,8 @@
 //! The lessons: scenarios whose comments explain Paxos. The tests run them like all other
 //! scenarios.
+//!
+//! A lesson runs the present protocol code, and stops at a step that breaks an invariant. *An old
+//! entry on a majority* does so if a new leader always prefers its own log.
 
 /// The texts, in the order in which to play them.
 pub const LESSONS: [&str; 9] = [

@@ -1,4 +1,10 @@
 //! The client of an embedded store, whose program runs on a node, behind the [relay](crate::relay).
+//!
+//! The program in the field `store` is the node. If an item of that list names a file beside the
+//! description, such as `store.py`, it is replaced with the path of that file. Each request names
+//! the current workload in its field `workload`. Requests of several clients may arrive before the
+//! program has replied to the first. After each start, the checker repeats a read until the program
+//! replies.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};

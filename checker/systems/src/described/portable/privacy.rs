@@ -1,4 +1,17 @@
 //! Recognises files that may contain secrets, which a bundle takes only at the user's request.
+//!
+//! A bundle leaves out:
+//!
+//! - hidden files and directories, such as `.env` and `.aws/config`;
+//! - files that look like keys or passwords, such as `id_rsa`, `tls.key` and `credentials.json`,
+//!   and any text with a private key beside the description;
+//! - files and directories that not all users may read, as with mode 600 or 640;
+//! - links to such files, or out of the directory;
+//! - files that only a comment or a program mentions, such as a `settings.ini` that the client
+//!   opens;
+//! - `run/capture.pcapng`, `run/nodes/messages.jsonl`, and their bytes in the timeline;
+//! - `run/calls.txt`, and the call in `results.json` at which a replay differed, because traced
+//!   system calls can reveal any file.
 
 use std::fmt;
 use std::os::unix::fs::PermissionsExt;

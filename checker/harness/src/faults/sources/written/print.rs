@@ -1,4 +1,7 @@
 //! Prints the faults of a run as a schedule, with the nodes that they have hit.
+//!
+//! The first comment of `schedule.txt` has the options for a similar load. A line cannot state a
+//! system call or a single message, so such a fault becomes the nearest plain line, with a comment.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
