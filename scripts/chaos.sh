@@ -24,6 +24,17 @@
 #                   Long runs of quorate-node and quorate-etcd in virtual time, with --nemesis all, on all
 #                   cores; by default for 20 minutes. Each finding repeats exactly.
 # Your options replace those of the script, as in: chaos.sh kill --nodes 5
+# What the files in scripts/schedules test. On Quorate, only stalled-disk.txt needs user namespaces.
+#   leader-crashes.txt         a successor has every acknowledged write
+#   one-against-two.txt        a leader without a majority acknowledges nothing
+#   paused-leader-returns.txt  a replaced leader answers no read from its old state
+#   two-against-two.txt        half of four nodes is not a majority
+#   rolling-restart.txt        each node recovers from its disk and catches up
+#   one-broken-link.txt        a follower that does not hear the leader causes no endless elections
+#   stalled-disk.txt           only durable writes are acknowledged; one slow disk stops no write
+#   flapping-node.txt          a node that comes and goes costs one election
+#   slow-links.txt             round trips of 300 ms do not stop the cluster
+#   demo.txt                   the faults of scripts/demo.sh
 # Environment:
 #   BIN           directory with installed programs. By default the script builds them: as demo.sh does, and
 #                 with optimisation for all, soak, search and deterministic

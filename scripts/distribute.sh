@@ -11,6 +11,7 @@
 #   SHARDS        number of parts of the search; by default one for each host, and four with --seeds
 #   FILES         a directory to copy for a built-in system, in which the search then runs
 #   PARALLEL_SSH  the command that logs in; by default ssh
+# The test is at the same path below /var/tmp on every machine, so that a finding repeats on yours.
 # Another host takes over the shard of a lost one. After an interrupt, the same command continues the search.
 # Needs parallel, rsync and ssh; each host needs rsync and perl. See docs/tasks/many-machines.md.
 # Exit codes: those of `checker summary --complete`; 254 bad arguments, or no usable host; 130 interrupted.
