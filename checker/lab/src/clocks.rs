@@ -8,6 +8,8 @@
 //! Clocks never go back: the system guarantees that a monotonic clock does not, and nodes may rely
 //! on it. The start time that the library uses is known only to within some milliseconds. To
 //! compensate, a clock may jump forward by this uncertainty.
+//!
+//! The library is preloaded, so it has no effect on a statically linked program.
 
 use std::fmt;
 use std::fs;

@@ -1,4 +1,7 @@
 //! Reads `/proc` for the scheduler, and replaces the files there that would differ from run to run.
+//!
+//! A program sees a fixed table of mounts, unless it has mounted something itself, as bubblewrap
+//! does. It then reads the mounts of the machine, and the output warns that the run may not repeat.
 
 use std::fs;
 

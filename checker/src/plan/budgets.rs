@@ -1,4 +1,6 @@
 //! The budgets of a run: their defaults, and the values of `--budget`.
+//!
+//! With little memory, the defaults of `queue` and `log` are lower.
 
 use std::str::FromStr;
 

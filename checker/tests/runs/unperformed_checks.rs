@@ -1,5 +1,4 @@
-//! Each field of a description that asks for a check, in a test in which that check never happens. The table
-//! is in `docs/reference/descriptions.md`.
+//! Each field of a description that asks for a check, in a test in which that check never happens.
 
 use crate::fixtures::{change_raft, with_examples};
 use crate::shared::tests;

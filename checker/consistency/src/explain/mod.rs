@@ -4,6 +4,9 @@
 //! key k7: stale read: process 4's `read k7` returned a, although it was invoked 210 ms after
 //! process 2's `write k7 b` had completed
 //! ```
+//!
+//! If several violations have the same cause, the output shows one of them and counts the others;
+//! `--json` lists more of them.
 
 use std::fmt;
 

@@ -6,6 +6,8 @@
 //! ```
 //! This module handles only the outermost collection, so that a file need not fit into memory;
 //! `reader` reads each map in it.
+//!
+//! Clojure's `#"regex"`, `#'var` and `#<object>` are accepted.
 
 use std::io::Read;
 

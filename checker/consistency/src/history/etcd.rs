@@ -7,6 +7,9 @@
 //! A write that depends on a successful comparison of a revision becomes a compare-and-set, if some
 //! read shows the value at that revision. Revoking a lease is an indeterminate deletion of its
 //! keys. The input is refused if its revisions show that the writes of a client are missing.
+//!
+//! A request that returned an error is indeterminate. In a directory, line numbers continue from
+//! one file to the next, in the order of the file names.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;

@@ -1,4 +1,6 @@
 //! Decompresses gzip files while they are read, so that their size does not matter.
+//!
+//! A truncated gzip file is refused.
 
 use std::io::{self, ErrorKind, Read};
 

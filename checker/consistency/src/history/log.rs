@@ -12,6 +12,9 @@
 //!
 //! Any other text may stand between the events. It is skipped, unless it looks like the remains of
 //! an event, or shows that a second test follows.
+//!
+//! The input may also be the output of `lein`, have colours, or come from `--logging-json`. A
+//! truncated or damaged event, the events of a second test, and a log without events are errors.
 
 use std::io::Read;
 

@@ -5,6 +5,12 @@
 //! {"client":"ann","type":"ok","op":"get","key":"k","result":4,"ts":"2030-01-01T10:00:00Z"}
 //! {"client":"ann","op":"get","key":"k","output":4,"start_ms":100,"end_ms":180}
 //! ```
+//!
+//! The verdict line lists unknown fields as `fields ignored`, except common harmless ones such as
+//! `id` and `latency`. A known field is listed, too, if it holds a result that is not checked, such
+//! as `found` of a `delete`, or `old` of a `put`. If the reads have an unknown field and no known
+//! field for their result, the file is refused, because the unknown field probably holds the
+//! result.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,12 @@
 //! Orders the events of a history by their times, if these contradict the order of the lines.
 //!
 //! Events are paired as they arrive, and get new ranks at the end, so that the input may be a pipe.
+//!
+//! A file is refused if the timestamps of a single client decrease. It is also refused if the
+//! timestamps contradict the order of the lines while some events have no timestamp.
+//!
+//! Under `--clock-skew`, two close operations of one client may count as concurrent, too. The
+//! verdict line counts these cases. They can hide a violation, but never cause a false one.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,4 +1,11 @@
 //! The outcomes and results that test harnesses record: statuses, errors, and stand-ins for nil.
+//!
+//! - In a record without a status, an output such as `timeout` or `ERR no leader` is the status,
+//!   unless some operation writes that text.
+//! - `""` means a missing key, as the result of a read and as the expected value of a `cas`, unless
+//!   some operation writes `""` or `--initial` is given.
+//! - If a read has both an `output` and a `value` of 0, the output is its result, because Go writes
+//!   0 for unused fields.
 
 use std::collections::BTreeMap;
 

@@ -4,6 +4,9 @@
 //! client,op,key,value,call,return
 //! ann,cas,door,"[1, 2]",10,50
 //! ```
+//!
+//! The cell `2.0` is the integer 2, because pandas writes integers that way. For files from Excel,
+//! a first line `sep=;` and timestamps with a decimal comma are accepted.
 
 use std::io::Read;
 

@@ -9,6 +9,8 @@
 //! An event is process, type, f and value in EDN, separated by tabs or spaces. A completion may
 //! have an error, which Jepsen prints as it is, with its line breaks. So a line that is no event
 //! continues an error or a fault, if one precedes it and the line has no trace of an event.
+//!
+//! Comments after `#` or `;` are skipped. Any other line is an error.
 
 use std::io::Read;
 

@@ -1,4 +1,9 @@
 //! Times and durations, as users record them: integers, decimal numbers and dates.
+//!
+//! The unit matters only for the output and for `--clock-skew`. It is inferred from a date, from a
+//! field name such as `start_ms`, or from the size of a recent Unix timestamp. Integers in a field
+//! `time` count as nanoseconds in Jepsen's files, and in other files if the events are on average
+//! at least 10,000 units apart.
 
 use std::str::FromStr;
 use std::time::UNIX_EPOCH;

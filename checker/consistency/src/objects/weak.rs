@@ -1,6 +1,21 @@
 //! Checks objects that promise less than linearizability, as the checkers of Jepsen and Maelstrom do.
 //!
 //! The rules count elements, so a valid history has no order as a proof.
+//!
+//! A history has too little information, and is vacuous, in these cases:
+//!
+//! - `eventual-register`: no operation returns a value.
+//! - `set-full`, `g-set`, `broadcast`, `set-final`: the last read returns no element.
+//! - `total-queue`: nothing was dequeued, or an indeterminate `drain` may have taken the missing
+//!   elements.
+//! - `at-least-once`: the same, or no `drain` follows a missing element.
+//! - `counter-bounds`: no read completed.
+//! - `pn-counter`, `g-counter`: no read is final. If no read is marked `:final? true`, a read is
+//!   final if it follows all adds and is the last operation of its process.
+//! - `unique-ids`: `generate` returned fewer than two values.
+//! - `echo`: no `echo` completed.
+//! - `kafka`: no poll returned a message.
+//! - `watch`: no watcher received an event.
 
 use std::collections::BTreeMap;
 

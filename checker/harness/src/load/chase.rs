@@ -1,5 +1,9 @@
 //! Lets a patient writer meet each failover. At the rate of a search, it would send few writes during one, and the
 //! first of those would wait at the old leader until the fault ends.
+//!
+//! One of the two patient writers stays at the old leader. In a cluster, the other one tries the
+//! remaining nodes after each fault, on top of `--rate`, until some write succeeds. With three or
+//! four clients, only one writer and the reader are patient, and with fewer, none is.
 
 use std::io;
 use std::time::{Duration, Instant};

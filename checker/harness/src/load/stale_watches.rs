@@ -1,4 +1,8 @@
 //! Notices a node that accepts watches, but whose streams stand still while writes succeed.
+//!
+//! That breaks the rule `watch-stale`. The built-in client opens watches that require a leader, as
+//! etcdctl does. The rule applies without faults, under partitions and under mild faults. It does
+//! not apply to a client program or a running cluster, whose streams may lag for any time.
 
 use std::collections::BTreeMap;
 

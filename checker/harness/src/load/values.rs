@@ -1,5 +1,7 @@
 //! Large values. Clients get each value with a padding, which is checked and removed before the history.
 //! So `3.1` may be stored as `3.1_kqzvb…`.
+//!
+//! The workloads `counter`, `bank`, `lock` and `watch` never use large values.
 
 use std::collections::HashMap;
 use std::io;

@@ -2,6 +2,15 @@
 //!
 //! Most storage bugs are in code that runs rarely: a checkpoint, a compaction, a recovery. A fault
 //! at a random moment nearly always misses such code.
+//!
+//! Power losses prefer the calls that have the most possible crash states. The output marks these:
+//!
+//! - `in place`: the call syncs an overwrite, of which a mix of old and new bytes can remain.
+//! - `grown`: it syncs both an overwrite and an extension of its file.
+//! - `since remove`: it follows the removal of a file, whose data may not yet be durable anywhere
+//!   else.
+//!
+//! In a search, a fault waits only briefly for its crash point. Crash states cover the rare calls.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

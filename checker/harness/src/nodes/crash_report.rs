@@ -5,6 +5,23 @@
 //! give each its own cause. So the report lacks what the program logs routinely, and the rows of dumps.
 //!
 //! A *burst* is a series of entries without a pause, such as those of one request, or of one report.
+//!
+//! The cause of a crash is the exit status with the words of the report, without numbers,
+//! directories and the name of the thread. The report takes these lines from the last 2 s of the
+//! log, and from its last five lines:
+//!
+//! - the messages of stack traces, and each line with a word such as `fatal`, `panic` or `assert`;
+//! - the message beside a banner or a footer, such as `DB PANIC`;
+//! - the last line with the level `ERROR`, unless a fatal message follows after a pause;
+//! - without any of these, the last lines with a word such as `error`, and the last line.
+//!
+//! Warnings that do not lead up to the crash are left out. This is tested with crashes of C++,
+//! Erlang, Go, Java, Node.js, Python, Rust and Redis.
+//!
+//! One bug can have several causes, for example if the node has handled another error just before.
+//! Two bugs share a cause if their messages differ only in directories, or in numbers other than
+//! lines of source code. They may also share one if their messages have none of those words, and
+//! stand beside a line that has.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,10 @@
 //! What systemd or Kubernetes does for a node: an orderly stop, and a restart after an exit on purpose.
+//!
+//! With the field `restart`, a supervisor restarts a node that exits, and `results.json` has these
+//! exits in `supervised_exits`. A node may exit during a fault, and for two recovery times
+//! afterwards. It may also exit in the first 5 s of the load, if it has not yet served a client. To
+//! notice a crash loop, the checker watches a restarted node for 15 s, or for up to a minute if it
+//! has failed repeatedly.
 
 use std::io::Write;
 use std::os::unix::process::ExitStatusExt;

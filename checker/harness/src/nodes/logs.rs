@@ -1,4 +1,7 @@
 //! Quotes the logs of nodes in errors.
+//!
+//! Each line of a log has the checker's own timestamp, because a fault may have changed the node's
+//! clock.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};

@@ -1,4 +1,6 @@
 //! Finds the most frequent stack trace of the nodes. A server often logs the error of a request, and lives on.
+//!
+//! A failed run and `checker try` quote that trace. Only the last MiB of the logs is searched.
 
 use std::collections::BTreeMap;
 use std::fmt;

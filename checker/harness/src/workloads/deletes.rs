@@ -6,6 +6,8 @@
 //!
 //! The keys form pairs, in which one key exists and the other is deleted, whenever a fault comes. A *swap*
 //! reads and deletes the one, and then reads and writes the other.
+//!
+//! The keys are numbered from `k900001000`.
 
 use super::Operation;
 use super::register::{delete, read, write};

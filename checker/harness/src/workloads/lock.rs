@@ -2,6 +2,9 @@
 //! while, and releases it. Meanwhile, its client renews the lease.
 //!
 //! Source: Kingsbury 2020, "Jepsen: etcd 3.4.3", section 3.2.
+//!
+//! After a failed `release`, the lock may expire at any time, so the history records the outcome as
+//! unknown.
 
 use std::ops::Range;
 use std::time::Duration;

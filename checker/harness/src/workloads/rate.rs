@@ -1,4 +1,7 @@
 //! The times at which operations start.
+//!
+//! The rate is an average, because operations start in bursts. The line `overlap` of the output
+//! shows the share of operations that ran at the same time as another.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};

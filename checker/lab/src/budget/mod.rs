@@ -2,6 +2,20 @@
 //!
 //! The parts of a run share one [`Meter`]. Disks and networks report to it as soon as they reach a
 //! limit. Nodes write real files without the checker, so [`Meter::poll`] measures those.
+//!
+//! When a budget is exceeded, the checker kills the nodes, checks the history so far, and writes
+//! `results.json`. Some budgets have further rules:
+//!
+//! - `disk`: each file counts as its data plus 4 KiB, and holes in sparse files do not count. A
+//!   real disk is measured only at intervals, so a node can briefly exceed its budget.
+//! - `log`: if `messages.jsonl` exceeds it, the checker stops writing that file, and the run
+//!   continues. A log line of more than 64 KiB may be split into several.
+//! - `line`: it applies to standard output. For an embedded store, `nodes/N/long-line.txt` has the
+//!   start of the line. For a client program, it is a mistake of the client, and the run continues.
+//!   For a Maelstrom node, it is a breach of the protocol, and the verdict is crashed.
+//! - `messages`: a Maelstrom message counts once per KiB, rounded up. TCP packets do not count,
+//!   because TCP sends no faster than its receiver reads.
+//! - `stall`: the start of the nodes may take three times as long.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};

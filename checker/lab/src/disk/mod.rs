@@ -3,6 +3,14 @@
 //!
 //! Each node has a disk in its data directory. The files of the disk are in the memory of the
 //! checker, so a power loss takes only a moment.
+//!
+//! An embedded store always has such a disk in the sandbox. `statfs` reports the type FUSE and a
+//! size of 1 TiB, and no free space during `disk-full`. A node may fill the disk up to its budget.
+//!
+//! During `disk-full`, a write can fill the pages that its file already has. A write through a
+//! memory mapping succeeds, whereas a full ext4 disk would raise SIGBUS. The bytes of a failed
+//! write do not appear in the file, except on a page that has unsynced changes from a memory
+//! mapping.
 
 use std::collections::BTreeMap;
 use std::ffi::CString;

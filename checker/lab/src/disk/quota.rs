@@ -3,6 +3,8 @@
 //! A disk that reaches its budget first frees what only the simulation needs: the images of earlier
 //! power losses, and then the old data that a power loss could restore. Only if the files
 //! themselves are too large, it has exceeded the budget.
+//!
+//! Freeing that old data makes the unsynced changes durable, so a power loss then undoes less.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, Weak};

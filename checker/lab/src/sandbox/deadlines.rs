@@ -7,6 +7,9 @@
 //!
 //! A wait that spans a step back keeps its duration. On a real machine it would grow by the step, but
 //! the step that heals a fault must not stop a node for an hour.
+//!
+//! Such calls are held through seccomp, and may return early. Absolute deadlines of `timerfd`,
+//! POSIX timers, message queues and priority-inheriting mutexes follow the real clock.
 
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -10,6 +10,9 @@
 //! ```
 //! Everything ends with the checker, however the checker ends: process 1 ends when its standard
 //! input is closed, and Linux then kills all other processes of its namespace.
+//!
+//! In real time, programs get no proxy variables, such as `http_proxy`, `https_proxy` and
+//! `all_proxy`. A link without a fault passes up to 64 KiB of TCP in one packet, for speed.
 
 use std::fs::{self, File};
 use std::io::{self, Read};

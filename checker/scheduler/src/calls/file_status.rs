@@ -1,4 +1,7 @@
 //! `stat` and `statfs`, with the times and numbers of `world/inodes.rs`.
+//!
+//! The machine's own disks always appear half full. File systems in memory and simulated disks
+//! report their real free space.
 
 use std::mem::offset_of;
 

@@ -1,6 +1,14 @@
 //! The options with which TCP would wait for a timer of the kernel, in real time. A program can set them
 //! and read them back, but the kernel does not get them. [`tcp_timeouts`] does the work of two of them. Where a program
 //! could rely on another one, the run notes that.
+//!
+//! TCP then behaves as with a fast peer, and the kernel's limits on retransmissions end no
+//! connection. After any of these events, the verdict is unknown in place of crashed:
+//!
+//! - `accept` returns a connection that has no data yet, despite `TCP_DEFER_ACCEPT`.
+//! - `recvmsg` returns no timestamp, despite `SO_TIMESTAMP`.
+//! - A peer's receive window stays full for longer than `TCP_USER_TIMEOUT`, but the connection
+//!   stays open.
 
 use std::os::fd::AsFd;
 

@@ -1,6 +1,9 @@
 //! The times and the numbers of files, as programs see them. The kernel stamps files with the real time,
 //! and numbers devices and pipes across the whole machine. So the scheduler notes the virtual time of
 //! each change, and replaces these values in the results of `stat`.
+//!
+//! So inode and device numbers are the same in every run. Changing the mode or the owner, or
+//! writing through a memory mapping, does not update the timestamps.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::PathBuf;

@@ -1,5 +1,8 @@
 //! Executes the instructions that trap because their results would differ from run to run: `rdtsc`,
 //! `rdtscp` and `cpuid`.
+//!
+//! `rdrand` does not trap. On a CPU that can trap `cpuid`, programs are told that `rdrand` is
+//! missing.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,17 @@
 //! What a run tells its user about the limits of the scheduler. Only the first remark of each kind is kept.
+//!
+//! The output names each of these cases, and `results.json` has them in the field `deterministic`:
+//!
+//! - A call that is neither handled nor known to be safe goes to Linux, with a warning that the run
+//!   may not repeat. A program that ends its first thread before the others also gets a warning.
+//!   Neither changes the verdict.
+//! - A program that uses `ptrace` or has 32 bits gets a warning. A thread that computes for 5 s
+//!   without a system call is preempted. The run continues without a thread that waits inside the
+//!   kernel for 2 s. In these cases, the verdict is unknown in place of crashed.
+//! - TCP packets that the kernel drops are never retransmitted. The verdict is then unknown in
+//!   place of invalid or crashed.
+//! - If one virtual second needs more real time than the budget `stall`, the run ends as unknown,
+//!   and names the busiest threads.
 
 use std::collections::BTreeMap;
 

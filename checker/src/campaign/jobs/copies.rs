@@ -1,4 +1,11 @@
 //! Gives the tests of copies their share of a search's time, and confirms their hints with real crashes.
+//!
+//! These tests add up to about a third to the time of the seeds. If real crashes do not confirm
+//! their hints, the search tests fewer, and soon none. The real crash ends the load, and its run is
+//! shrunk as any other.
+//!
+//! In `test.json`, `search.copied_crashes` lists the crashes that a seed tests. In the run with the
+//! real crash, `final_crash` has the node, the kind of fault, and the class and number of the call.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, Once};

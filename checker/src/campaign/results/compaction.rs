@@ -1,5 +1,8 @@
 //! Whether the seeds of a search have reached snapshots and compactions. Most systems start those only after far
 //! more writes than a seed has.
+//!
+//! The signs are that a running node removes, replaces or empties a log or a snapshot, or writes a
+//! series of numbered files. Other work with such files can pass for a compaction.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,7 @@
 //! The seeds of a campaign that were not valid, grouped by their causes. A seed counts for each of its causes,
 //! and the first few of each cause are kept.
+//!
+//! Beyond 50 causes of a verdict, all further ones count as one.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -8,6 +8,9 @@
 //! | the trial again | after the first rotation of styles | whether the system repeats |
 //!
 //! The other jobs meanwhile run seeds whose plans do not depend on the failover.
+//!
+//! The measurement of the failover may take a fifth of `--for`, or 15 s if that is longer. A run
+//! with which the output reports a problem keeps its files.
 
 use std::path::Path;
 use std::sync::{Mutex, OnceLock};

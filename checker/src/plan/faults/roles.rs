@@ -1,4 +1,17 @@
 //! The faults that take each role of a system down.
+//!
+//! The first role goes down twice: after a brief pause of the load, and again under load. Idle
+//! workers fail in other ways than busy ones.
+//!
+//! The outages are `kill`, `power-loss` and `terminate`. A run without any of these kinds uses
+//! `partition` or `pause`. A kind with a target, as in `kill:leader`, is not used. A fault hits all
+//! nodes of its role, with two exceptions:
+//!
+//! - If the field `unfair` lists `restart-all`, then `kill`, `power-loss` and `terminate` hit only
+//!   one node.
+//! - If `--nemesis` is given without `restart-all`, then `kill` and `terminate` hit only one node.
+//!
+//! If a role has the name of a node or of a target, such as `leader`, the word keeps that meaning.
 
 use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use quorate_harness::internal::faults::kinds::partition::PARTITION;

@@ -1,4 +1,8 @@
 //! The faults of a seed, by its style.
+//!
+//! Each storm draws a few of the allowed kinds, among them one or two rarer ones, such as `reorder`
+//! or `clock`. If a system need not survive `restart-all`, its storms have no kills and no power
+//! losses, because these could take all its replicas at once.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,13 @@
 //! The plan of a search. Each seed is another test, with its own style, nodes, load and faults.
+//!
+//! The times of storms, and the rate of their load, are scaled to the measured failover time. One
+//! of the first seeds tests the failover. If `--seeds` is too small to include such a seed, the
+//! search adds the next one, and prints its number. Among shards, the first shard runs it.
+//!
+//! `test.json` of a seed has a format from 6 to 9, which need at least release 0.5 to 0.8. Its
+//! field `search` has the style, the failover time and the patient clients, and each step of a
+//! storm has a `trigger`. The times of these steps do not count the waits for events, so the
+//! history has later times.
 
 use fastrand::Rng;
 use quorate_harness::internal::faults::{Needs, Pace, Schedule};

@@ -1,5 +1,36 @@
 //! The styles of the seeds of a search. Consecutive seeds take them in rotation, so that each gets its turn
 //! early. The style of a seed follows from its number, on which all shards agree.
+//!
+//! Within a rotation, the cheap styles run first, so a search need not start with its lowest seed.
+//! The *busiest node* is the one that has lately sent most messages, which is usually the leader.
+//!
+//! - `short`: a few faults. Each workload gets one such seed. In a cluster, the seed of the default
+//!   workload comes first, waits for a recovery after each fault, and tests the claims of progress.
+//! - `relay`: each leader is cut off or paused just after its first writes, while its predecessor
+//!   returns.
+//! - `relay with restarts`: the same with kills, restarts of all nodes and power losses.
+//! - `catch-up`: a node misses 120 writes, and the others restart, so that it needs a snapshot.
+//!   Each numeric setting has its smallest value.
+//! - `contention`: no faults; 300 operations a second on one key, many of them conditional writes.
+//! - `slow leader`: consecutive faults at the busiest node: a one-way partition, a latency of about
+//!   two failover times that keeps the order of messages, and a pause.
+//! - `failing disks`: a write or sync of the busiest node fails, five times. All syncs are slow
+//!   meanwhile, so that several requests wait for them.
+//! - `clock storms`: bursts of faults by the clock, with many late duplicates of messages.
+//! - `event storms`: faults that wait for events.
+//! - `five nodes`: a storm on five nodes, if the system has three nodes without roles, and claims
+//!   to survive the loss of a minority.
+//! - `crash points`: kills and power losses at crash points, also while a node catches up.
+//! - `spaced faults`: faults at intervals, also changes of members, and each fault that the
+//!   description defines.
+//! - `large data`: crash points and failing disks, with up to 32 MiB of values. Without
+//!   `value_size`, many small values.
+//! - `outages of roles`: a long fault at each role. These seeds come before all others.
+//! - `long faults`: a few faults as long as those of `checker run`, with many operations.
+//! - `narrow links`: values of up to 64 KiB on links of limited rate, also while a node catches up.
+//!
+//! A search leaves out a style whose faults it lacks. Without a measured failover, clock storms
+//! replace the relays, `catch-up`, `slow leader` and `failing disks`.
 
 use quorate_consistency::transactions::Level;
 use quorate_harness::internal::faults::{Kind, Pace};

@@ -1,5 +1,10 @@
 //! Tests of claims, orderly stops and stalls of disks. They vary the faults of a seed after these are drawn, so that
 //! they take no weight from the other kinds.
+//!
+//! The `short` seed of the default workload and each seed with `spaced faults` end with a stall of
+//! disks (`disk-slow`) and an orderly stop. In `clock storms` and `long faults`, half of the seeds
+//! use `terminate` in place of `kill` and `restart-all`, unless `--nemesis` names `terminate` or
+//! the kind that it would replace.
 
 use fastrand::Rng;
 use quorate_harness::internal::faults::kinds::disk::{SLOW, stalling};

@@ -1,5 +1,7 @@
 //! Power losses and clock faults are fair to an unknown system only if the checker answers some of its
 //! system calls. This module arranges that, and records the faults for which the machine forbids it.
+//!
+//! Without the calls `sync` and `syncfs`, a power loss could undo synced data.
 
 use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::faults::kinds::clock::CLOCK;

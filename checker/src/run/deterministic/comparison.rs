@@ -1,4 +1,7 @@
 //! Compares an exact replay with its original run, and names the likely cause of a difference.
+//!
+//! The causes are a changed program or script, another kernel, CPU or limit, other environment
+//! variables, and a loss of control by the scheduler.
 
 use std::path::Path;
 

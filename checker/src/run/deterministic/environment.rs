@@ -1,5 +1,12 @@
 //! The environment variables of a deterministic run. Even an unused variable can change a run, because
 //! it changes how a program uses its memory.
+//!
+//! The replay of a run with `--clean-env` uses the stored `HOME`, or the user's if that directory
+//! does not exist. It uses the stored `PATH`, or the user's if that leads to other programs. So a
+//! replay tests the build in which a bug was fixed.
+//!
+//! Every run sets `PYTHONDONTWRITEBYTECODE=1` and `LSAN_OPTIONS=detect_leaks=0`, unless the user
+//! has set them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;

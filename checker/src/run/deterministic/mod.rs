@@ -6,6 +6,9 @@
 //!          └─ checker guest      nodes, load, faults and final checks, in virtual time
 //! ```
 //! The guest has its files in memory, at the same path in each run. They are copied to the store at its end.
+//!
+//! The scheduler also traces the checker's own clients. The checker polls for the leader, so the
+//! report may miss a node that leads only briefly.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;

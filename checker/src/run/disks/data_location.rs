@@ -2,6 +2,13 @@
 //!
 //! After the run, each disk gets back its files from before the load. If the final write still shows, it is kept
 //! elsewhere. Logs, caches and temporary files do not matter, wherever they are.
+//!
+//! This test follows a run with power losses, and misses a node that keeps only a part of its state
+//! elsewhere. The other sign of data outside the directory is that a client reads a value of an
+//! earlier run. Either makes the run vacuous.
+//!
+//! A power loss tests nothing if no running node writes to its data directory. In a system that
+//! must survive `restart-all`, it then counts as a fault without an effect.
 
 use std::io;
 use std::time::Duration;

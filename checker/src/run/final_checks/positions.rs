@@ -2,6 +2,11 @@
 //! their data is compared. A replica that has skipped a write may never reach the position of the others.
 //!
 //! Positions are texts without an order, and they may advance even without a load.
+//!
+//! The wait lasts up to the recovery time. A replica that stays at another position than the others
+//! breaks the rule `replica-behind`, and the run is crashed. If the command fails at a node, or a
+//! node shares no position with another, the run is vacuous by the rule `final-check-missing`. That
+//! happens, for example, if a position contains the name of its node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;

@@ -1,5 +1,9 @@
 //! Restarts the nodes before the final reads, in the harshest way that the faults of the run allow.
 //! Otherwise these reads would test only the memory of the nodes.
+//!
+//! Kills hit one node at a time, unless their target was all nodes. `restart-all`, and power losses
+//! without a target, hit all nodes at once. A written schedule that kills nodes gets this restart,
+//! too.
 
 use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
 

@@ -1,4 +1,25 @@
 //! Connects the [`Lines`] of a written schedule to a run: passes the state of the run in, and records the results.
+//!
+//! The exact timing of a written schedule:
+//!
+//! - While a line waits for the leader, durations that already run are not delayed.
+//! - `power-loss` waits up to 0.1 s for a sync, and `disk-error` for a write. A line after the heal
+//!   of `member` or `terminate` waits for the end of that change or process.
+//! - A line that ends nodes waits for a node that is slow to start.
+//! - An expectation waits for `terminate` until the nodes have ended, and for `disk-full` up to 5 s
+//!   until it has refused a write of each node. It waits for a user's command for a kill or a pause
+//!   up to 15 s, until its node stops answering. An outage during that wait counts.
+//! - Durations also stand still while a line with `within` has had its first success, and only
+//!   tries the other keys.
+//! - The checker may ask for the leader over the links of clients. While a strong fault disturbs
+//!   those, an expectation about a leader that does not answer is untested, and a fault hits the
+//!   leader that was seen last.
+//! - A packet or a sync that is delayed keeps its delay after the heal. So that slow writes can
+//!   succeed, one client only writes, and its timeout grows by eight times the longest written
+//!   delay. The timeouts of probes grow likewise, and probes use a second connection during such a
+//!   fault.
+//!
+//! Faults of links need no effect if Maelstrom nodes send each other nothing.
 
 use std::ops::Range;
 

@@ -2,6 +2,10 @@
 //!
 //! A leader may serve for a while after its fault, and only then stop. So a line with `within` that has held is checked
 //! again when the faults change.
+//!
+//! In `results.json`, each of the `expectations` has `line`, `outcome` (`held`, `failed` or
+//! `untested`), `expected`, `measured`, `from_ns` and `to_ns`. `first_write_ns` or `first_read_ns`
+//! is the time from the line to the first success.
 
 use std::ops::Range;
 

@@ -2,6 +2,10 @@
 //! The next storm could repair a replica, and the next write could hide a lost one.
 //!
 //! The reads are part of the history. One that fails accuses no node, because the load tests whether nodes serve.
+//!
+//! Before them, all faults are healed, and every node must serve again. The replicas are compared
+//! for Quorate, and for a system with a `digest`. The reads have processes from 940000000 on, and
+//! the keys from `k900010000` on are written only once.
 
 use std::thread;
 use std::time::{Duration, Instant};

@@ -1,5 +1,9 @@
 //! If reads of registers may be stale, waits until each node shows the last write to each key. The history alone
 //! cannot distinguish a replica that lags from one that is stuck. These operations are not recorded.
+//!
+//! After the recovery time, a run is crashed with the cause `replica-behind` if some node shows an
+//! older value, or if the write shows only after a further write. It is invalid with the cause
+//! `violation lost-data` if all nodes show older values.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,8 @@
 //! Waits for the recovery that no failed operation shows. A restart could cure what hinders it, and so hide that.
+//!
+//! With late writes, the checker waits for the writes before each targeted fault, and before the
+//! final restart, which could revive a stuck worker. The final reads of a counter wait for one more
+//! recovery time.
 
 use std::time::{Duration, Instant};
 

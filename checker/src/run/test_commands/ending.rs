@@ -2,6 +2,12 @@
 //!
 //! Source: Antithesis' reference of test commands. One `eventually_` or `finally_` command ends a timeline, and
 //! may destroy its state. The first kills the commands that still run; the second needs them all to have ended.
+//!
+//! After the load, some commands may still be running. The checker waits for them if the final
+//! command is a `finally_` command, or if no load command has succeeded yet. If they outlast
+//! `command_timeout` and the directory has an `eventually_` command, the checker runs that as the
+//! final command, and does not report the timeout. The output of a single run names the final
+//! commands that it left out.
 
 use quorate_harness::internal::nodes::CommandKind::{Eventually, Finally};
 

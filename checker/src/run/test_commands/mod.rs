@@ -3,6 +3,10 @@
 //! ```text
 //!   one first_ ─► drivers and anytime_, under faults ─► heal ─► one eventually_ or finally_
 //! ```
+//!
+//! The operation type is `run-command`, and `results.json` has the counts under `commands`.
+//! Commands often start at the same moment, so that even short ones overlap. A run is vacuous if
+//! its commands have tested too little, for example if no load command succeeded.
 
 use std::io;
 use std::path::PathBuf;

@@ -1,5 +1,10 @@
 //! Describes the course of a run: its steps, the leaders, and the outages.
 //! Each line has its time in the history. No verdict depends on these lines.
+//!
+//! An outage of all writes is reported if it lasts at least 400 ms, or 60 ms if it starts at a line
+//! of the schedule. Reads and single keys are reported if they are out for half a second while
+//! writes are not. Quorate's leader can also change without a fault, when its preferred node n1
+//! takes the lead back.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

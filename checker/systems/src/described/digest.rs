@@ -1,4 +1,7 @@
 //! The field `digest`: how far a replica has come, and a hash of its data at that point.
+//!
+//! A position must never recur with other data. With etcd's `HashKV`, a compacted node without keys
+//! has the digest `empty`, because its hash depends on the progress of the compaction.
 
 use std::time::Duration;
 

@@ -1,4 +1,9 @@
 //! The field `commands`: finds and checks the files of that directory.
+//!
+//! Each test command must be executable. Each run lists the programs without a known prefix as
+//! `ignored`, unless their names start with `helper_`. A name such as `finally-check` counts as
+//! misspelt and makes the run vacuous, unless a test command calls that program. Subdirectories,
+//! and files whose names end in `~`, `.orig` or `.bak`, never run.
 
 use std::fs::{self, File};
 use std::io::Read;

@@ -1,4 +1,9 @@
 //! The variants of a description that the seeds of a search use.
+//!
+//! A setting is numeric also with units, such as `4kb` or `50ms`, but not if its only values are
+//! `0` and `1`. Three seeds in four take the smallest positive values of all numeric settings
+//! together. The fourth seed rotates them, and every seed rotates the other settings. Each rotation
+//! starts with the default.
 
 use fastrand::Rng;
 

@@ -2,6 +2,12 @@
 //!
 //! A register does not show its past, so a loss looks like a stale read. It counts as a loss only if no later
 //! read finds the write or anything as new, and the lag of a replica does not explain that.
+//!
+//! A lag is not a likely explanation in these cases, for example:
+//!
+//! - A successful `cas` replaced the older value.
+//! - Reads return the older value until the history ends, even at the node that accepted the write.
+//! - After a fault, the node that accepted the write returns the older value.
 
 use std::collections::BinaryHeap;
 

@@ -4,6 +4,10 @@
 //! offsets. Its polls continue each other until its next `assign`, and skip no offset that is known to
 //! exist. An acknowledged message is *lost* if polls return a later offset but never this one, and *unseen*
 //! if not even the final polls reach it. Offsets may have gaps, and a poll may lag.
+//!
+//! A poll must not return a message that was not sent. An *invented commit* is a committed offset
+//! that would skip a message, although no client has committed that message's offset or a later
+//! one. It is checked only in histories that this checker recorded.
 
 use std::collections::BTreeMap;
 

@@ -4,6 +4,11 @@
 //! read returns it, and *lost* if that read was invoked after it was known, and lacks it. A stable element
 //! is *stale* if an earlier read should have returned it. Unlike in Jepsen's `set-full`, an element that
 //! no client tried to add is a violation, and so is a known one that any final read lacks.
+//!
+//! A *recovered* element appeared although its add was not acknowledged. For a *never-read*
+//! element, no read shows whether it was stored. If the events have timestamps, the output also
+//! shows *stable latencies*: the time from an element's acknowledgement to the last read that lacks
+//! it. `--json` lists them in `stable_latencies_ms`.
 
 use std::cmp::Reverse;
 

@@ -8,6 +8,9 @@
 //! 4. A stream has each known revision from its start to its last event or progress notification.
 //!
 //! A stream may lag or end at any time. Each watch is blamed only for its first violation.
+//!
+//! It is never a violation if a stream ends with `compacted`. If a change causes no event at all,
+//! the revision in its reply is ignored.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,20 @@
 //! The event that a step of a storm waits for. The clock of the schedule stands still meanwhile, so the
 //! faults that are active stay so. A partition can thus last until the other nodes have accepted a write.
+//!
+//! The output names these events:
+//!
+//! - `after 2 writes`: this number of writes have succeeded, such as the first commits of a new
+//!   leader. The fault usually strikes the busiest node.
+//! - `breaks a silence`: a node sends to a peer after a silence between the two, as a candidate
+//!   does.
+//! - `answers after a silence`: the peer sends its first message back, as a voter does.
+//! - `is answered after a silence`: the first node sends again after that answer, as a new leader
+//!   does.
+//! - `sends an unusual size`: few messages had about that size; it is often a snapshot.
+//!
+//! After a message, the fault strikes its sender. It can interrupt a broadcast, so that only some
+//! peers receive it. If the event does not occur within a few failover times, the trigger times
+//! out, and the fault starts without it.
 
 use std::fmt::{self, Display};
 

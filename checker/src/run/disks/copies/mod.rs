@@ -2,6 +2,12 @@
 //! hint, which the search confirms with a real crash.
 //!
 //! This runs in the sandbox and the virtual time of the seed, but after its record has ended.
+//!
+//! - No crash is tested during a node's first start, during a fault with `restart = true`, or after
+//!   a disk error.
+//! - A node is left out if it does not start alone within 20 s.
+//! - A crash state lacks the changes of a mapped file since its last sync, so it may fail where a
+//!   kill would not.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! Counts the mistakes of the client programs of a run.
+//!
+//! `results.json` lists them under `client_mistakes`. Some *spoil the history*: the recorded
+//! replies cannot be trusted, so the run is vacuous.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Mutex;
@@ -14,15 +17,28 @@ use crate::workloads::{Completion, Operation};
 /// Kinds of mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Kind {
+    /// The reply to a write was `fail`, but a later read returned its value, and the `error` names
+    /// a timeout, a broken connection, or an HTTP status such as 303, 408 or 502. Spoils the
+    /// history.
     WrongFail,
+    /// The reply had another `id`, `f` or key. Spoils the history.
     WrongReply,
+    /// The program replied before it had read a request. Spoils the history.
     SurplusReply,
+    /// The reply had no result, or one of the wrong type. The outcome is `info`. Spoils the history
+    /// if the reply has neither `id` nor `value`.
     MalformedReply,
+    /// The program ended unexpectedly. The outcome is `info`.
     Crash,
+    /// The program printed a traceback to standard error, and continued. It has no consequence.
     Traceback,
+    /// The program did not read a request for 10 s. The outcome is `info`.
     UnreadRequest,
+    /// A line exceeded the budget `line`. The outcome is `info`.
     HugeLine,
+    /// Two replies had the same `id`. The second is skipped.
     RepeatedReply,
+    /// A line was not a reply. It is skipped.
     StrayOutput,
 }
 

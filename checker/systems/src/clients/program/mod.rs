@@ -7,6 +7,14 @@
 //! ```
 //! The type of a reply is `ok`, `fail` (it definitely did not happen) or `info` (unknown). A reply
 //! need not repeat the request, but the parts that it repeats must be right.
+//!
+//! The checker compares `id`, `f` and the keys of a reply with the request. A client that writes
+//! moves to the next node after an `info` or a `fail`, unless the `fail` is a normal result, such
+//! as a `cas` that found another value.
+//!
+//! `OPERATION_TIMEOUT` is the description's `timeout`, or `reader_timeout` for a client that only
+//! reads. It is longer for the patient clients of a search, and at least 10 s for the reads at the
+//! end of a run.
 
 use std::io;
 use std::sync::Arc;

@@ -5,6 +5,11 @@
 //! ```
 //! Neither time belongs to the system. But a wait for a node looks like connecting, and a client that waits for long
 //! tries no other node. So only the least time of any instance counts.
+//!
+//! If every instance needs time to connect after its first request, that request gets twice this
+//! time more, up to 10 s. An instance that misses even this limit may go on for 10 s while its
+//! client moves on, and is used again if it replies. A slow start lengthens the gaps in the output,
+//! and can leave an expectation untested.
 
 use std::sync::Mutex;
 use std::time::Duration;

@@ -1,5 +1,18 @@
 //! The fault that limits the rate of the links between nodes. Those of clients stay as they are: a request that
 //! does not arrive would not test how the nodes pass it on.
+//!
+//! A sender that repeats a whole burst may never get it through, which random `loss` does not show.
+//! Healing would end such a stall, so the fault lasts until a write succeeds. If none does, the
+//! rule is `congestion-collapse`.
+//!
+//! A correct system may also stall, if the load exceeds the rate of the link. So the checker waits
+//! for the recovery time, and also gives the link time to carry all data of the run several times.
+//! In these cases, it heals the fault without a finding:
+//!
+//! - The run has so much data that the additional wait would exceed a minute.
+//! - The command is `checker maelstrom test`.
+//! - `--value-size` pads the values in a workload such as `set`, where one read returns many of
+//!   them.
 
 use std::io;
 use std::ops::RangeInclusive;

@@ -1,4 +1,8 @@
 //! Faults that make disks full, slow or wrong. Nodes may end after all but a slow disk; they are restarted.
+//!
+//! The waiver `disk-failure` excuses that for a limited time. After `disk-full`, a node must work
+//! again once it has restarted. After `disk-corrupt`, it may fail for the rest of the run, because
+//! it may read the damaged file at any time.
 
 use std::io;
 use std::time::Duration;

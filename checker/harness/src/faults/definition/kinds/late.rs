@@ -1,5 +1,16 @@
 //! The faults that make the messages between all nodes late: as a variant of `delay` the messages
 //! themselves, and as a variant of `duplicate` their copies. Only a storm has them.
+//!
+//! The output names three such faults, of which the first two last for a whole storm:
+//!
+//! - `latency up to …, … late`: each message has a latency, and some are late.
+//! - `late copies of …`: some datagrams arrive a second time, late.
+//! - `partition …, packets held`: the cut links keep their packets, and deliver them when they
+//!   heal. It needs the kinds `partition` and `delay`.
+//!
+//! Most late messages wait for one of the next faults. The messages for which triggers wait are
+//! *notable*, and are late more often. A TCP connection gets no duplicates, and a late packet
+//! delays the later ones.
 
 use std::io;
 

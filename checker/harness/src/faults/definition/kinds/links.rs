@@ -1,4 +1,11 @@
 //! Faults of the datagrams on all links from and to some nodes, including those of clients, or on named links.
+//!
+//! Under `corrupt`, even a correct system may return wrong values or crash. So `all` includes it
+//! only for Quorate, which authenticates its datagrams.
+//!
+//! `reset` leaves a half-open connection. A server that reads from it without a timeout waits
+//! forever. If that blocks its only thread, the port stays open but serves no client, and the run
+//! is crashed.
 
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,10 @@
 //! Changes of members. With `replace`, a member is killed, joins again with a new disk, and votes once
 //! it has all entries. With `remove`, it is first removed and keeps running; if the cluster refuses
 //! that, only the disk is replaced.
+//!
+//! The changes are made with `kv`, whose output is in `nodes/members.log`; refused commands there
+//! are normal. With `quorate-etcd`, the checker uses etcd's calls instead, unless
+//! `--set members=kv` is given.
 
 use std::io;
 

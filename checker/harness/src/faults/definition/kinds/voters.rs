@@ -4,6 +4,8 @@
 //! They are restarted on the old leader's side of the cut, where they do not reach the new leader. Later,
 //! only the old leader is cut off, so that they reach the new one. If the followers forgot their promise,
 //! both leaders had a quorum, and the writes of one are lost.
+//!
+//! A run of Quorate has this fault if it has both `kill` and `partition`.
 
 use std::io;
 
