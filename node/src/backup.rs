@@ -14,6 +14,9 @@
 //! A pair is a key and a value, each after its size, 4. Each checksum is the CRC32C of everything before
 //! it, so a lost or moved block is noticed like a damaged one. From format 2 on, each value starts with
 //! its stamp: the revisions of its creation and of its latest put, its version and its lease, 8 each.
+//!
+//! A client that sent a write before a restore, and retries it afterwards, has no session in the
+//! new cluster, so the write may be indeterminate.
 
 pub(crate) mod draft;
 pub(crate) mod mark;

@@ -3,6 +3,14 @@
 //!
 //! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A write is
 //! refused only if too little of its time is left, or if the memory of the queue is full.
+//!
+//! So a burst of writes or a short pause causes no errors. Slow syncs delay writes, but do not fill
+//! the queue. Reads and lease renewals do not wait in it. A node counts as overloaded if a queue
+//! has not been empty for 2 s, or has just refused a write.
+//!
+//! The Rust client sends its timeout with each write, so it fails a late write with "the cluster is
+//! overloaded". The write is indeterminate instead if the client has sent a retry whose outcome is
+//! unknown. If the queue is only full, the client retries.
 
 mod fair_queue;
 mod window;

@@ -1,4 +1,8 @@
 //! `quorate-etcd export`: writes the keys, leases and users of a running etcd, or of its snapshot, as a backup.
+//!
+//! `kv restore --from-etcd` stores the whole output in `TMPDIR` before it writes, so a failed
+//! download leaves the new cluster empty. Leases keep their ids. With a user that lacks the role
+//! `root`, only the keys are copied, with a warning.
 
 mod connection;
 mod pages;

@@ -16,6 +16,21 @@
 //! The rest counts the first six with half of their size, because they do not peak together. Besides its keys, a
 //! node may hold their old values for a snapshot or after a deletion, and one response with all of them: a reply, or
 //! the events of their deletion.
+//!
+//! The node logs the resulting limits when it starts. In detail:
+//!
+//! - A connection counts 64 KiB. Their number is also at most the limit of open files minus 120.
+//!   Those that have sent nothing are closed first. A new connection must send its first bytes
+//!   within 10 s, or the node closes it.
+//! - Of the requests, large ones are the first to be refused, and lease renewals are the last.
+//! - Once more than 128 lease renewals wait for a reply on one stream, each counts 512 bytes of
+//!   unread events. One stream may take a quarter of that share; the node then delays reading its
+//!   further renewals.
+//! - A watch counts 512 bytes plus three times its key and range end. There are at most 100,000.
+//! - A stream or a waiting call counts 6 KiB.
+//! - A response that is larger than its whole share waits until any other such response is sent.
+//! - While memory is short, the node disconnects a client that, for 5 s, sends its request or reads
+//!   its reply at less than 256 kB per second.
 
 use node::internal::memory;
 use node::kv::mvcc::{HISTORY_BYTES, STEPS_MAX};

@@ -3,6 +3,8 @@
 //! Unlike [`NewFile`](crate::storage::NewFile), a draft has no fixed name and replaces nothing. So
 //! it cannot block a later command, collide with a concurrent one, or destroy a file of the user.
 //! Where the file system allows it, a draft has no name at all, and even `kill -9` leaves nothing.
+//!
+//! On NFS, an interrupted backup can leave a file `backup-*.new`, which the user may delete.
 
 use crate::storage::{Disk, Storage, UNFINISHED};
 use rustix::fs::{AtFlags, CWD, linkat};

@@ -3,6 +3,10 @@
 //! The mark is an ordinary key, so it is replicated and survives restarts at every level, and nodes of earlier
 //! releases apply it like any other. Its value is the number of the client that restores. Nodes refuse
 //! all other writes of the key, and a first mark in a group that has keys.
+//!
+//! A further attempt first deletes the keys of the earlier one. It also removes the users of that
+//! attempt, or reports that they remain. Nodes refuse writes of the earlier attempt, but a leader
+//! that has just started may accept some. The timers of leases stand still while the mark exists.
 
 use crate::config::Cluster;
 use crate::kv::Store;

@@ -7,6 +7,11 @@
 //!
 //! Releases 0.2 and 0.3 counted microseconds since 1970. A backup with such a revision continues on that clock,
 //! which stays below 2^53, the limit of JavaScript, until 2255.
+//!
+//! So the revision never goes back, even if the same backup is restored twice, and it has at most
+//! 14 digits, unless the backup's revision has more. If the clock is not set or is behind, `kv`
+//! warns, and adds a billion to the backup's revision instead. A second restore of that backup
+//! would then use the same revisions again.
 
 use crate::kv::mvcc::Revision;
 use std::time::Duration;

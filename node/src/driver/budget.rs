@@ -8,6 +8,9 @@
 //! rest, and the files of the history exist only while that is ample. The reserve is for deletions.
 //!
 //! Applied entries leave the memory, so the share for entries holds only recent ones, and those that wait.
+//!
+//! With less room on the disk, the log is shorter, so snapshots cost more writes. Under puts alone,
+//! the memory of a node stays within about twice its data, plus 0.6 GB.
 
 use super::shortage::{Notice, Shortage};
 use crate::kv::mvcc::HistoryBounds;

@@ -3,6 +3,10 @@
 //!
 //! Few or small writes do not show a narrow link. So before a preferred node takes the lead back, the leader also times
 //! a burst on each link.
+//!
+//! The preferred node takes the lead back once the cluster has been stable for 600 heartbeats. In
+//! that period, the leader times each link six times, with 8 kB. The node stays a follower while it
+//! acknowledges writes more than about 10 ms later than the others.
 
 use crate::kv::Store;
 use crate::protocol::{Index, NodeId, Replica};

@@ -1,4 +1,8 @@
 //! The orders for the files of snapshots, and when they are given.
+//!
+//! A node that cannot save a snapshot warns, and tries again each second. Its log grows up to a
+//! limit; the node then takes no writes, and hands over the lead. If the other nodes are not a
+//! majority, the cluster delays all writes, but still serves reads.
 
 use crate::kv::Store;
 use crate::kv::mvcc::Revision;

@@ -8,6 +8,10 @@
 //!
 //! A node announces a shortage, or the capacity of a small disk, again and again, and the end of that once. It sends a
 //! message to a group that no cluster has, which earlier releases drop without a word.
+//!
+//! The reserve of each node is 8 MiB. Once it is used up, deletions wait, too, and a node with
+//! `--sync os` stops. A voter that withdraws hands over the lead, and falls behind. Its reads and
+//! watches fail as unavailable, so clients move to other nodes.
 
 use crate::protocol::{Ballot, GroupId, Message, NodeId};
 use std::collections::BTreeMap;

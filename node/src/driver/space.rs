@@ -15,6 +15,14 @@
 //!
 //! At level 2, a member that copies a snapshot loses its history, which can end watches there. So a quiet
 //! node keeps its entries for some minutes while a member is absent.
+//!
+//! That wait lasts five minutes. A busy node keeps its log in files of 64 MB. An idle node frees
+//! the memory and the disk of deleted values within a minute, unless the watch history still has
+//! them.
+//!
+//! A node saves a snapshot when its log has grown by the size of the last one: by at least 64 MiB,
+//! or 1/64 of the memory if that is less, and by at most 1 GiB. It does so earlier after
+//! `snapshot_every` entries.
 
 use crate::kv::mvcc::Horizon;
 use crate::protocol::Footprint;

@@ -1,5 +1,8 @@
 //! Applies costly entries in a thread, such as the deletion of a million keys. In the node's loop they would
 //! delay the heartbeats, and cause an election.
+//!
+//! While the membership changes, the loop applies such an entry itself. Only then can a large
+//! deletion cause an election.
 
 use super::worker::Worker;
 use crate::driver::host::{Applied, CostlyEntry};

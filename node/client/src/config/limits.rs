@@ -17,6 +17,7 @@ pub struct Timing {
     /// One tick: the time between heartbeats.
     pub heartbeat_ms: u64,
     /// The time after which an unacknowledged message is sent again; best a few round trips.
+    /// Large messages travel in streams, which have their own timers.
     pub retransmit_ms: u64,
     /// The number of unanswered heartbeats after which a peer is suspected.
     pub election_ticks: u32,
@@ -87,12 +88,14 @@ pub struct Limits {
     #[serde(deserialize_with = "integer::<512, 65536, _, _>")]
     pub message_bytes: usize,
     /// The most bytes that a leader sends to one follower before it gets an acknowledgement.
+    /// Four times as many may wait for the follower's disk.
     #[serde(deserialize_with = "integer::<512, 1073741824, _, _>")]
     pub window_bytes: u64,
     /// The most writes, and the most reads, that may wait in a leader. More get the reply *busy*.
     #[serde(deserialize_with = "integer::<1, 10000000, _, _>")]
     pub undecided_max: u64,
     /// The number of log entries between snapshots. With zero, only the size of the log counts.
+    /// The node doubles it if a snapshot exceeds 8 MiB, quadruples it above 16 MiB, and so on.
     #[serde(deserialize_with = "integer::<0, 1000000000, _, _>")]
     pub snapshot_every: u64,
     /// The number of log entries that are kept although a snapshot covers them.

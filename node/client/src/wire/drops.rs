@@ -5,7 +5,8 @@ use crate::protocol::Malformed;
 /// The reasons for dropping a datagram or frame, in the order of checking.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Dropped {
-    /// The magic number or the major version is wrong.
+    /// The magic number or the major version is wrong, the packet lacks required encryption, or its
+    /// sender is too old for the cluster's feature level.
     Version,
     /// The packet is for another cluster.
     Cluster,
@@ -22,7 +23,7 @@ pub enum Dropped {
     Replayed,
     /// The datagram or message exceeds its size limit.
     TooLarge,
-    /// The client's address is not verified yet.
+    /// The client's address is not verified yet. That is normal for its first packet.
     Unverified,
 }
 

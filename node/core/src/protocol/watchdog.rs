@@ -10,6 +10,10 @@
 //! promises, confirms reads and serves its log, so it only gives up the lead: see `handover.rs`. If the
 //! group waits for it even so, there may be a quorum without it behind links that are cut. It cannot
 //! know that, so it is stalled for a short time, again and again. In between, reads go on.
+//!
+//! If a leader's sync hangs, another node leads after four election timeouts. If its disk was
+//! already slow, that takes about three times as long as its recent syncs. If all disks are slow,
+//! an election for another reason takes about as long as four syncs.
 
 use super::ballot::Index;
 use super::interface::Config;

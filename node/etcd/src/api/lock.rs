@@ -7,6 +7,8 @@
 //! the first one may be handled later than the second. So a call that ends early never deletes the oldest key,
 //! which another call may have got as its lock. That key then ends with its lease, or with an Unlock.
 //! After a timeout, a call deletes a key only once a receipt shows that its own put has created that.
+//!
+//! A cancelled Lock or Campaign call leaves the waiting contenders, even under overload.
 
 use crate::front::Sender;
 use bytes::Bytes;

@@ -1,4 +1,10 @@
 //! Snapshot: streams the store as a file that etcd's tools restore.
+//!
+//! A node streams from memory, at most two snapshots at a time, and aborts one if its client reads
+//! nothing for 30 s. A node that has lost contact with the leader still sends the data that it has;
+//! if authentication is on, only to a client that is already logged in. A node that has had no
+//! leader since its start refuses. The file lacks earlier revisions, and the key whose name is
+//! empty, which `kv` can write but etcd does not allow.
 
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::time::Duration;

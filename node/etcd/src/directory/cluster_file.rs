@@ -1,4 +1,8 @@
 //! The fields of the cluster file in `--data-dir` that this program keeps current.
+//!
+//! The members get their ids in the order of their names. The host name of a member is resolved
+//! again while that member does not reply, so members may restart at new addresses. At each start,
+//! the modes of the secrets are reset to 0600 if Kubernetes' `fsGroup` has widened them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

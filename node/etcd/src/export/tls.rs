@@ -1,4 +1,6 @@
 //! The certificates for a connection to etcd.
+//!
+//! `--cacert` may name either a certificate authority or etcd's own server certificate.
 
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;

@@ -1,4 +1,13 @@
 //! Notices that the node is cut off, removed or out of space.
+//!
+//! After two election timeouts without a leader, the node refuses new streams that have etcd's
+//! option *require leader*. After three election timeouts plus 0.7 s, it is cut off, and also ends
+//! the open ones. A node that has a leader, but gets none of the writes that this leader decides,
+//! takes both steps 4.2 s later.
+//!
+//! A removed member, or one that waits for `kv member replace`, still forwards a write to the
+//! cluster if the reply to that write contains no key-value pairs. Other writes, reads and streams
+//! get `UNAVAILABLE`.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -4,6 +4,10 @@
 //! nor does that of a restore. But a dead leader is trusted for an election timeout, and one with a full log takes
 //! no writes. So before it proposes expiries, a node writes a probe. If that was held up, renewals were, too, and
 //! they get a head start. The node also waits for the renewals that are queued at any member.
+//!
+//! The head start is one second. The reported time to live is the lowest among the nodes that reply
+//! about as fast as a majority. Just after a grant, it can be the full time; in etcd, it comes from
+//! the leader, and is always lower.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};

@@ -1,4 +1,12 @@
 //! One call of a method, in either encoding.
+//!
+//! A call ends when its `grpc-timeout` header expires, or when its client disconnects. JSON calls
+//! can send that header, too.
+//!
+//! A write waits in the queue of its member until the deadline of its call, but at most 60 s;
+//! without a deadline, for the request timeout. Once it has left the queue, it has the request
+//! timeout to finish, and may still take effect after that. At a member that is cut off, both waits
+//! together end after the request timeout.
 
 use std::future::{pending, ready};
 use std::sync::Arc;

@@ -1,4 +1,18 @@
 //! The table of paths.
+//!
+//! Unusual requests get other replies than from etcd 3.5:
+//!
+//! | request | etcd 3.5 | here |
+//! |---|---|---|
+//! | malformed JSON | its parser's messages | other messages; a stream ends with an error |
+//! | text after a JSON request; integers such as `1.0` | accepted | `INVALID_ARGUMENT` |
+//! | a write of more than 2 MiB as JSON | `RESOURCE_EXHAUSTED` | "request is too large" |
+//! | an unknown path below `/v3/` | HTTP status 404 | 501 |
+//! | `FAILED_PRECONDITION` as JSON | HTTP status 400 | 412, as in etcd 3.4 |
+//! | `/debug/vars` | served | HTTP status 404 |
+//! | `/readyz?verbose` | lists its checks | `ok` |
+//! | a WebSocket for JSON calls | served | HTTP status 405 |
+//! | compressed gRPC | gzip is accepted | `UNIMPLEMENTED`, as in etcd 3.4 |
 
 use std::sync::Arc;
 

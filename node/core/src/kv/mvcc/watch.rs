@@ -1,5 +1,10 @@
 //! A watch is a cursor into the history. Nothing is queued for it, so a slow one costs no memory: it falls
 //! out of the history, and ends unless it has missed nothing.
+//!
+//! So a watch on keys that rarely change survives a restart of the node. The watch still ends as
+//! compacted if a change cannot be ruled out: if more than 200,000 keys and changes would have to
+//! be checked, or if keys with similar names were deleted. The store remembers 512 deleted keys or
+//! common prefixes of them.
 
 use alloc::vec::Vec;
 
