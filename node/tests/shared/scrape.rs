@@ -1,14 +1,16 @@
-//! Scrapes a node, and compares its metrics with the manual and the alert rules. The tests of both
-//! programs use it.
+//! Scrapes a node, and compares its metrics with the alert rules and with the lists that the manual
+//! links: `node/metrics.txt` has the metrics of both programs, and `node/etcd/metrics.txt` those
+//! that `quorate-etcd` adds. `REWRITE=1`, with `--include-ignored`, writes the lists again. Rewrite
+//! that of `node` first, because the test of `quorate-etcd` is compiled with it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{env, fs, thread};
 
-const MANUAL: &str = include_str!("../../../docs/reference/metrics.md");
+const OF_BOTH_PROGRAMS: &str = include_str!("../../metrics.txt");
 /// The names and types of the metrics of the releases: of `quorate-node`, and of `quorate-etcd`.
 const RELEASED: [&str; 2] = [
     concat!(
@@ -87,10 +89,8 @@ impl Page {
         value.unwrap_or_else(|| panic!("no {series} in:\n{}", self.0)).parse().expect("a number")
     }
 
-    /// Checks the conventions, the manual and the rules. `has_front`: whether it is `quorate-etcd`.
+    /// Checks the conventions, the lists and the rules. `has_front`: whether it is `quorate-etcd`.
     pub fn check(&self, has_front: bool) {
-        let (of_both, _) = MANUAL.split_once("## Metrics of quorate-etcd").expect("a heading");
-        let mut documented = documented(if has_front { MANUAL } else { of_both });
         let mut families = self.families();
         // A cluster of one node has no series of these metrics.
         for (name, label) in [
@@ -100,18 +100,17 @@ impl Page {
         ] {
             families.entry(name).and_modify(|labels| _ = labels.entry(label).or_default());
         }
-        for (name, labels) in &families {
-            let labels = labels.keys().copied().filter(|label| *label != "le").collect();
-            assert_eq!(
-                documented.remove(name),
-                Some(labels),
-                "{name} in docs/reference/metrics.md"
-            );
+
+        let mut lines =
+            Vec::from_iter(families.keys().map(|name| self.line_of_list(name, &families)));
+        if has_front {
+            for common in OF_BOTH_PROGRAMS.lines() {
+                let index = lines.iter().position(|line| line == common);
+                lines.remove(index.unwrap_or_else(|| panic!("not exported: {common}")));
+            }
         }
-        assert!(
-            documented.is_empty(),
-            "in docs/reference/metrics.md, but not exported: {documented:?}"
-        );
+        check_list(&lines);
+
         let rules: Vec<&str> = RULES.split("- alert: ").skip(1).collect();
         assert!(!rules.is_empty());
         for rule in rules.iter().filter(|rule| has_front || !rule.starts_with("QuorateEtcd")) {
@@ -121,6 +120,21 @@ impl Page {
             assert!(self.0.contains(&format!("# TYPE {released}\n")), "{released} is gone");
         }
         promtool(&["check", "metrics"], &self.0);
+    }
+
+    /// Returns the name, the labels, the type and the help of a metric.
+    fn line_of_list(&self, name: &str, families: &Families<'_>) -> String {
+        let comment = |keyword: &str| {
+            let start = format!("# {keyword} {name} ");
+            self.0.lines().find_map(|line| line.strip_prefix(&start)).expect("each metric has it")
+        };
+        let labels = Vec::from_iter(families[name].keys().copied().filter(|label| *label != "le"));
+        let series = if labels.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{name}{{{}}}", labels.join(","))
+        };
+        format!("{series} ({}): {}", comment("TYPE"), comment("HELP"))
     }
 
     fn families(&self) -> Families<'_> {
@@ -180,16 +194,16 @@ pub fn promtool(arguments: &[&str], input: &str) {
     assert!(child.wait().expect("it is our child").success(), "promtool {arguments:?}");
 }
 
-/// Returns the metrics in the tables of the manual, with their labels.
-fn documented(manual: &str) -> BTreeMap<&str, BTreeSet<&str>> {
-    let (_, tables) = manual.split_once("## Metrics of both programs").expect("a heading");
-    let mut metrics = BTreeMap::new();
-    for row in tables.lines().filter(|line| line.starts_with("| `")) {
-        let mut cells = row.split('|').skip(1).map(|cell| cell.split('`').skip(1).step_by(2));
-        let (names, labels) = (cells.next().expect("names"), cells.next().expect("labels"));
-        metrics.extend(names.map(|name| (name, labels.clone().collect())));
+/// Compares `lines` with the file `metrics.txt` of the crate under test.
+fn check_list(lines: &[String]) {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/metrics.txt");
+    let exported = lines.join("\n") + "\n";
+    if env::var_os("REWRITE").is_some() {
+        fs::write(path, exported).expect("the list is writable");
+        return;
     }
-    metrics
+    let listed = fs::read_to_string(path).expect("the list exists");
+    assert_eq!(listed, exported, "{path} (REWRITE=1 accepts this)");
 }
 
 /// Checks that each word in the expression of a rule is part of the language, an exported metric, or a

@@ -1,4 +1,15 @@
 //! The page `/metrics`: the metrics of the node, and those of its front.
+//!
+//! `node/etcd/metrics.txt` lists the names. Details that the help texts leave out:
+//!
+//! - The label `method` is the name of a call, such as `Range` or `LeaseGrant`, or `other` for
+//!   unsupported calls. `code` is the gRPC status, such as `OK` or `Unavailable`.
+//! - A call or a stream whose client has disconnected counts as `Canceled`, which is the usual end
+//!   of a watch.
+//! - `quorate_etcd_request_duration_seconds` includes any wait for a lock.
+//! - The counts of watches and their streams include those that locks and elections use.
+//! - At `quorate_etcd_budget_max_bytes`, calls get "too many requests". At the limit for unread
+//!   events, all watches wait.
 
 mod of_etcd;
 

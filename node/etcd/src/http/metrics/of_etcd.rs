@@ -1,4 +1,8 @@
 //! The metrics of the front under etcd's names and labels, for its alerts and its dashboard.
+//!
+//! The metrics `etcd_network_peer_*` with the label `To` measure a status request, which is sent to
+//! each member about once a second. A request counts as a failure if it has no reply in 300 ms, and
+//! once more for each further 0.9 s. The gauges of the versions and of the id are always 1.
 
 use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;
