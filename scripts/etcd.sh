@@ -4,7 +4,7 @@
 #   kubernetes   the same for a Kubernetes API server
 #   patroni      two PostgreSQL servers under Patroni; the primary is killed, and the replica takes over
 #   python, node, rust   the libraries aetcd, etcd3 and etcd-client
-#   recipes      the recipes of docs/tasks/etcd-recipes.md
+#   recipes      the programs in node/etcd/recipes
 #   switch       etcd's keys and users move here by a snapshot, into a cluster that etcd's flags form, and back again
 #   random       seeded random requests get the same replies as from etcd, and snapshots between them restore its
 #                keys. SEED="N..." replaces the seeds 1, 2, 3 and a random one;
@@ -276,8 +276,8 @@ case_rust() {
 
 case_recipes() {
     create http
-    launch "$packages/python/bin/python" "$here/recipes.py" "$root/docs/tasks/etcd-recipes.md" "${urls[2]}"
-    judge docs/tasks/etcd-recipes.md
+    launch "$packages/python/bin/python" "$here/recipes.py" "$root/node/etcd/recipes" "${urls[2]}"
+    judge node/etcd/recipes
 }
 
 as_etcd() { # as_etcd COMMAND...: starts the members 1 to 3 with the flags of etcd

@@ -1,9 +1,8 @@
-"""Runs the recipes of a page: its blocks with `file=NAME`. Usage: recipes.py PAGE URL"""
+"""Runs the recipes in a directory, and checks their effects. Usage: recipes.py DIRECTORY URL"""
 
 import contextlib
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -33,7 +32,10 @@ class Run:
 @contextlib.contextmanager
 def running(recipe: str, *arguments: str) -> Iterator[Run]:
     url = urlsplit(sys.argv[2])
-    command = ["bash", recipe] if recipe.endswith(".sh") else [sys.executable, recipe, str(url.hostname), str(url.port)]
+    path = str(Path(sys.argv[1], recipe))
+    command = ["bash", path]
+    if recipe.endswith(".py"):
+        command = [sys.executable, path, str(url.hostname), str(url.port)]
     output = Path(f"{recipe}-{time.monotonic_ns()}.log")
     with output.open("w") as file:
         run = Run(subprocess.Popen([*command, *arguments], stdout=file, stderr=file, start_new_session=True), output)
@@ -111,12 +113,11 @@ def main() -> None:
     # A script starts its background jobs with this signal ignored, and the recipes would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     os.environ["ETCDCTL_ENDPOINTS"] = sys.argv[2]
-    blocks = dict(re.findall(r"^```\w+ file=(\S+)\n(.*?)^```$", Path(sys.argv[1]).read_text(), re.MULTILINE | re.DOTALL))
+    recipes = {path.name for path in Path(sys.argv[1]).iterdir() if path.is_file()}
     checks = {f"{check.__name__}.{suffix}": check for check in (lock, elect, config) for suffix in ("sh", "py")}
-    assert blocks.keys() == checks.keys(), f"the page has the recipes {list(blocks)}"
+    assert recipes == checks.keys(), f"the directory has the recipes {sorted(recipes)}"
     for name, check in checks.items():
         print(f"running {name}", flush=True)
-        Path(name).write_text(blocks[name])
         check(name)
     print("passed", *checks)
 
