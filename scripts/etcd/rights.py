@@ -1,7 +1,7 @@
 """As compare.py, with the requests of users whose rights change at random.
 
 Usage: rights.py SEED COUNT VERSION ETCD_URL NODE_URL...
-It leaves out the requests for which etcd 3.5.16 checks too little: see docs/tasks/etcd-users.md.
+It leaves out the requests for which etcd 3.5.16 checks too little: see docs/reference/etcd-differences.md.
 """
 
 import base64
