@@ -33,6 +33,7 @@ install_packages() {
     for package in packaged/package/*.crate; do
         tar -xzf "$package" -C unpacked
         dir=$(basename "$package" .crate)
+        cmp "$root/LICENSE" "unpacked/$dir/LICENSE"
         # The packages name each other by version, as in a registry.
         echo "${dir%-*}.path = '$dir'" >>unpacked/Cargo.toml
     done
