@@ -81,6 +81,16 @@ fn no_installation_from_git_keeps_its_target_directory() {
     }
 }
 
+#[test]
+fn no_block_of_the_readme_overflows() {
+    // The page of a repository shows about this many columns.
+    const COLUMNS_MAX: usize = 88;
+    let text = fs::read_to_string("../README.md").expect("a page is text");
+    for line in text.split("```").skip(1).step_by(2).flat_map(str::lines) {
+        assert!(line.chars().count() <= COLUMNS_MAX, "{line}");
+    }
+}
+
 /// The paths of the selected pages, relative to `root`.
 fn pages(root: &Path) -> Vec<PathBuf> {
     let mut pages = vec![PathBuf::from("README.md")];
