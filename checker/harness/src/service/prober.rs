@@ -5,7 +5,23 @@
 //! number of keys does not matter for that.
 //!
 //! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
-//! once, and the return of the service shows within that time. In a slow system, the [`Window`] sets the pace.
+//! once, and the return of the service shows within that time. In a slow system, the [`Window`] sets the pace: up to
+//! four probes at a time while the latency is steady. If the latency rises, the system gets one at a time, with pauses,
+//! and a probe without a reply delays the next one by the whole timeout. Even that can stall a system that the load has
+//! brought to its limit.
+//!
+//! # When and where
+//!
+//! - Probes run during each fault and expectation of a schedule. During random faults, they run while the system claims
+//!   to survive those; in a storm, only once a fault has lasted a second. After a heal, they follow the outages that
+//!   last. The replay of a run from before release 0.8 has none.
+//! - Probes leave out nodes that are down or paused. While all probes hang, a key that serves can go unseen.
+//! - A run with one client sends the probes through that client, so that no operations overlap. An outage then counts
+//!   only after five failures, or after one long wait; otherwise its expectation is untested.
+//! - `cas`, `dequeue` and `acquire` are probed on keys from `k900000500` on, where no other client gives a reason to
+//!   refuse them. So they are measured as a whole, not by key, as are most workloads of Maelstrom. An empty `dequeue`
+//!   counts as served. One node alone may serve `cas` or `dequeue`, so until probes have tried each node, a long outage
+//!   only makes the run vacuous. `cas` is not probed if registers are eventual, or if the system refuses those keys.
 
 use std::collections::BTreeMap;
 

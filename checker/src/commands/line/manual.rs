@@ -8,9 +8,10 @@ Examples:
   checker new mydb                  describe your own system
   checker verify history.edn        check a history that another tool recorded
   checker maelstrom test -w echo --bin ./node     test a node for Maelstrom
+  checker explain store/latest      explain the verdict of the last run
   checker bench --reads 0           measure write throughput
 
-The manual is in docs/ of the repository. Start with docs/start/tutorial.md;
+The manual is in docs/ of the repository. Start with its guide, docs/README.md;
 docs/reference/glossary.md defines the terms.
 
 ";
@@ -43,7 +44,8 @@ After a run, open store/latest/report.html. `checker doctor` lists the faults
 that work on this machine.
 
 Manual:
-  docs/tasks/runs.md           the output, the files of a run
+  docs/tasks/runs.md           the output
+  docs/reference/results.md    the files of a run, and their JSON
   docs/tasks/chaos.md          schedules of faults
   docs/tasks/replay.md         replay, shrinking, the timeline
   docs/tasks/systems.md        built-in systems
@@ -51,7 +53,7 @@ Manual:
   docs/tasks/ci.md             many seeds in a CI system
   docs/reference/faults.md     kinds of faults
   docs/reference/workloads.md  the operations of each workload
-  docs/reference/verdicts.md   the rules for each verdict
+  docs/reference/verdicts.md   the rules for each verdict, with their remedies
 
 ";
 
@@ -63,8 +65,9 @@ Examples:
   checker search maelstrom --set program=./node --workload lin-kv
 
 Manual:
-  docs/tasks/search.md       the output, findings, what a search covers
-  docs/reference/storms.md   the faults of a search
+  docs/tasks/search.md        the output, and its findings
+  docs/reference/searches.md  what a search covers
+  docs/reference/storms.md    the faults of a search
 
 ";
 
@@ -91,7 +94,8 @@ A history in JSON has two lines for each operation, such as:
   {\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":[\"door\",\"open\"]}
 
 Manual:
-  docs/tasks/verify.md               examples, reports, JSON, limits
+  docs/tasks/verify.md               examples, reports, limits
+  docs/reference/results.md          the keys of --json
   docs/reference/events.md           events and timestamps
   docs/reference/history-formats.md  formats
   docs/reference/data-models.md      the values of --model
@@ -139,7 +143,7 @@ Examples:
   checker report store/latest
 
 Manual:
-  docs/tasks/runs.md  see the section Files of a run
+  docs/reference/results.md  the files of a run
 
 Exit codes:
   0    written, whatever the verdict is
@@ -154,7 +158,7 @@ Examples:
 
 Manual:
   docs/tasks/many-machines.md  merge shards
-  docs/tasks/runs.md           see the section Files of a run
+  docs/reference/results.md    the columns, and the keys of --json
 
 Exit codes (the first in this list that applies to a run):
   255  the checker failed
