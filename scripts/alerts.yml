@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reply. Read its log, and start it; if its disk is lost, run kv member replace."
+          summary: "{{ $labels.instance }} does not reply. Read its log, and start it; if its disk is lost, run kv member replace, and never start it on a copy or backup of its directory."
 
       # A node that was removed, or is not added yet, has no leader either.
       - alert: QuorateNoLeader

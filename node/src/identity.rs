@@ -400,14 +400,13 @@ impl fmt::Display for Refused {
             }
             Refused::Formatted(path, owner) => write!(
                 f,
-                "{}: already formatted for {owner}; choose another directory, or start that node",
+                "{}: already formatted for {owner}; start that node, which needs no second \
+                 `format`. Another node needs its own directory",
                 path.display()
             ),
             Refused::NoIdentity(path, name) => write!(
                 f,
-                "{}: found {name} but no identity file; use an empty directory for a new node. If a \
-                 node ran here, restore its latest data or keep it stopped: without its data, or with \
-                 a backup, it must not vote",
+                "{}: found {name} but no identity file; a new node needs an empty directory",
                 path.display()
             ),
             Refused::Damaged(path) => write!(f, "{}: damaged", path.display()),
@@ -417,8 +416,8 @@ impl fmt::Display for Refused {
             }
             Refused::Layout(path, found, expected) => write!(
                 f,
-                "{}: found {found}, expected {expected}; restore the previous cluster file: to change \
-                 members, run: kv member",
+                "{}: found {found}, expected {expected}; undo the change of the cluster file; to \
+                 change members, run: kv member",
                 path.display()
             ),
         }

@@ -87,7 +87,10 @@ fn salvage(plan: &Salvage) -> ExitCode {
         Ok(None) => Err(("not the name of the cluster; nothing was written".to_owned(), 1)),
         Err(failure) => {
             let remedy = match failure.is_damage() {
-                true => "; copy the directory again, or leave this copy out",
+                true => {
+                    "; keep the original, and copy it again. If it is damaged, too, leave it out, \
+                     which loses the writes that only this node has"
+                }
                 false => "",
             };
             Err((format!("{failure}{remedy}"), failure.code()))

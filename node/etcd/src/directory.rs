@@ -19,6 +19,7 @@ use std::{fs, io};
 
 use node::config::{CLIENT_SECRET_FILE, CLUSTER_FILE, Init, SECRET_FILE};
 use node::internal::Member;
+use node::internal::advice::WITHOUT_MAJORITY;
 use node::protocol::NodeId;
 use node::server;
 use node::storage::{Disk, Storage};
@@ -31,6 +32,10 @@ pub use cluster_file::keep_addresses;
 use cluster_file::set_timing;
 use founder::Founder;
 use survivors::Survivors;
+
+/// A node on an empty directory may found a cluster and serve it, so clients would see no keys.
+const OTHER_DIRECTORY: &str =
+    "Choose an empty --data-dir only for a new node: it has none of the earlier keys";
 
 const DEFAULT: &str = "default.quorate";
 const DATA: &str = "data";
@@ -59,8 +64,9 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         create(plan, dir)?;
     } else if dir.join("member").exists() {
         return Err(Failure::arguments(format!(
-            "{}: has a directory member of etcd beside the data of this node, which would be served instead; \
-             move it away, or restore the snapshot into a new cluster with kv restore",
+            "{}: has a directory member of etcd beside the data of this node, which would be \
+             served instead; move only member away, or restore the snapshot into a new cluster \
+             with kv restore",
             dir.display()
         )));
     }
@@ -71,8 +77,8 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         return Err(would_run_alone(dir));
     } else if !member.data.try_exists().map_err(failed(dir))? {
         return Err(Failure::arguments(format!(
-            "{}: has {CLUSTER_FILE}, but no directory data; start a node of that cluster with --id, --cluster \
-             and --data, or choose an empty --data-dir",
+            "{}: has {CLUSTER_FILE}, but no directory data; check that its disk is mounted, or \
+             start a node of that cluster with --id, --cluster and --data. {OTHER_DIRECTORY}",
             dir.display()
         )));
     }
@@ -115,7 +121,8 @@ fn member(dir: &Path, founder: Option<&Founder>) -> Member {
 fn would_run_alone(dir: &Path) -> Failure {
     Failure::arguments(format!(
         "{}: the settings name a cluster, but this node would run alone; name all members in \
-         --initial-cluster, and choose an empty --data-dir",
+         --initial-cluster, and choose an empty --data-dir. The new cluster has none of the keys \
+         of this node: to keep them, start it with its earlier settings, and add members to it",
         dir.display()
     ))
 }
@@ -221,8 +228,10 @@ fn as_member(address: &SocketAddr) -> (String, Url) {
 fn is_not_new(dir: &Path, survivors: &Survivors) -> Failure {
     let survivors = survivors::listed(survivors);
     Failure::arguments(format!(
-        "{}: is empty, but the members at {survivors} expect this one; run etcdctl member remove and member add \
-         there, and start with the flags that it prints; for a new cluster, stop them first",
+        "{}: is empty, but the members at {survivors} expect this one; check that its disk is \
+         mounted. If they serve, run etcdctl member remove and member add there, and start with \
+         the flags that it prints. If they do not, {WITHOUT_MAJORITY}. To found a new cluster, \
+         which has none of their keys, stop them for good",
         dir.display()
     ))
 }
@@ -248,8 +257,8 @@ fn refuse_other_files(dir: &Path, names: &[String]) -> Result<(), Failure> {
         [] => Ok(()),
         _ if names.iter().any(|name| name == "member") => Err(has_data_of_etcd(dir)),
         _ => Err(Failure::arguments(format!(
-            "{}: has other files, but no {CLUSTER_FILE}; choose an empty --data-dir, or start a node of a \
-             cluster with --id, --cluster and --data",
+            "{}: has other files, but no {CLUSTER_FILE}; check the path, or start a node of a \
+             cluster with --id, --cluster and --data. {OTHER_DIRECTORY}",
             dir.display()
         ))),
     }
@@ -257,14 +266,20 @@ fn refuse_other_files(dir: &Path, names: &[String]) -> Result<(), Failure> {
 
 fn has_data_of_etcd(dir: &Path) -> Failure {
     Failure::arguments(format!(
-        "{}: has the data of etcd; move it away or choose another --data-dir, and copy the keys with kv restore \
-         SNAPSHOT or kv restore --from-etcd",
+        "{}: has the data of etcd; keep it, and choose another --data-dir. That cluster starts \
+         without keys, so keep clients out until you have copied them with kv restore SNAPSHOT or \
+         kv restore --from-etcd",
         dir.display()
     ))
 }
 
 fn failed(dir: &Path) -> impl Fn(io::Error) -> Failure {
-    move |error| Failure::machine(format!("{}: {error}; choose another --data-dir", dir.display()))
+    move |error| {
+        Failure::machine(format!(
+            "{}: {error}; check the path, its rights and its disk. {OTHER_DIRECTORY}",
+            dir.display()
+        ))
+    }
 }
 
 fn remove_own(dir: &Path) -> io::Result<()> {

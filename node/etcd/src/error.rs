@@ -150,7 +150,8 @@ impl Error {
                 return "this node is not a member of the cluster; use another one, and see: kv member list".into();
             }
             Error::Withdrawn => {
-                return "the disk of this node is too full; use another node, and make room".into();
+                return "the disk of this node is too full; use another node, and see the log of \
+                 this one".into();
             }
             Error::LargeReply(bytes) => {
                 return format!("the reply takes too much memory: the limit is {bytes} bytes; read the keys in pages, with a limit");

@@ -113,7 +113,8 @@ Examples:
   kv backup - | gzip > orders.backup.gz
 
 kv finds the leader, and retries until it gets a reply or --timeout-ms expires.
-A retried write takes effect once. Results go to standard output, and errors to
+These retries take effect once. But if the outcome is unknown, running the command
+again can apply a write twice. Results go to standard output, and errors to
 standard error.
 
 Without a command, kv runs each line of standard input, and stops at the first

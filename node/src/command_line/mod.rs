@@ -82,9 +82,15 @@ pub enum NodeCommand {
     },
     /// Write a backup from data directories, if a majority of the nodes is lost for good
     ///
-    /// Stop all nodes first, and copy their data directories. `salvage` prints what may be lost, and asks
-    /// for the name of the cluster. Restore the backup into a new cluster with `kv restore`. The old
-    /// nodes must never serve again.
+    /// This loses the writes that only the lost nodes have. If a majority can still be started,
+    /// start it instead, and run `kv member replace` for the others.
+    ///
+    /// Stop all nodes first, copy every data directory that is left, and give all these copies.
+    /// `salvage` prints what may be lost, and asks for the name of the cluster. Restore the backup
+    /// into a new cluster with `kv restore`. The old nodes must never serve again.
+    ///
+    /// If no directory is intact, restore the latest file of `kv backup` instead. That loses all
+    /// writes after that backup.
     #[command(after_help = manual::SALVAGE)]
     Salvage(Salvage),
     /// Write client.secret, for hosts that must not have cluster.secret

@@ -101,7 +101,7 @@ pub fn write_client_secret(file: &Path, to: Option<&Path>) -> Result<PathBuf, Er
         Err(_) if Secret::read(&path, file, Holder::Clients).is_ok_and(is_same) => Ok(path),
         Err(_) => {
             let found = "exists, and is not a private file with this secret";
-            Err(Error::new(&path, "", found, "remove it, or choose another file with --to"))
+            Err(Error::new(&path, "", found, "choose another file with --to"))
         }
     }
 }

@@ -33,7 +33,10 @@ pub fn rotate(file: &Path, step: Step) -> Result<(Vec<PathBuf>, String), Error> 
         (Step::Switch, Some(second)) => second.with_second(Some(&secret)),
         (Step::Drop, Some(_)) => secret.with_second(None),
         (Step::Add, Some(_)) => {
-            let remedy = "finish that change with `secret switch` and `secret drop`";
+            // The file does not show which secret is the new one, and a second switch undoes the
+            // first.
+            let remedy = "finish that change first, one step at a time; kv status shows which \
+                          secret the nodes use, and quorate-node secret --help the steps";
             return Err(Error::new(&path, "", "has two secrets already", remedy));
         }
         (_, None) => {

@@ -31,6 +31,7 @@
 //! datagram of an earlier attempt to found the cluster cannot do that, so the present disk replaces its record.
 //! A provisional record has version 0, and counts for nothing. A confirmed one never changes its disk.
 
+use crate::advice::{self, FORMAT_AGAIN};
 use crate::identity::stored::Stored;
 use crate::identity::{DiskId, Known, Record, Version};
 use crate::protocol::{Member, Members, NodeId};
@@ -318,28 +319,24 @@ impl Admission {
     }
 
     fn report_rejection(&self, node: NodeId, recorded: Known, has_served: bool) {
-        let disk = self.disk();
+        let (disk, remedy) = (self.disk(), advice::wrong_directory(self.node()));
         if recorded.disk == disk {
             return error!(
                 peer = node.0,
-                "this node does not vote: its data directory is an older copy, because {node} knows a \
-                 later version of it. Restore the latest data, or keep this node stopped"
+                "this node does not vote: its data directory is an older copy, because {node} \
+                 knows a later version of it. {remedy}"
             );
         }
-        let remedy = match has_served {
-            true if self.cluster_id().is_some() => "",
-            true => {
-                ". If you meant to format the whole cluster again, empty and format that node, too"
-            }
-            false => {
-                ". If the cluster has never served, stop all nodes, remove their data directories, and \
-                 format each again: quorate-node format --id ID --cluster FILE --data DIR"
-            }
+        let new_cluster = if !has_served {
+            format!(". If `kv status` reports that no node has entries, {FORMAT_AGAIN}")
+        } else if self.cluster_id().is_none() {
+            format!(". To give up all keys of {node} for a new cluster, {FORMAT_AGAIN}")
+        } else {
+            String::new()
         };
         error!(
             peer = node.0, recorded = %recorded.disk, %disk,
-            "this node does not vote: {node} knows it by another disk. Restore the data of that disk, or \
-             keep this node stopped{remedy}"
+            "this node does not vote: {node} knows it by another disk. {remedy}{new_cluster}"
         );
     }
 

@@ -1,5 +1,6 @@
 //! The failures that end a node, with their messages.
 
+use crate::advice;
 use crate::config;
 use crate::identity;
 use crate::protocol::{Contradiction, GroupId, NodeId};
@@ -60,22 +61,22 @@ impl Failure {
         )
     }
 
-    /// Returns what to do if the data of this node is damaged or incomplete; empty for other failures.
+    /// Returns the steps to append to the message, if the data directory is damaged, outdated,
+    /// missing or that of another node; empty for other failures.
     pub fn remedy(&self, node: NodeId) -> String {
-        match self.is_damage() {
-            true => format!("; {}", restore_or_replace(node)),
-            false => String::new(),
+        match self {
+            Failure::Superseded
+            | Failure::Unformatted(..)
+            | Failure::Dir(identity::Refused::NoIdentity(..)) => {
+                format!(". {}", advice::wrong_directory(node))
+            }
+            Failure::Dir(identity::Refused::Foreign(..)) => {
+                "; check --id, --cluster and --data, and keep this directory".to_owned()
+            }
+            _ if self.is_damage() => format!(". {}", advice::lost_data(node)),
+            _ => String::new(),
         }
     }
-}
-
-/// Returns the two ways to continue with a node that has lost data.
-pub fn restore_or_replace(node: NodeId) -> String {
-    format!(
-        "restore the latest data of {node}, or give it a new disk: start it with an empty directory, and \
-         run: kv member replace {}",
-        node.0
-    )
 }
 
 impl fmt::Display for Failure {
@@ -85,16 +86,17 @@ impl fmt::Display for Failure {
             Failure::Dir(refused) => refused.fmt(f),
             Failure::Unformatted(path, command) => write!(
                 f,
-                "{}: not formatted; for a new cluster, run: {command}. If the cluster has served, restore the \
-                 latest data of this node, or start it again when it reaches the others at the \
-                 addresses in its cluster file: then it joins them without a vote",
+                "{}: not formatted; check the path, and that its disk is mounted. Only for a \
+                 cluster that has never served, run: {command}. With an empty directory, a node \
+                 joins the others without a vote, if it reaches them at the addresses in its \
+                 cluster file",
                 path.display()
             ),
             Failure::NotNew(why) => f.write_str(why),
             Failure::Superseded => write!(
                 f,
-                "stopped: other nodes know a later version of this data directory, so it is an older \
-                 copy; restore the latest data, or keep this node stopped"
+                "stopped: other nodes know a later version of this data directory, so it is an \
+                 older copy"
             ),
             Failure::Spread => f.write_str(
                 "this node cannot join: only clusters whose nodes hold all groups can grow; to replace a \

@@ -1,8 +1,9 @@
 //! Prepares the data directory of a node that never ran: `quorate-node format` for a new cluster, and the
 //! first start with an empty directory in a cluster that already serves.
 
-use super::failure::{Failure, restore_or_replace};
+use super::failure::Failure;
 use super::survivors;
+use crate::advice;
 use crate::client::{Completion, Done, Outcome, Pipeline, Request};
 use crate::command_line::Member;
 use crate::config::{Cluster, Secret};
@@ -32,8 +33,8 @@ pub fn format(plan: &Member, join: bool) -> Result<(), Failure> {
         return prepare(plan, &cluster, Record::joining);
     }
     if let Some(found) = find_use(&cluster, secret.as_ref(), plan.id)? {
-        let remedy = restore_or_replace(plan.id);
-        return Err(Failure::NotNew(format!("{found}, so the cluster is not new; {remedy}")));
+        let remedy = advice::wrong_directory(plan.id);
+        return Err(Failure::NotNew(format!("{found}, so the cluster is not new. {remedy}")));
     }
     prepare(plan, &cluster, Record::founder)
 }
@@ -67,8 +68,9 @@ pub fn check_first_start(
 ) -> Result<(), Failure> {
     let Some(found) = find_survivors(cluster, plan.id, socket)? else { return Ok(()) };
     Err(Failure::NotNew(format!(
-        "{found}, so the cluster is not new; {}. For a new cluster, stop those members first",
-        restore_or_replace(plan.id)
+        "{found}, so the cluster is not new. {}. To found a new cluster, which has none of their \
+         keys, stop those members for good",
+        advice::wrong_directory(plan.id)
     )))
 }
 

@@ -2,6 +2,7 @@
 
 use super::worker::Worker;
 use super::{gauge, memory};
+use crate::advice::MAKE_ROOM;
 use crate::driver::budget::MARGIN_BYTES;
 use crate::driver::saves::{self, Order, Saved, Unsaved};
 use crate::history;
@@ -72,7 +73,8 @@ fn require_room(images: &Images<Disk>, content: &Content<Store>) -> io::Result<(
     match gauge::free_bytes(&images.dir) {
         Some(free_bytes) if free_bytes < size_bytes + MARGIN_BYTES / 2 => {
             Err(io::Error::other(format!(
-                "it has {size_bytes} bytes, but only {free_bytes} are free; make room, or delete keys"
+                "it has {size_bytes} bytes, but only {free_bytes} are free; delete keys, or \
+                 {MAKE_ROOM}"
             )))
         }
         Some(_) | None => Ok(()),

@@ -155,7 +155,7 @@ pub fn recover<S: Storage>(
 
 pub(super) fn disk_failed(error: io::Error) -> Failure {
     if is_lack_of_room(&error) {
-        let message = format!("{error}; free a few MB, but delete no file of the data directory");
+        let message = format!("{error}; a few MB are enough");
         return Failure::Machine(
             "cannot start, the disk is full",
             io::Error::new(error.kind(), message),

@@ -6,6 +6,7 @@ use super::batcher::Batch;
 use super::options::Position;
 use super::segments::{Commit, Progress, Segments};
 use super::syncs::{SyncTimes, Syncs};
+use crate::advice::MAKE_ROOM;
 use crate::storage::Storage;
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -211,7 +212,7 @@ impl<S: Storage> Committer<S> {
             };
             if !std::mem::replace(&mut has_waited, true) {
                 warn!(
-                    "the disk is full, so the log waits; make room, and this node goes on by itself"
+                    "the disk is full, so the log waits; {MAKE_ROOM}. This node goes on by itself"
                 );
             }
             make_room();

@@ -123,7 +123,7 @@ fn secret_is_refused_unless_it_is_private_and_complete() {
     fs::set_permissions(&secret_file, Permissions::from_mode(0o600)).expect("own file");
     assert!(Cluster::load_for_node(&file).is_ok());
 
-    const REMEDY: &str = "write 64 hexadecimal digits, or copy the file from another node";
+    const REMEDY: &str = "copy the file from another node; it has 64 hexadecimal digits";
     for (text, found) in [
         ("", "has 0 hexadecimal digits"),
         ("0123", "has 4 hexadecimal digits"),

@@ -1,6 +1,7 @@
 //! The program `kv` against a real node: its output and exit codes.
 
 mod addresses;
+mod advice;
 mod backups;
 mod backups_2;
 mod console;
@@ -459,13 +460,14 @@ fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
     let replace = ["member", "replace", "1", "--timeout-ms", "8000"];
     let (code, _, error) = ran(kv(dir.path(), &replace));
     // Nodes 3 and 4 are the majority of group 2.
-    let why = "group 0: no node leads; see: kv status; a part of this command has taken effect";
+    let why =
+        "group 0: no node leads; see: kv member list; a part of this command has taken effect";
     assert!(code == Some(2) && error.contains(why), "{error}");
     let (code, text, _) = ran(kv(dir.path(), &["member", "list", "--timeout-ms", "1000"]));
     let title = |group| text.lines().find(|line| line.starts_with(group)).expect("a group");
     assert!(code == Some(0) && title("group 0").contains("; no node leads"), "{text}");
     assert!(!title("group 2").contains("; no node leads"), "{text}");
-    assert!(text.contains("if most disks are lost, see: quorate-node salvage"), "{text}");
+    assert!(text.contains("lost for good, see `quorate-node salvage"), "{text}");
 }
 
 #[test]

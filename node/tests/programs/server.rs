@@ -126,7 +126,7 @@ fn node_that_lost_its_log_does_not_start() {
     }
     let (code, words) = refused(&mut node(dir.path(), "data"));
     assert_eq!(code, Some(1));
-    assert!(words.contains("restore the latest data of n1"), "{words}");
+    assert!(words.contains("Delete nothing") && words.contains("the only node is lost"), "{words}");
 }
 
 #[test]
@@ -153,7 +153,8 @@ fn damaged_copy_is_refused_with_the_remedy_for_copies() {
     let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
     salvage.arg("salvage").arg("--data").arg(dir.path()).arg("--to").arg(dir.path().join("b"));
     let (code, error) = refused(&mut salvage);
-    assert!(code == Some(1) && error.contains("damaged; copy the directory again"), "{error}");
+    assert!(code == Some(1) && error.contains("keep the original, and copy it again"), "{error}");
+    assert!(error.contains("leave it out, which loses the writes"), "{error}");
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn data_directory_is_formatted_once_and_used_by_one_process() {
     let again =
         identity::format(&Disk, &path, &identity::Record::founder(identity.clone(), DiskId(8)))
             .expect_err("formatted");
-    let expected = "a/b: already formatted for node 1 of cluster main; choose another directory";
+    let expected = "a/b: already formatted for node 1 of cluster main; start that node";
     assert!(again.to_string().contains(expected), "{again}");
     let log = Position { segment: 1, offset: 48 };
     let mut held = open().expect("formatted");
@@ -142,7 +142,7 @@ fn data_directory_of_another_node_or_program_is_refused() {
         assert_eq!(line(open(&other)), expected);
     }
     let refused = line(open(&Identity::new("main", NODE, "nodes 1,2,3")));
-    assert!(refused.contains("found nodes 1,2, expected nodes 1,2,3; restore"), "{refused}");
+    assert!(refused.contains("found nodes 1,2, expected nodes 1,2,3; undo"), "{refused}");
     let text = fs::read_to_string(&file).expect("readable");
     for byte in 0..text.len() {
         let mut damaged = text.clone().into_bytes();

@@ -83,6 +83,10 @@ impl fmt::Display for Failure {
             Failure::TooLarge { size_bytes_max } => {
                 write!(f, "too large: the limit is {size_bytes_max} bytes")
             }
+            // Only a write that was not sent is safe to repeat.
+            Failure::NotSent(why @ Cause::OVERLOADED) => {
+                write!(f, "not sent: {why}, or try again later")
+            }
             Failure::NotSent(why) => write!(f, "not sent: {why}"),
         }
     }
@@ -103,7 +107,7 @@ impl fmt::Display for Cause {
                 "the link to the node is too slow for this request; raise the timeout (kv --timeout-ms), or send less at a time"
             ),
             &Cause::OVERLOADED => {
-                f.write_str("the cluster is overloaded; send less at a time, or try again later")
+                f.write_str("the cluster is overloaded; send less at a time")
             }
             &Cause::NO_ROOM => f.write_str(
                 "the cluster has run out of space while the write was sent again; delete keys, or give the nodes more disk or memory",

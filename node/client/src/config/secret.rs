@@ -103,7 +103,7 @@ impl Secret {
 
     fn parse_line(file: &Path, text: &[u8], holder: Holder) -> Result<Secret, Error> {
         let remedy = match holder {
-            Holder::Nodes => "write 64 hexadecimal digits, or copy the file from another node",
+            Holder::Nodes => "copy the file from another node; it has 64 hexadecimal digits",
             Holder::Clients => COPY_OF_CLIENTS,
         };
         let refuse = |found: String| Error::new(file, "", found, remedy);

@@ -69,18 +69,22 @@ impl Mismatch {
             ),
             Mismatch::ClusterFile => ("cluster", "check that both have the same cluster file"),
             Mismatch::Address => ("destination", "check the addresses in its cluster file"),
-            Mismatch::Secret => {
-                ("tag", "check that both have the same cluster.secret, or its client.secret")
-            }
+            Mismatch::Secret => (
+                "tag",
+                "check that nodes have the same cluster.secret, and clients its client.secret",
+            ),
             Mismatch::ClusterId => (
                 "cluster-id",
-                "the two belong to different clusters with the same files, because the cluster was formatted \
-             again. Stop the one that is left from before; to use such a node again, empty its data directory. \
-             A node of an earlier release must be upgraded first",
+                "the two belong to different clusters with the same files, because a founder was \
+                 formatted again. If that was a mistake, stop the formatted node: the others have \
+                 the keys. Otherwise stop the node that is left from before, and keep its data \
+                 directory; to use it again, start it with a new, empty one. A node of an earlier \
+                 release must be upgraded first",
             ),
             Mismatch::Encryption => (
                 "unencrypted",
-                "this node requires encryption: upgrade the sender, or remove \"encryption\" from the cluster file",
+                "this node requires encryption: upgrade the sender. Removing \"encryption\" from \
+                 the cluster file would let it send keys and values in the clear",
             ),
         }
     }

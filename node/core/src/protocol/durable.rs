@@ -312,7 +312,7 @@ impl fmt::Display for Contradiction {
             Contradiction::NoIdentity => write!(
                 f,
                 "no identity record: the disk is new or was wiped. Without its data the node must \
-                 not vote: restore all its data, or keep the node stopped"
+                 not vote"
             ),
             Contradiction::OtherReplica(group, node) => {
                 write!(f, "the data belongs to node {node} of group {}", group.0)

@@ -89,14 +89,14 @@ pub fn complete(
     let forces = settings
         .iter()
         .any(|it| it.name == "force-new-cluster" && refused.contains(&it.as_written()));
-    let salvage = ". After the loss of a majority, run: quorate-node salvage --data DATA-DIR";
+    let salvage = format!(". If no majority serves, {}", node::internal::advice::WITHOUT_MAJORITY);
     match refused.is_empty() {
         true => Ok(completed),
         false => Err(format!(
             "settings of etcd that are not supported: {}; remove them, if you can do without. Only \
              --initial-cluster names other members{}",
             refused.join(", "),
-            if forces { salvage } else { "" }
+            if forces { &salvage } else { "" }
         )),
     }
 }

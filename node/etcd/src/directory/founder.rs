@@ -125,8 +125,9 @@ impl Founder {
         )?;
         if !found.is_empty() {
             return Err(Failure::arguments(format!(
-                "{}: has a cluster of its own, but the members at {} expect this one; start it without a peer \
-                 URL to save its keys, and then with an empty --data-dir",
+                "{}: has a cluster of its own, but the members at {} expect this one; start it \
+                 without a peer URL, and save its keys with kv backup. Then keep this directory, \
+                 and start with an empty --data-dir",
                 dir.display(),
                 survivors::listed(&found)
             )));

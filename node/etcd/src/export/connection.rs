@@ -173,7 +173,8 @@ fn failure(url: &Url, status: &Status) -> Failure {
         }
         Code::Unknown => "; check that etcd serves clients at this URL, and whether it needs https",
         Code::Unauthenticated | Code::PermissionDenied | Code::InvalidArgument => {
-            "; give --user NAME:PASSWORD of a user that may read all keys"
+            "; set ETCDCTL_USER to NAME:PASSWORD of a user that may read all keys. --user works, \
+             too, but other users of this machine can see it"
         }
         Code::Unavailable => "; check the health of etcd",
         _ => "",

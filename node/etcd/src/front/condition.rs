@@ -67,7 +67,8 @@ pub(super) async fn run(front: Arc<Front>) {
         let (is_full, quota_bytes) = (front.is_at_quota(&front.state()), front.quota_bytes());
         match (std::mem::replace(&mut was_full, is_full), is_full) {
             (false, true) if front.state().lacks_room => warn!(
-                "alarm NOSPACE: puts and new leases are refused; delete keys, or make room on the nodes that log \"no room\""
+                "alarm NOSPACE: puts and new leases are refused; delete keys, or follow the advice \
+                 of the nodes that log \"no room\""
             ),
             (false, true) => warn!(
                 quota_bytes,

@@ -119,8 +119,9 @@ impl Offer {
             let is_accepted = !self.checks_names || caller.owns(hosts, url).await;
             return (!is_accepted).then(|| {
                 format!(
-                    "the peer certificate is not for {from}; use one with that address or its name, or start \
-                     the members with --peer-skip-client-san-verification"
+                    "the peer certificate is not for {from}; use one with that address or its \
+                     name. With --peer-skip-client-san-verification, the members would give the \
+                     secret to any certificate of their authority"
                 )
             });
         }
@@ -136,8 +137,9 @@ impl Offer {
                 ))
             }
             Claim::Awaited(_, own) if !caller.is_at(own).await => Some(format!(
-                "the request comes from {from}, which is not the address of {own}; correct the URL or its \
-                 name, or start the members with --legacy-access"
+                "the request comes from {from}, which is not the address of {own}; correct the \
+                 URL or its name. With --legacy-access, the members would give the secret to any \
+                 address"
             )),
             Claim::Awaited(..) => None,
         }

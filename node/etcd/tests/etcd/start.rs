@@ -58,6 +58,25 @@ async fn single_node_keeps_its_keys_and_its_newest_revision() {
 }
 
 #[tokio::test]
+async fn advice_for_a_disk_that_is_not_mounted_keeps_the_keys() {
+    let (node, client, dir) = Node::single(&[]).await;
+    client.put("order", "paid").await;
+    drop(node);
+    let (mounted, disk) = (dir.path().join("default.quorate/data"), dir.path().join("disk"));
+    fs::rename(&mounted, &disk).unwrap();
+
+    let (_, message) = refused(dir.path(), &ANY_PORT);
+    if message.contains("or choose an empty --data-dir") {
+        fs::remove_dir_all(dir.path().join("default.quorate")).unwrap();
+    } else if message.contains("check that its disk is mounted") {
+        fs::rename(&disk, &mounted).unwrap();
+    }
+    let node = Node::start(dir.path(), &ANY_PORT).await;
+    let found = node.ready().await.get("order").await;
+    assert_eq!(found.map(|pair| pair.value), Some(bytes("paid")), "{message}");
+}
+
+#[tokio::test]
 async fn first_start_that_was_interrupted_is_repeated() {
     let dir = tempfile::tempdir().unwrap();
     fs::create_dir_all(dir.path().join("default.quorate/data")).unwrap();

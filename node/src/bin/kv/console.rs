@@ -27,6 +27,9 @@ use words::Words;
 /// largest `cas` fits even if each of its bytes takes five, as in `'"'"'`.
 const COMMAND_BYTES_MAX: usize = 1 << 20;
 
+/// A script that is piped again as a whole would repeat its writes.
+const EARLIER_LINES: &str = "; the earlier lines have run, so leave them out next time";
+
 const HELP: &str = "\
 get KEY               print the value of KEY
 put KEY VALUE         set KEY to VALUE
@@ -94,7 +97,7 @@ impl Kv {
                 editor.add_history_entry(text.trim_end())?;
                 match self.step(command, json)? {
                     Step::Ran(..) => {}
-                    Step::Invalid(why) => report_invalid(&why, None, text.as_bytes(), json),
+                    Step::Invalid(why) => report_invalid(&why, "", None, text.as_bytes(), json),
                     Step::Quit => return Ok(OK),
                 }
             }
@@ -104,6 +107,8 @@ impl Kv {
     fn run_piped(&mut self, json: bool, keep_going: bool) -> Result<u8, Stop> {
         let mut script = Script { input: io::stdin().lock(), line_count: 0, text: Vec::new() };
         let (mut first_error, mut is_output_lost) = (None, false);
+        // Empty until a command has run.
+        let mut warning = "";
         loop {
             let line = script.line_count + 1;
             let command = match script.command() {
@@ -117,23 +122,28 @@ impl Kv {
                 Ok(None) => break,
                 // Also with `keep_going`: the start of the next command is unknown.
                 Err(why) => {
-                    report_invalid(&why, Some(line), &script.text, json);
+                    report_invalid(&why, warning, Some(line), &script.text, json);
                     return Ok(first_error.unwrap_or(BAD_ARGUMENTS));
                 }
             };
             let code = match self.step(command, json) {
-                Ok(Step::Ran(Exit::Code(OK) | Exit::No, _)) => continue,
+                Ok(Step::Ran(Exit::Code(OK) | Exit::No, _)) => {
+                    warning = EARLIER_LINES;
+                    continue;
+                }
                 Ok(Step::Ran(Exit::Code(code), is_json)) => {
                     // A program that reads JSON expects one line for each command.
                     if !keep_going && !is_json {
                         complain(format!(
-                            "stopped at line {line}; to continue after errors, use --keep-going"
+                            "stopped at line {line}; to continue after errors, use \
+                             --keep-going{warning}"
                         ));
                     }
                     code
                 }
                 Ok(Step::Invalid(why)) => {
-                    report_invalid(&why, Some(line), &script.text, json);
+                    let warning = if keep_going { "" } else { warning };
+                    report_invalid(&why, warning, Some(line), &script.text, json);
                     BAD_ARGUMENTS
                 }
                 Ok(Step::Quit) => break,
@@ -244,14 +254,15 @@ impl<R: BufRead> Script<R> {
     }
 }
 
-/// Prints why a command did not run. `line`: where it starts. `text`: the command, which may ask
-/// for JSON even if it cannot be split into words.
-fn report_invalid(why: &str, line: Option<u64>, text: &[u8], json: bool) {
+/// Prints why a command did not run. `warning`: follows the reason, except in JSON. `line`: where
+/// the command starts. `text`: the command, which may ask for JSON even if it cannot be split into
+/// words.
+fn report_invalid(why: &str, warning: &str, line: Option<u64>, text: &[u8], json: bool) {
     if json || text.split(u8::is_ascii_whitespace).any(|word| word == b"--json") {
         let object = json!({"outcome": "fail", "why": "invalid", "cause": why, "line": line});
         // The exit code shows the error even if this cannot be printed.
         let _ = writeln!(io::stdout(), "{object}");
     } else {
-        complain(line.map_or(why.to_owned(), |line| format!("line {line}: {why}")));
+        complain(line.map_or(why.to_owned(), |line| format!("line {line}: {why}{warning}")));
     }
 }

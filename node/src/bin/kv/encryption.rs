@@ -77,7 +77,8 @@ pub fn differences(statuses: &Statuses) -> String {
         .into_iter()
         .map(|(node, names)| format!("{node} has {}", Vec::from_iter(names).join(" and ")));
     format!(
-        "the secrets of the nodes differ: {}; copy cluster.secret from one node to the others, and send them SIGHUP\n",
+        "the secrets of the nodes differ: {}; copy cluster.secret to the other nodes from the host \
+         on which `quorate-node secret` or `init` last ran, and send them SIGHUP\n",
         lists.chain(others).collect::<Vec<String>>().join(", ")
     )
 }

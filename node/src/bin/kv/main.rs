@@ -39,6 +39,11 @@ const INDETERMINATE: u8 = 2;
 /// The longest wait for the status of all nodes. A running node replies well within it.
 const STATUS_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 
+const SLOW_LEADER: &str =
+    "if `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms";
+const SECOND_WRITE: &str = ". The write may have taken effect, or may still do so: running the \
+                            command again can apply it twice";
+
 fn main() -> ExitCode {
     if let Some(code) = quorate_terminal::generate::run_if_requested(KvLine::command) {
         return code;
@@ -156,13 +161,14 @@ impl Kv {
                 got if !json && value::is_stored_too_large(&got, &limits, key, [b"", b""]) => {
                     print_report(Err(value::too_large("get")), json)
                 }
-                got => self.print_outcome(got, json, |value| Output::Value(value.to_vec())),
+                got => self
+                    .print_outcome(got, Access::Read, json, |value| Output::Value(value.to_vec())),
             },
             Command::Put { key, file: Some(file), .. } => {
                 match value::read(file, limits.value_bytes) {
                     Ok(value) => {
                         let put = client.put(key.as_bytes(), &value);
-                        self.print_outcome(put, json, |()| Output::Done)
+                        self.print_outcome(put, Access::Write, json, |()| Output::Done)
                     }
                     Err(stop) => print_report(Err(stop), json),
                 }
@@ -171,7 +177,7 @@ impl Kv {
                 let value = value.as_ref().expect("clap requires a value or a file");
                 value::warn_if_like_flag(value);
                 let put = client.put(key.as_bytes(), value.as_bytes());
-                self.print_outcome(put, json, |()| Output::Done)
+                self.print_outcome(put, Access::Write, json, |()| Output::Done)
             }
             Command::Cas { key, old, new, .. } => {
                 // With --absent, the only value is the new one.
@@ -184,11 +190,11 @@ impl Kv {
                 if !json && value::is_stored_too_large(&swapped, &limits, key, values) {
                     return print_report(Err(value::too_large("txn")), json);
                 }
-                self.print_outcome(swapped, json, |_| Output::Done)
+                self.print_outcome(swapped, Access::Write, json, |_| Output::Done)
             }
             Command::Delete { key } => {
                 let deleted = client.delete(key.as_bytes());
-                self.print_outcome(deleted, json, |()| Output::Done)
+                self.print_outcome(deleted, Access::Write, json, |()| Output::Done)
             }
             Command::Status { node: Some(node) } => match self.find(*node) {
                 Ok(_) => self.status(&[*node], self.timeout, json),
@@ -200,7 +206,9 @@ impl Kv {
             }
             Command::Route { key: Some(key) } => {
                 let route = client.route(key.as_bytes());
-                self.print_outcome(route, json, |route| Output::Route(route.group, route.leader))
+                self.print_outcome(route, Access::Read, json, |route| {
+                    Output::Route(route.group, route.leader)
+                })
             }
             Command::Leader(LeaderCommand::Move { node, group }) => {
                 print_report(self.move_leader(*node, group.map(GroupId)), json)
@@ -259,6 +267,7 @@ impl Kv {
     fn print_outcome<T>(
         &self,
         outcome: Outcome<T>,
+        access: Access,
         json: bool,
         ok: impl FnOnce(T) -> Output,
     ) -> Result<Exit, Stop> {
@@ -273,17 +282,28 @@ impl Kv {
             _ if json => writeln!(io::stdout(), "{}", to_json(&outcome)),
             Outcome::Ok(output) => write_text(&output, &mut io::stdout().lock()),
             Outcome::Fail(failure) => writeln!(io::stderr(), "kv: {failure}"),
-            Outcome::Indeterminate(why) if is_restoring => {
-                writeln!(io::stderr(), "kv: outcome unknown: {why}; {}", mark::UNFINISHED)
+            Outcome::Indeterminate(why) => {
+                let remedy = match why {
+                    _ if is_restoring => format!("; {}", mark::UNFINISHED),
+                    Cause::NoReply => format!("; {SLOW_LEADER}"),
+                    _ => String::new(),
+                };
+                let warning = match access {
+                    Access::Read => "",
+                    Access::Write => SECOND_WRITE,
+                };
+                writeln!(io::stderr(), "kv: outcome unknown: {why}{remedy}{warning}")
             }
-            Outcome::Indeterminate(why @ Cause::NoReply) => writeln!(
-                io::stderr(),
-                "kv: outcome unknown: {why}; if `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms"
-            ),
-            Outcome::Indeterminate(why) => writeln!(io::stderr(), "kv: outcome unknown: {why}"),
         };
         printed.map(|()| exit).map_err(|error| Stop::unprinted(&error, exit.code(), has_content))
     }
+}
+
+/// Whether a request can change a key.
+#[derive(Clone, Copy)]
+enum Access {
+    Read,
+    Write,
 }
 
 /// The output of a successful command.

@@ -300,7 +300,7 @@ impl Operator<'_> {
                          and the current address of a member"
                             .to_owned()
                     }
-                    (false, _) => "no node leads; see: kv status".to_owned(),
+                    (false, _) => "no node leads; see: kv member list".to_owned(),
                 };
                 return Err(timed_out(format!("group {}: {why}", group.0)));
             }
@@ -481,8 +481,9 @@ impl Operator<'_> {
                     && *own != other
                 {
                     return Err(Stop::refused(format!(
-                        "another command has added {node} at {other}; if {node} also runs at {own}, stop it \
-                         there and remove its data directory, and repeat this command"
+                        "another command has added {node} at {other}; if {node} also runs at \
+                         {own}, stop it there, move its data directory aside, and repeat this \
+                         command"
                     )));
                 }
                 let address = address.or(listed_address);
@@ -497,8 +498,8 @@ impl Operator<'_> {
                 }
                 if running.is_founder {
                     return Err(Stop::refused(format!(
-                        "{node} runs on a disk that was formatted for a new cluster; stop it, remove its \
-                         data directory, and start it again"
+                        "{node} runs on a disk that was formatted for a new cluster; stop it, \
+                         move its data directory aside, and start it again"
                     )));
                 }
                 if listed.is_some() && !replaces {
@@ -564,7 +565,8 @@ impl Operator<'_> {
         let problem = match self.mismatches.get(&node) {
             None => "",
             Some(Mismatch::ClusterId) => {
-                ", which is of an earlier life of the cluster or an earlier release; stop it"
+                ", which is of an earlier life of the cluster or an earlier release; stop it, and \
+                 keep its directory, which may have keys that this cluster lacks"
             }
             Some(Mismatch::Address) => {
                 ", at whose address a node with another --id runs; stop that"
@@ -613,6 +615,12 @@ impl Operator<'_> {
 /// Returns the view of a member, if it runs on the listed disk.
 fn views_of<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
     views.get(&member.node).filter(|view| view.disk() == member.disk)
+}
+
+/// Returns the view of a member that can do its part: it runs on the listed disk, and reaches the
+/// others.
+fn up<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
+    views_of(views, member).filter(|view| view.connected)
 }
 
 /// Returns a message that names the voters that are not in `views`; none if a majority is there.

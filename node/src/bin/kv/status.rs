@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
 
 use node::client::{Cause, Failure};
+use node::internal::advice::{self, FORMAT_AGAIN, MAKE_ROOM};
 use node::internal::status::Status;
 use node::wire::{Mismatch, NodeId};
 use serde_json::{Value, json};
@@ -93,8 +94,7 @@ pub fn table(replies: &Replies) -> String {
     let is_rejected = statuses.values().flatten().any(|it| !it.rejected_by.is_empty());
     let is_empty = |it: &Status| it.groups.iter().all(|group| group.accepted == 0);
     if is_rejected && statuses.values().all(|it| it.as_ref().is_ok_and(is_empty)) {
-        text += "no node has entries yet: stop all nodes, remove their data directories, and format each \
-                 again: quorate-node format --id ID --cluster FILE --data DIR\n";
+        let _ = writeln!(text, "no node has entries yet: {FORMAT_AGAIN}");
     }
     if groups.len() <= GROUPS_MAX {
         text += &of_groups(&groups.iter().collect::<Vec<_>>());
@@ -130,8 +130,9 @@ fn not_voting(node: NodeId, status: &Status) -> String {
     let members = |ids: &[u16]| NodeId::list(&Vec::from_iter(ids.iter().copied().map(NodeId)));
     match (members(&status.rejected_by), members(&status.waits_for)) {
         (others, _) if !others.is_empty() => format!(
-            "{node} does not vote: its data directory is not the latest one known to {others}; restore \
-             that one, or keep {node} stopped\n"
+            "{node} does not vote: its data directory is not the latest one known to {others}. \
+             {}\n",
+            advice::wrong_directory(node)
         ),
         (_, others) if !others.is_empty() => {
             format!(
@@ -148,7 +149,7 @@ fn not_voting(node: NodeId, status: &Status) -> String {
 /// Returns why a node takes no writes or no puts, and what to do; empty if it takes them.
 fn lack_of_room(node: NodeId, status: &Status) -> String {
     if status.groups.iter().any(|replica| replica.withdrawn) {
-        return format!("{node} takes no writes: its disk is too full; make room\n");
+        return format!("{node} takes no writes: its disk is too full; {MAKE_ROOM}\n");
     }
     if status.groups.iter().any(|replica| replica.refuses_puts && replica.leads()) {
         return format!("{node} refuses puts: {NO_ROOM}\n");

@@ -6,6 +6,7 @@ use super::super::saves::Order;
 use super::super::shortage::{self, Notice, Shortage, Shortages, Voter};
 use super::super::space::{self, Space, Usage};
 use super::{Group, Groups};
+use crate::advice::MAKE_ROOM;
 use crate::kv::mvcc::Revision;
 use crate::protocol::{Envelope, Image, Input, Intake, LogRoom, Member, Message, NodeId};
 use std::collections::BTreeMap;
@@ -145,8 +146,8 @@ impl Groups {
                 warn!(
                     needed_bytes = size_bytes,
                     free_bytes = allowance.image_bytes_max,
-                    "cannot catch up: a snapshot does not fit the free disk or memory; make room, give this node \
-                     more memory, or delete keys"
+                    "cannot catch up: a snapshot does not fit the free disk or memory; give \
+                     this node more memory, delete keys, or {MAKE_ROOM}"
                 );
             }
             *refused_image = is_too_large.then_some((size_bytes, self.now));
@@ -417,8 +418,8 @@ fn log_shortage(shortage: Option<Shortage>, budget: &Budget, load: &Load) {
             data_bytes,
             disk_bytes,
             others_bytes,
-            "no room: the disk cannot hold another snapshot, so this node takes no puts; delete other files or keys, \
-             until the node has four times its data"
+            "no room: the disk cannot hold another snapshot, so this node takes no puts; it \
+             needs four times its data, so delete keys, or {MAKE_ROOM}"
         ),
         None => info!("this node has room again"),
     }

@@ -63,7 +63,8 @@ pub fn explained(error: &str, peer: Peer) -> String {
         }
         Peer::Etcd if has("HandshakeFailure") => {
             "etcd needs a key of RSA, P-256, P-384 or Ed25519, but --auto-tls makes one of P-521; add \
-             http://127.0.0.1:PORT to its --listen-client-urls, and copy from there on its host"
+             http://127.0.0.1:PORT to its --listen-client-urls, and copy from there on its host; \
+             all users of that host can use this URL, so remove it afterwards"
         }
         Peer::Etcd => {
             "check that etcd serves clients at this URL, and check --cacert, --cert and --key"

@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
 use super::download::Download;
-use super::restorer::Restorer;
+use super::restorer::{NEW_CLUSTER, Restorer};
 use super::verified::Verified;
 use super::{etcd, stream, users};
 
@@ -128,8 +128,8 @@ impl Kv {
             self.take_over(marked)?.remove_marks()?;
         }
         Err(Stop::refused(format!(
-            "the cluster holds {}; a backup can only be restored into an empty cluster. Stop its clients, and \
-             create it again with empty data directories",
+            "the cluster holds {}; a backup can only be restored into an empty cluster, so check \
+             --cluster. {NEW_CLUSTER}",
             counted(held - marks, "key")
         )))
     }

@@ -28,8 +28,12 @@ const RESTORES_KEYS: u64 = 1 << 40;
 /// This bit marks a request that compares a mark.
 const CHECKS_MARK: u64 = 1 << 41;
 
-const OVERTAKEN: &str = "another kv restore has taken over. If that has finished, the cluster may hold keys of \
-                         both backups; create it again with empty data directories";
+/// The steps for a cluster that holds other keys than those of the backup.
+pub(super) const NEW_CLUSTER: &str = "To give up its keys, stop its clients, save the keys with \
+    `kv backup FILE`, and create the cluster again with new, empty data directories";
+
+const OVERTAKEN: &str = "another kv restore has taken over. If that has finished, the cluster may \
+                         hold keys of both backups";
 const NO_REPLY: &str = "no reply in time; see kv status, or raise --timeout-ms for a slow link";
 const ANOTHER_CLIENT: &str = "another client writes to this cluster";
 const QUOTA: &str = "the store has reached its quota; start all nodes with more memory, or a higher \
@@ -163,7 +167,7 @@ impl Restorer {
             }
             while let Some((tag, outcome)) = self.proposer.completed() {
                 if tag & CHECKS_MARK != 0 && self.is_mark_lost(&outcome) {
-                    return Err(Stop::unknown(OVERTAKEN));
+                    return Err(Stop::unknown(format!("{OVERTAKEN}. {NEW_CLUSTER}")));
                 }
                 self.check_outcome(outcome)?;
                 self.finish(tag, 1);

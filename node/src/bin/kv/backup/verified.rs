@@ -22,6 +22,7 @@ const PARTIAL: &str =
 
 const RESERVED: &str = r"leaves out a key that starts with \0\xffrestore: a client of an earlier release has written it, and it is reserved now";
 
+const DELETE: &str = "delete this key where the backup was made, and make another backup";
 const RAISE: &str = "raise the limit in all copies of its cluster file, and restart the nodes";
 
 /// A complete backup within the limits, which can be read again.
@@ -127,12 +128,12 @@ fn excess_at_level_2((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<St
     }
     let (key_bytes, limit) = (key.len(), limits.key_bytes);
     let why = if key_bytes > KEY_BYTES_MAX {
-        format!("has {key_bytes} bytes, but no cluster takes more than {KEY_BYTES_MAX}; delete it")
+        format!("has {key_bytes} bytes, but no cluster takes more than {KEY_BYTES_MAX}; {DELETE}")
     } else if key_bytes > limit {
         format!("has {key_bytes} bytes, but limits.key_bytes of this cluster is {limit}; {RAISE}")
     } else if value.len() > REQUEST_BYTES_MAX {
         format!(
-            "has a value of {} bytes, but the limit is {REQUEST_BYTES_MAX}; delete it",
+            "has a value of {} bytes, but the limit is {REQUEST_BYTES_MAX}; {DELETE}",
             value.len()
         )
     } else {

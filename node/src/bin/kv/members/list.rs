@@ -4,13 +4,14 @@ use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 use node::client::Mismatch;
+use node::internal::advice::WITHOUT_MAJORITY;
 use node::internal::counted;
 use node::protocol::Member;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
 use super::super::{Report, Stop, status};
-use super::{Operator, View, Views, levels, views_of};
+use super::{Operator, View, Views, levels, up, views_of};
 
 impl Operator<'_> {
     /// Lists the members of each group.
@@ -117,19 +118,11 @@ impl Operator<'_> {
     }
 }
 
-/// Returns the view of a member that can do its part: it runs on the listed disk, and reaches the others.
-fn up<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
-    views_of(views, member).filter(|view| view.connected)
-}
-
 /// Returns why a member is not up and what to do, after a colon; empty if it is up. `has_leader`:
 /// whether a node leads the group, without which no member can change.
 fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
     let node = member.node;
-    let replace = match has_leader {
-        true => format!("run: kv member replace {}", node.0),
-        false => "see: quorate-node salvage --help".to_owned(),
-    };
+    let replace = format!("run: kv member replace {}", node.0);
     let is_too_old = |own: &View| views.values().any(|other| levels::is_too_old(own, other));
     if views.get(&node).is_some_and(is_too_old) {
         return ": runs an earlier release, which lacks level 2; start it with this one".to_owned();
@@ -138,13 +131,17 @@ fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
         Some(View { connected: true, .. }) => String::new(),
         Some(_) => format!(": does not reach a majority; see the log of {node}"),
         None if views.contains_key(&node) => {
-            format!(": {node} runs on another disk; restore the listed one, or {replace}")
+            let otherwise = if has_leader { &replace } else { WITHOUT_MAJORITY };
+            format!(
+                ": {node} runs on another disk; start it on the listed one, never on a copy, or \
+                 {otherwise}"
+            )
         }
         None if !member.votes => format!(": does not reply; start it, or remove {node}"),
         None if has_leader => {
             format!(": does not reply; start it, or if its disk is lost, {replace}")
         }
-        None => format!(": does not reply; start it, or if most disks are lost, {replace}"),
+        None => format!(": does not reply; {WITHOUT_MAJORITY}"),
     }
 }
 

@@ -9,7 +9,7 @@ use node::config::Node;
 use node::wire::{GroupId, NodeId};
 
 use super::super::{INDETERMINATE, Report, Stop};
-use super::{Operator, levels, report, views_of};
+use super::{Operator, View, Views, levels, report, up, views_of};
 
 impl Operator<'_> {
     /// Lists the disk on which `node` runs now, and `address` if it moves, in each of `groups`.
@@ -36,11 +36,13 @@ impl Operator<'_> {
             self.each_group(&mut led, &mut unknown, relocate)?;
         }
         let mut done = None;
+        let mut is_needed = false;
         self.each_group(&mut led, &mut unknown, |operator, group| {
             let (views, _, view) = operator.led(group)?;
             let Some(listed) = view.member(node) else { return Ok(()) };
             if address.is_none() && listed.votes && views_of(&views, &listed).is_some() {
                 // An earlier command may have replaced it already.
+                is_needed |= !is_majority_up_without(node, &views, &view);
                 done.get_or_insert((view, false));
             } else {
                 done = Some((operator.install(group, &[(node, address)], true)?, true));
@@ -52,8 +54,15 @@ impl Operator<'_> {
         }
         match done {
             None => Err(Stop::refused(format!("{node} is not a member; see: kv member list"))),
+            Some((_, false)) if is_needed => Err(Stop::refused(format!(
+                "{node} runs on its listed disk, and must keep it, because no majority is up \
+                 without {node}; first start the members that are down, or add members; see: kv \
+                 member list"
+            ))),
             Some((_, false)) => Err(Stop::refused(format!(
-                "{node} runs on its listed disk; to replace that disk, start {node} with an empty directory"
+                "{node} runs on its listed disk; to replace that disk, start {node} with a new, \
+                 empty directory, and repeat this command. Keep the old directory until the \
+                 command has succeeded"
             ))),
             Some((view, true)) => {
                 Ok(report(&[node], "has all entries and votes again", view.roster))
@@ -120,4 +129,12 @@ impl Operator<'_> {
         }
         Ok(())
     }
+}
+
+/// Whether the voters of `view` could decide the replacement of `node` without its vote.
+fn is_majority_up_without(node: NodeId, views: &Views, view: &View) -> bool {
+    let members = view.members();
+    let voters = members.iter().filter(|member| member.votes);
+    let others = voters.clone().filter(|member| member.node != node && up(views, member).is_some());
+    2 * others.count() > voters.count()
 }
