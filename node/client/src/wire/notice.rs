@@ -71,7 +71,7 @@ impl Mismatch {
             Mismatch::Address => ("destination", "check the addresses in its cluster file"),
             Mismatch::Secret => (
                 "tag",
-                "check that nodes have the same cluster.secret, and clients its client.secret",
+                "check that both have the same cluster.secret; a client gets only client.secret",
             ),
             Mismatch::ClusterId => (
                 "cluster-id",
