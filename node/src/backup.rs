@@ -357,7 +357,11 @@ impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Unusable::Machine(path, error) => {
-                write!(f, "{}: cannot be read: {error}", path.display())
+                write!(
+                    f,
+                    "{}: cannot be read: {error}; check the path and its rights",
+                    path.display()
+                )
             }
             Unusable::NotABackup(path) => {
                 write!(

@@ -294,9 +294,10 @@ pub fn create_dir(path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     let parent = parent.unwrap_or(Path::new("."));
     create_dir(parent)?;
-    DirBuilder::new().mode(0o700).create(path).map_err(|error| {
-        io::Error::new(error.kind(), format!("{}: cannot be created: {error}", path.display()))
-    })?;
+    DirBuilder::new()
+        .mode(0o700)
+        .create(path)
+        .map_err(storage::failed("cannot be created", path))?;
     storage::Disk.sync_dir(parent)
 }
 
@@ -319,10 +320,7 @@ fn lock_with(
     try_lock: fn(&File) -> Result<(), TryLockError>,
 ) -> Result<File, Refused> {
     let path = dir.join(LOCK);
-    let named = |error: io::Error| {
-        let what = format!("{}: cannot be locked: {error}", path.display());
-        Refused::Machine(io::Error::new(error.kind(), what))
-    };
+    let named = |error| Refused::Machine(storage::failed("cannot be locked", &path)(error));
     let file = options.open(&path).map_err(named)?;
     match try_lock(&file) {
         Ok(()) => Ok(file),
@@ -393,7 +391,12 @@ impl fmt::Display for Refused {
         match self {
             Refused::Machine(error) => error.fmt(f),
             Refused::InUse(path) => {
-                write!(f, "{}: another process uses this data directory", path.display())
+                write!(
+                    f,
+                    "{}: another process uses this data directory; stop that process, or check \
+                     --data",
+                    path.display()
+                )
             }
             Refused::Unformatted(path) => {
                 write!(f, "{}: missing, or not formatted", path.display())

@@ -2,6 +2,7 @@
 
 use clap::{CommandFactory, Parser};
 use node::config;
+use node::identity::Refused;
 use node::internal::metrics::Endpoint;
 use node::internal::{self, NodeCommand, NodeLine};
 use node::internal::{BAD_ARGUMENTS, Member, Run, Salvage, counted};
@@ -86,12 +87,13 @@ fn salvage(plan: &Salvage) -> ExitCode {
         Ok(Some(salvaged)) => Ok(salvaged),
         Ok(None) => Err(("not the name of the cluster; nothing was written".to_owned(), 1)),
         Err(failure) => {
-            let remedy = match failure.is_damage() {
-                true => {
+            let remedy = match failure {
+                Failure::Dir(Refused::Unformatted(_)) => "; check the path after --data",
+                _ if failure.is_damage() => {
                     "; keep the original, and copy it again. If it is damaged, too, leave it out, \
                      which loses the writes that only this node has"
                 }
-                false => "",
+                _ => "",
             };
             Err((format!("{failure}{remedy}"), failure.code()))
         }

@@ -113,7 +113,11 @@ impl fmt::Display for Failure {
             Failure::Bind(address, error) if error.kind() == io::ErrorKind::AddrInUse => {
                 write!(f, "{address}: in use; is the node already running?")
             }
-            Failure::Bind(address, error) => write!(f, "{address}: cannot be bound: {error}"),
+            Failure::Bind(address, error) => write!(
+                f,
+                "{address}: cannot be bound: {error}; check --id, or give an address of this \
+                 machine in the cluster file or with --listen"
+            ),
             Failure::Machine(what, error) => write!(f, "{what}: {error}"),
         }
     }

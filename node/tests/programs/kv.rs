@@ -11,6 +11,7 @@ mod founding;
 mod health;
 mod levels;
 mod lives;
+mod mistakes;
 mod reserved;
 mod space;
 mod values;

@@ -95,7 +95,8 @@ fn data_directory_is_formatted_once_and_used_by_one_process() {
     let mut held = open().expect("formatted");
     assert!(held.is_new() && !held.record().is_admitted);
     let refused = line(open());
-    assert!(refused.ends_with("a/b/lock: another process uses this data directory"), "{refused}");
+    let expected = "a/b/lock: another process uses this data directory; stop that process";
+    assert!(refused.contains(expected), "{refused}");
     held.record_start(log).expect("sound");
     let known = Known { disk: DiskId(0xabc), version: Version(9 << 32) };
     let mut record = held.record().clone();

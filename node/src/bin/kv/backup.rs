@@ -164,7 +164,7 @@ impl Kv {
         {
             return Ok(page);
         }
-        Err(Stop::failed(format!("the leader of group {} does not reply; see kv status", group.0)))
+        Err(self.no_leader(format!("the leader of group {} does not reply", group.0)))
     }
 }
 

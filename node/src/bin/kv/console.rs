@@ -173,6 +173,9 @@ impl Kv {
                 let printed = writeln!(io::stdout(), "{HELP}");
                 return printed.map(|()| done).map_err(|error| Stop::unprinted(&error, OK, true));
             }
+            [word, _, ..] if word == "kv" => {
+                return Ok(Step::Invalid("write the command without `kv`".to_owned()));
+            }
             _ => {}
         }
         let words: Vec<OsString> = ["kv".into()].into_iter().chain(command).collect();

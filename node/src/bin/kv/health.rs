@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::time::Duration;
 
-use node::client::{Completion, Done, Failure, Outcome, Pipeline, Request, Table};
+use node::client::{Cause, Completion, Done, Failure, Outcome, Pipeline, Request, Table};
 use node::internal::counted;
 use node::internal::mark;
 use node::internal::status::{Replica, STALLED_MS_MIN, Status};
 use node::wire::GroupId;
 use serde_json::{Value, json};
 
-use super::{FAILED, Kv, OK, Stop, complain};
+use super::{FAILED, Kv, OK, Stop, complain, no_reply};
 
 /// The largest number of groups that a message names.
 const NAMED_MAX: usize = 8;
@@ -31,10 +31,12 @@ impl Kv {
         let keys = key_of_each_group(self.client.table(), self.cluster.limits.key_bytes);
         keys.iter().for_each(|(group, key)| pipeline.submit(group.0.into(), Request::Get { key }));
         let mut failed = BTreeMap::new();
+        let mut has_no_reply = false;
         while pipeline.in_flight() > 0 {
             let Some(Completion { tag, outcome, .. }) = pipeline.poll(self.timeout) else {
                 continue;
             };
+            has_no_reply |= matches!(outcome, Outcome::Indeterminate(Cause::NoReply));
             let why = match outcome {
                 Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => continue,
                 Outcome::Fail(why) => why.to_string(),
@@ -44,6 +46,7 @@ impl Kv {
         }
         if !failed.is_empty() && self.is_restoring() {
             failed.values_mut().for_each(|why| *why = mark::UNFINISHED.to_owned());
+            has_no_reply = false;
         }
         let mut overloaded = BTreeSet::new();
         let mut refusing = BTreeSet::new();
@@ -69,6 +72,11 @@ impl Kv {
         if !refusing.is_empty() {
             text += &format!("; group {} refuses puts: {NO_ROOM}", named(refusing.iter()));
             object["refuses_puts"] = json!(refusing);
+        }
+        if has_no_reply {
+            let ids = Vec::from_iter(self.cluster.all_nodes().map(|node| node.id));
+            let remedy = no_reply::of_nodes(&self.cluster, &ids);
+            if json { self.complain_once(remedy) } else { text += &format!("; {remedy}") }
         }
         let printed = match code {
             _ if json => writeln!(io::stdout(), "{object}"),

@@ -3,7 +3,7 @@
 //! To hand over, a leader only sends a hint to the next one, and the hint may be lost. So `kv`
 //! repeats the request until the node itself reports the new leader.
 
-use super::{Kv, Report, STATUS_TIMEOUT_MAX, Stop};
+use super::{Kv, Report, STATUS_TIMEOUT_MAX, Stop, no_reply};
 use node::client::{Completion, Done, Outcome, Pipeline, Request, Route};
 use node::internal::counted;
 use node::wire::{GroupId, NodeId};
@@ -96,7 +96,8 @@ impl Kv {
                     Outcome::Ok(Done::Routed(Route { leader, .. })) => leader,
                     // Until then, the node may be restarting.
                     _ if is_node && Instant::now() >= until => {
-                        return Err(Stop::failed(format!("{node} does not reply; see kv status")));
+                        let remedy = no_reply::of_nodes(&self.cluster, &[node]);
+                        return Err(Stop::failed(format!("{node} does not reply; {remedy}")));
                     }
                     _ => None,
                 };

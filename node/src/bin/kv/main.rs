@@ -6,10 +6,12 @@ mod encryption;
 mod health;
 mod leader;
 mod members;
+mod no_reply;
 mod status;
 mod upgrade;
 mod value;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
@@ -39,8 +41,10 @@ const INDETERMINATE: u8 = 2;
 /// The longest wait for the status of all nodes. A running node replies well within it.
 const STATUS_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 
+const SHORTEN: &str =
+    "shorten the key or value, or see \"limits\" in docs/reference/configuration.md";
 const SLOW_LEADER: &str =
-    "if `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms";
+    "If `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms";
 const SECOND_WRITE: &str = ". The write may have taken effect, or may still do so: running the \
                             command again can apply it twice";
 
@@ -139,6 +143,8 @@ struct Kv {
     timeout: Duration,
     /// The revision at which the running restore lets the cluster continue.
     continuation: Continuation,
+    /// Whether [`Kv::complain_once`] has printed its text.
+    has_complained: Cell<bool>,
 }
 
 impl Kv {
@@ -146,7 +152,14 @@ impl Kv {
         let timeout = Duration::from_millis(options.timeout_ms);
         let (cluster, secret) = Cluster::load_within(&options.cluster, timeout)?;
         let client = Client::connect(&cluster, secret.as_ref(), timeout)?;
-        Ok(Kv { cluster, secret, client, timeout, continuation: Continuation::ByClock })
+        Ok(Kv {
+            cluster,
+            secret,
+            client,
+            timeout,
+            continuation: Continuation::ByClock,
+            has_complained: Cell::new(false),
+        })
     }
 
     /// Runs a command and prints the result.
@@ -239,6 +252,11 @@ impl Kv {
         }
     }
 
+    /// Returns the failure of a command that has changed nothing, because no leader has replied.
+    fn no_leader(&self, why: impl fmt::Display) -> Stop {
+        Stop::failed(format!("{why}; {}", no_reply::of_leader(&self.cluster)))
+    }
+
     /// Prints the status of these nodes, requested from all of them at the same time.
     fn status(&self, nodes: &[NodeId], timeout: Duration, json: bool) -> Result<Exit, Stop> {
         let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), timeout)?;
@@ -260,6 +278,12 @@ impl Kv {
         let text = if json { status::lines(&statuses) } else { status::table(&statuses) };
         let code = if statuses.values().all(Result::is_ok) { OK } else { INDETERMINATE };
         let printed = write!(io::stdout(), "{text}");
+
+        statuses.retain(|_, status| matches!(status, Err(NoStatus::Unanswered(Cause::NoReply))));
+        if !statuses.is_empty() {
+            let remedy = no_reply::of_nodes(&self.cluster, &Vec::from_iter(statuses.into_keys()));
+            if json { self.complain_once(remedy) } else { complain(remedy) }
+        }
         printed.map(|()| Exit::Code(code)).map_err(|error| Stop::unprinted(&error, code, true))
     }
 
@@ -274,18 +298,34 @@ impl Kv {
         let (exit, outcome) = with_exit(outcome, ok);
         let has_content = matches!(outcome, Outcome::Ok(Output::Value(_) | Output::Route(..)));
         let is_restoring = exit.code() == INDETERMINATE && self.is_restoring();
+        let has_no_reply = matches!(
+            outcome,
+            Outcome::Fail(Failure::NotSent(Cause::NoReply))
+                | Outcome::Indeterminate(Cause::NoReply)
+        );
         if is_restoring && json {
             complain(mark::UNFINISHED);
+        } else if has_no_reply && json {
+            self.complain_once(no_reply::of_leader(&self.cluster));
         }
 
         let printed = match outcome {
             _ if json => writeln!(io::stdout(), "{}", to_json(&outcome)),
             Outcome::Ok(output) => write_text(&output, &mut io::stdout().lock()),
-            Outcome::Fail(failure) => writeln!(io::stderr(), "kv: {failure}"),
+            Outcome::Fail(failure) => {
+                let remedy = match failure {
+                    _ if has_no_reply => format!("; {}", no_reply::of_leader(&self.cluster)),
+                    Failure::TooLarge { size_bytes_max: 1.. } => format!("; {SHORTEN}"),
+                    _ => String::new(),
+                };
+                writeln!(io::stderr(), "kv: {failure}{remedy}")
+            }
             Outcome::Indeterminate(why) => {
                 let remedy = match why {
                     _ if is_restoring => format!("; {}", mark::UNFINISHED),
-                    Cause::NoReply => format!("; {SLOW_LEADER}"),
+                    Cause::NoReply => {
+                        format!("; {}. {SLOW_LEADER}", no_reply::of_leader(&self.cluster))
+                    }
                     _ => String::new(),
                 };
                 let warning = match access {

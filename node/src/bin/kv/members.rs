@@ -25,7 +25,7 @@ use node::protocol::{DiskId, Member, Members, Roster};
 use node::wire::{GroupId, NodeId};
 use serde_json::json;
 
-use super::{INDETERMINATE, Kv, Report, Stop};
+use super::{INDETERMINATE, Kv, Report, Stop, no_reply};
 
 /// The longest wait for the replies of all nodes. A running node replies well within it.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
@@ -295,11 +295,11 @@ impl Operator<'_> {
             if Instant::now() >= until {
                 let why = match (views.is_empty(), self.mismatches.values().next()) {
                     (true, Some(mismatch)) => Cause::from(*mismatch).to_string(),
-                    (true, None) => {
-                        "no node replies; start the nodes, or check that this cluster file names their cluster \
-                         and the current address of a member"
-                            .to_owned()
-                    }
+                    (true, None) => format!(
+                        "no node replies; tried {}; start the nodes, or check that this cluster \
+                         file names their cluster and the current address of a member",
+                        no_reply::listed(self.cluster.all_nodes())
+                    ),
                     (false, _) => "no node leads; see: kv member list".to_owned(),
                 };
                 return Err(timed_out(format!("group {}: {why}", group.0)));

@@ -404,9 +404,7 @@ group  leader  decided  lag       keys  sessions  snapshot   suspected
         let Some(Ok(first)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
         first["rejected_by"] = json!([3]);
         let text = table(&statuses);
-        assert!(
-            text.contains("not the latest one known to n3; restore that one, or keep n1 stopped")
-        );
+        assert!(text.contains(&format!("known to n3. {}", advice::wrong_directory(NodeId(1)))));
         assert!(!text.contains("node format"), "there are entries");
         let Some(Ok(first)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
         (first["rejected_by"], first["waits_for"]) = (json!([]), json!([]));

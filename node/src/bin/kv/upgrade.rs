@@ -64,9 +64,7 @@ impl Kv {
             Ok(receipt) => Ok(Some(receipt.after).filter(|revision| *revision > 0)),
             // An earlier release has no barriers. One of its nodes may be left in a cluster at level 2.
             Err(Unfinished::Unknown(Cause::UnexpectedReply)) => self.revision_of_leader(),
-            Err(why) => Err(Stop::failed(format!(
-                "the leader of group 0 does not reply: {why}; see kv status"
-            ))),
+            Err(why) => Err(self.no_leader(format!("the leader of group 0 does not reply: {why}"))),
         }
     }
 

@@ -44,7 +44,7 @@ fn piped_commands_stop_at_the_first_error_with_its_code() {
         ("put k --file -", 254, "name a file"),
         ("backup -", 254, "name a file"),
         (&endless, 254, "line 2: the command has more than"),
-        (&large, 1, "bytes\nkv: stopped at line 2"),
+        (&large, 1, "configuration.md\nkv: stopped at line 2"),
     ] {
         let script = format!("put first 1\n{line}\ndelete first\n");
         let (found, text, error) = fed(kv(dir.path(), &[]), script.as_bytes());
@@ -73,7 +73,14 @@ fn keep_going_runs_all_commands_and_exits_with_the_first_error() {
     let script =
         format!("get {}\nxyz k --json\nput 'a key' v\nstatus\nexit\nget\n", "k".repeat(2_000));
     let (code, text, error) = fed(kv(dir.path(), &["--keep-going"]), script.as_bytes());
-    assert_eq!((code, error.as_str()), (Some(1), "kv: too large: the limit is 1024 bytes\n"));
+    assert_eq!(
+        (code, error.as_str()),
+        (
+            Some(1),
+            "kv: too large: the limit is 1024 bytes; shorten the key or value, or see \"limits\" \
+             in docs/reference/configuration.md\n"
+        )
+    );
     let (object, rest) = text.split_once('\n').expect("several lines");
     let cause = "unrecognized subcommand 'xyz'; try --help";
     let expected = json!({"outcome": "fail", "why": "invalid", "cause": cause, "line": 2});

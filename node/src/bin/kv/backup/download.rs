@@ -53,7 +53,7 @@ impl Download {
             reads_ahead: false,
         };
         let page = download.first_page().ok_or_else(|| {
-            Stop::failed(format!("the leader of group {} does not reply; see kv status", group.0))
+            kv.no_leader(format!("the leader of group {} does not reply", group.0))
         })?;
         download.index = page.index;
         download.reads_ahead = is_full(&page);

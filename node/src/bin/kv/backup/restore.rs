@@ -144,7 +144,7 @@ impl Kv {
                     marked.push(key.clone())
                 }
                 Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => {}
-                _ => return Err(Stop::failed("a leader does not reply; see kv status")),
+                _ => return Err(self.no_leader("a leader does not reply")),
             }
         }
         Ok(marked)
