@@ -41,6 +41,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use quorate_systems::running::RunningCluster;
 use serde_json::Value as Json;
 
 use crate::shared::machine::{self, FOR_SEARCH, Feature};
@@ -126,12 +127,16 @@ cases! {
     quick false_hints_of_0_6_are_counted,
     quick accepted_seed_of_0_6_stays_accepted,
     quick search_of_0_7_is_summarised_from_its_journal,
+    quick search_of_0_8_is_summarised_from_its_journal,
+    quick journals_of_0_8_tell_whether_nodes_have_compacted,
+    quick runs_of_0_8_keep_their_rules_and_remedies,
 }
 
 #[test]
 #[ignore = "slow"]
 fn flags_of_each_release_are_accepted() {
-    for line in lines_of_releases("flags.txt").lines() {
+    let of_0_8 = include_str!("../releases/0.8/flags.txt");
+    for line in lines_of_releases("flags.txt").lines().chain(of_0_8.lines()) {
         // An unknown flag or value before `--help` is still an error.
         shared::checker().words(line.trim_start_matches("checker")).arg("--help").expect(0, &[]);
     }
@@ -256,6 +261,8 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.7/expectations", 1, "expect writes within 500ms"),
         ("0.7/stuck", 4, "That replica is stuck"),
         ("b8027e3/failed-expectation", 1, "expect writes within 1s"),
+        // Only `service_outages` has the outages of reads.
+        ("0.8/expectations", 1, "<td>all reads</td>"),
     ] {
         println!("{sample}");
         let project = copy_of(sample);
@@ -307,6 +314,16 @@ fn schedule_file_of_0_6_gives_the_same_steps() {
 
 /// Compares the plans, because a field that is no longer read causes no error.
 fn assert_replay_keeps_the_plan(sample: &str, code: i32, parts: &[&str]) {
+    assert_replay_keeps_the_plan_and_keys(sample, code, parts, &[]);
+}
+
+/// `kept`: files of a run, each with keys that both the sample and its replay must have.
+fn assert_replay_keeps_the_plan_and_keys(
+    sample: &str,
+    code: i32,
+    parts: &[&str],
+    kept: &[(&str, &[&str])],
+) {
     let project = copy_of(sample);
     let then = project.json("run/test.json");
     let mut replay = project.checker("run --replay run");
@@ -322,6 +339,14 @@ fn assert_replay_keeps_the_plan(sample: &str, code: i32, parts: &[&str]) {
     assert!(gone.is_empty(), "{sample}: {gone:?} are gone");
     for key in ["schedule", "requests", "final_crash"] {
         assert_eq!(now[key], then[key], "{sample}: {key}");
+    }
+
+    for &(name, expected) in kept {
+        for dir in [Path::new("run"), dir_in(&said)] {
+            let found = keys(&project.json(dir.join(name)), "");
+            let gone = Vec::from_iter(expected.iter().filter(|key| !found.contains(**key)));
+            assert!(gone.is_empty(), "{}: {gone:?} are gone", dir.join(name).display());
+        }
     }
 }
 
@@ -402,4 +427,79 @@ fn shipped_schedules_of_b8027e3_are_accepted() {
     }
     let mistake = "last.txt, line 1: kill n9: there is no node n9";
     command.words("--schedule last.txt").expect(254, &[mistake]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn expectations_of_0_8_are_replayed_and_their_schedule_gives_the_same_steps() {
+    let Some(project) = Project::with(FOR_SEARCH) else { return };
+    let failed = ["line 13 failed: expect writes every 300ms for 1s", "expectations: 6 of 7 held"];
+    let of_results = [
+        "/expectations/first_read_ns",
+        "/service_outages/faults",
+        "/service_outages/from_ns",
+        "/service_outages/function",
+        "/service_outages/has_ended",
+        "/service_outages/keys",
+        "/service_outages/to_ns",
+    ];
+    let of_record = [
+        "/record/load/observations/first_read_ns",
+        "/record/load/observations/has_new_leader",
+        "/record/load/observations/outage",
+        "/record/load/outages",
+    ];
+    let kept = [("results.json", &of_results[..]), ("record.json", &of_record)];
+    assert_replay_keeps_the_plan_and_keys("0.8/expectations", 1, &failed, &kept);
+
+    let mut run = project.run("--deterministic --seed 1 --concurrency 2 --rate 8 --keys 1");
+    run.arg("--schedule").arg(pinned("0.8", "schedule.txt")).expect(1, &failed);
+    let then = project.json(pinned("0.8", "expectations/test.json"));
+    for key in ["schedule", "directives"] {
+        assert_eq!(project.plan()[key], then[key], "{key}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn seed_of_0_8_is_replayed_with_its_patient_clients_and_its_cause() {
+    if Project::with_python(FOR_SEARCH).is_none() {
+        return;
+    }
+    let crash = ["known bug: the store panics [node-exited exit status: 1: STORE PANIC two"];
+    let of_test = ["/has_probes", "/search/patient/clients", "/search/patient/wait_ms"];
+    let of_results =
+        ["/causes/advice", "/causes/remedy", "/causes/rule", "/findings/remedy", "/has_compacted"];
+    let of_record = ["/record/disks/has_compacted", "/record/events/former_error"];
+    let kept =
+        [("test.json", &of_test[..]), ("results.json", &of_results), ("record.json", &of_record)];
+    assert_replay_keeps_the_plan_and_keys("0.8/crash", 4, &crash, &kept);
+}
+
+/// A replay would need the cluster.
+#[test]
+fn running_cluster_of_0_8_keeps_the_aliases_of_its_faults() {
+    let then = &values(include_bytes!("../releases/0.8/running/test.json"))[0]["running"];
+    let cluster: RunningCluster = serde_json::from_value(then.clone()).expect("a cluster");
+    assert_eq!(cluster.faults.words()["pause"].name, "freeze");
+}
+
+#[test]
+fn model_of_0_8_gives_the_same_verdicts_and_json_keys() {
+    let Some(python) = machine::python() else { return };
+    let verify = |history: &str, code| {
+        let mut command = shared::checker();
+        command.current_dir(pinned("0.8", "model")).env("PYTHON", python);
+        command.args(["verify", "--json", "--model", r#""$PYTHON" -S tickets.py"#, history]);
+        command.expect(code, &[]).json()
+    };
+    assert_eq!(verify("valid.jsonl", 0)["keys"], 2);
+
+    let now = verify("invalid.jsonl", 1);
+    let then = values(include_bytes!("../releases/0.8/model/invalid.json"));
+    let gone = &keys(&then, "") - &keys(&now, "");
+    assert!(gone.is_empty(), "{gone:?} are gone");
+    for pointer in ["/model", "/not_valid/0/violations/0/cause", "/not_valid/1/key"] {
+        assert_eq!(now.pointer(pointer), then[0].pointer(pointer), "{pointer}");
+    }
 }
