@@ -130,6 +130,16 @@ def link_of_release_0_7_opens_its_steps(page, directory):
         expect(page.locator("#n1 .role")).to_have_text("leader")
 
 
+def link_of_release_0_8_opens_its_scenario(page, directory):
+    link = (Path(__file__).parents[2] / "models/tests/releases/0.8/link.txt").read_text().strip()
+    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
+        page.goto(address + link)
+        expect(page.locator(".card .role")).to_have_text(["leader", "down", "follower"])
+        expect(page.locator("#n3.paused")).to_be_visible()
+        expect(page.locator("#requests .replied")).to_contain_text("put k=a acknowledged")
+        expect(page.locator("#notice")).to_be_hidden()
+
+
 def button(page, node, label):
     return page.locator(f"#{node}").get_by_role("button", name=label)
 
@@ -398,6 +408,7 @@ with sync_playwright() as playwright:
         link_opens_the_counterexample_at_its_faulty_step,
         printed_command_opens_the_last_step_of_a_counterexample,
         link_of_release_0_7_opens_its_steps,
+        link_of_release_0_8_opens_its_scenario,
         split_with_writes_on_both_sides_heals_in_six_clicks,
         each_lesson_plays_to_its_end,
         lesson_is_left_saved_and_opened_again,

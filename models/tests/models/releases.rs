@@ -1,6 +1,9 @@
-//! The command lines of a release keep working. `node/tests/releases/README.md` describes the samples.
+//! The command lines and the files of a release keep working. `node/tests/releases/README.md`
+//! describes the samples.
 
+use std::fs;
 use std::io::{BufRead, BufReader};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 #[test]
@@ -12,6 +15,7 @@ fn flags_of_each_release_are_accepted() {
         include_str!("../releases/2fa2947/flags.txt"),
         include_str!("../releases/100dbf3/flags.txt"),
         include_str!("../releases/b8027e3/flags.txt"),
+        include_str!("../releases/0.8/flags.txt"),
     ];
     for line in files.concat().lines() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
@@ -32,4 +36,23 @@ fn paths_of_0_6_and_0_7_open() {
         explorer.kill().and_then(|()| explorer.wait()).unwrap();
         assert!(headline.unwrap().unwrap().starts_with("violated in 9 steps"), "{ending}");
     }
+}
+
+/// The traces follow the protocol, which may change. So a copy gets the present ones.
+#[test]
+fn scenarios_of_0_8_run() {
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases/0.8/scenarios");
+    let directory = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
+    command.current_dir(&directory).args(["scenario", "--rewrite"]);
+    for entry in samples.read_dir().unwrap() {
+        let name = entry.unwrap().file_name();
+        fs::copy(samples.join(&name), directory.path().join(&name)).unwrap();
+        command.arg(name);
+    }
+    let output = command.output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "4 scenarios passed\n", "{output:?}");
+
+    let saved = fs::read_to_string(directory.path().join("saved.txt")).unwrap();
+    assert!(saved.contains("c1 <- n1 put k=a"), "{saved}");
 }
