@@ -232,6 +232,16 @@ fn overload_in_a_status_of_0_6_is_read_and_written() {
 }
 
 #[test]
+fn lack_of_room_in_a_status_of_0_8_is_read_and_written() {
+    let then: Value = serde_json::from_str(&pinned("0.8", "no-room.json")).expect("JSON");
+    let replica: Replica = serde_json::from_value(then.clone()).expect("a replica");
+    assert!(replica.refuses_puts && replica.withdrawn);
+
+    let now = serde_json::to_value(replica).expect("JSON");
+    assert!(keys(&then, "").is_subset(&keys(&now, "")), "{now}");
+}
+
+#[test]
 fn query_of_0_6_for_queued_renewals_keeps_its_bytes() {
     let then = include_bytes!("../releases/0.6/queue-query.bin");
     let query = TimerQuery { lease: LeaseId::NONE, renewed_at: Index::ZERO };

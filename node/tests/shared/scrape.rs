@@ -17,7 +17,8 @@ const RELEASED: [&str; 2] = [
         include_str!("../releases/7925483/metrics.txt"),
         include_str!("../releases/6e8fbaa/metrics.txt"),
         include_str!("../releases/2fa2947/metrics.txt"),
-        include_str!("../releases/0.6/metrics.txt")
+        include_str!("../releases/0.6/metrics.txt"),
+        include_str!("../releases/0.8/metrics.txt")
     ),
     concat!(
         include_str!("../releases/7925483/level-2/metrics.txt"),

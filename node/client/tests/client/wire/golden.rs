@@ -2,10 +2,10 @@
 
 use super::samples::{Sample, all};
 use super::{Any, AnyRequest, GROUP, N1, N2, NAMES, keys, packer, sealed};
-use quorate_client::internal::{INQUIRY, Stream, WriteState, flip_number};
+use quorate_client::internal::{INQUIRY, Stream, TimeLeft, WriteState, flip_number};
 use quorate_client::wire::{
     CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, Introduction, NodeId, Packet, PacketKind,
-    Reassembly, Relay, ResponseBody, Tokens, challenge,
+    Reassembly, Relay, ResponseBody, Token, Tokens, challenge,
 };
 use quorate_client::wire::{Known, Request, RequestBody, Response, Version};
 use quorate_core::protocol::DiskId;
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::fs;
 use std::path::PathBuf;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 const HEADER: &str = "magic and version 4, kind 1, zero 1, source 2, destination 2, \
                       cluster tag 8, boot 8, packet number 8";
@@ -197,6 +197,39 @@ fn inquiry_and_the_states_of_a_write_equal_their_golden_files() {
 }
 
 #[test]
+fn write_with_a_time_and_its_states_equal_their_golden_files() {
+    let client = NAMES.0;
+    let mut of_client = packer(PacketKind::Request, DATAGRAM_BYTES);
+    let address = "192.0.2.1:7000".parse().expect("an address");
+    of_client.present(
+        Tokens::new([7; 32]).token(address, 1 | Token::OFFERS_STREAMS | Token::READS_TIME_LEFT),
+    );
+    let write = Request { client, number: 7, group: GROUP, body: RequestBody::Write(b"entry") };
+    let time_left = TimeLeft::of(Duration::from_secs(5));
+    let mut stream = Stream::new(DATAGRAM_BYTES);
+    stream.request(&mut of_client, &write, time_left, ()).expect("it is small enough");
+    let layout = format!("{HEADER}, {TOKEN}, {FRAME}, client 8, number 8, entry *");
+    let title = "Request: write 7, with 4,864 ms left";
+    let datagrams = golden(title, "timed-write", &sealed(&mut of_client), &[layout]);
+
+    let packet = Packet::open(&datagrams[0], &keys(N1)).expect("a golden packet");
+    let frame = packet.frames().next().expect("a frame");
+    let (request, time_left) = frame.timed_request().expect("a golden message");
+    assert_eq!((request, time_left.duration()), (write, Some(Duration::from_millis(4_864))));
+
+    let mut of_node = packer(PacketKind::Response, DATAGRAM_BYTES);
+    let mut datagrams = Vec::new();
+    for state in [WriteState::Late, WriteState::Delivered] {
+        let response =
+            Response { client, number: flip_number(7), group: GROUP, body: state.encode() };
+        of_node.response(&response).expect("it is small enough");
+        datagrams.extend(sealed(&mut of_node));
+    }
+    let layouts = vec![format!("{HEADER}, {FRAME}, client 8, number 8, body *"); 2];
+    golden("Response: write 7 is late, delivered", "timed-write-states", &datagrams, &layouts);
+}
+
+#[test]
 fn challenge_equals_its_golden_file() {
     let address = "192.0.2.1:7000".parse().expect("an address");
     let token = Tokens::new([7; 32]).token(address, 1);
@@ -243,7 +276,7 @@ fn every_golden_file_belongs_to_a_test() {
         .iter()
         .map(|s| s.file)
         .chain(["fragment", "batch", "challenge", "introduction", "segment", "ack"])
-        .chain(["inquiry", "write-states"])
+        .chain(["inquiry", "write-states", "timed-write", "timed-write-states"])
         .map(path)
         .collect();
     let dir = path("").with_file_name("");
