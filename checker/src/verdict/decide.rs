@@ -47,7 +47,7 @@ pub(crate) enum Evidence {
     Outage(ClaimedOutage),
     /// The numbers of all operations.
     Totals,
-    Missing(Gap),
+    Missing(Box<Gap>),
 }
 
 /// Decides the verdict of a run. It depends on nothing but the arguments.
@@ -90,7 +90,7 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
     }
 
     for gap in coverage::gaps(policy, record) {
-        findings.push(finding(gap.rule, record.ended_ns, Evidence::Missing(gap)));
+        findings.push(finding(gap.rule, record.ended_ns, Evidence::Missing(Box::new(gap))));
     }
 
     Outcome::of(findings, Vec::new())
