@@ -1,6 +1,6 @@
 //! The program `quorate-node`.
 
-use clap::{CommandFactory, Parser};
+use clap::CommandFactory;
 use node::config;
 use node::identity::Refused;
 use node::internal::metrics::Endpoint;
@@ -21,9 +21,9 @@ fn main() -> ExitCode {
     if let Some(code) = quorate_terminal::generate::run_if_requested(NodeLine::command) {
         return code;
     }
-    let line = match NodeLine::try_parse() {
+    let line = match internal::parse_node(std::env::args_os()) {
         Ok(line) => line,
-        Err(error) => return internal::refuse_start(&error.into()),
+        Err(stop) => return internal::refuse_start(&stop),
     };
     match line.command {
         None => {

@@ -4,6 +4,9 @@ mod config_file;
 mod founding;
 mod settings;
 mod table;
+#[cfg(test)]
+#[path = "../../terminal/tests/shared/typos.rs"]
+mod typos;
 
 use std::ffi::OsString;
 use std::fmt;
@@ -18,6 +21,7 @@ use http::Uri;
 use node::internal::{Member, REQUEST_BYTES_MAX, Run, Stop};
 use quorate_terminal::duration::{self, Unit};
 use quorate_terminal::generate;
+use quorate_terminal::usage::{self, Guess};
 use serde::{Deserialize, Serialize};
 use tracing::level_filters::LevelFilter;
 
@@ -282,6 +286,20 @@ impl fmt::Display for Url {
     }
 }
 
+/// The words that users of etcdctl and of other servers try, each with its tip.
+#[rustfmt::skip]
+const GUESSES: &[Guess] = &[
+    ("", "run start serve server", "a node needs no command; leave it out"),
+    ("", "get put del watch txn member endpoint snapshot lease", "that is a command of etcdctl"),
+    ("", "init format salvage", "that is a command of the program quorate-node"),
+    ("", "--port --host --bind --address --endpoints", "use `--listen-client-urls URLS`"),
+    ("", "--peers --join", "use `--initial-cluster`, or `--cluster FILE`"),
+    ("", "--dir", "use `--data-dir DIR`"),
+    ("", "--cacert", "use `--trusted-ca-file FILE`"),
+    ("", "--config", "use --config-file for the settings of etcd, or `--cluster FILE`"),
+    ("", "--verbose", "use `--log-level debug`"),
+];
+
 /// The flags of [`Plan`], with the rules that its attributes cannot express.
 pub fn grammar() -> clap::Command {
     const OF_MEMBER: [&str; 3] = ["id", "cluster", "data"];
@@ -306,8 +324,8 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
     let settings::Completed { arguments, added, ignored, restricts_peers } =
         settings::complete(arguments, std::env::vars_os())
             .map_err(|why| clap::Error::raw(ErrorKind::UnknownArgument, why))?;
-    let matches =
-        grammar.try_get_matches_from(arguments).map_err(|error| name_variable(error, &added))?;
+    let matches = usage::matches(&mut grammar, &arguments, GUESSES);
+    let matches = matches.map_err(|error| name_variable(error, &added))?;
     let mut plan = Plan { ignored_settings: ignored, ..Plan::from_arg_matches(&matches)? };
     plan.is_as_etcd = is_etcd || plan.founding.initial_cluster.is_some();
     plan.founding.complete(restricts_peers);
@@ -383,5 +401,12 @@ mod tests {
     #[test]
     fn command_line_is_defined_consistently() {
         grammar().debug_assert();
+    }
+
+    #[test]
+    fn typos_lead_to_their_origin() {
+        typos::check(grammar(), GUESSES);
+        let cases = [("--data-dri d", "'--data-dir'"), ("--auto-tls=maybe", "true or false")];
+        typos::check_tips(grammar(), GUESSES, &cases);
     }
 }

@@ -24,6 +24,7 @@ use node::internal::Head;
 use node::internal::Stop;
 use node::kv::mvcc::{LeaseId, Refusal, Revision, Stamp};
 use quorate_terminal::duration::{self, Unit};
+use quorate_terminal::usage;
 use tonic::{Code, Status};
 
 use crate::cli::Url;
@@ -94,7 +95,7 @@ impl Plan {
 
 /// Runs the command. `arguments`: the command line from [`NAME`] on.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    let plan = match Plan::try_parse_from(arguments) {
+    let plan = match usage::parse::<Plan>(&Vec::from_iter(arguments), &[]) {
         Ok(plan) => plan,
         Err(error) => return Stop::from(error).report(),
     };

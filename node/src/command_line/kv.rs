@@ -6,9 +6,10 @@ use std::path::PathBuf;
 
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, Parser, Subcommand, value_parser};
-use quorate_terminal::Stop;
 use quorate_terminal::duration::{self, Unit};
+use quorate_terminal::{Stop, usage};
 
+use super::guesses::OF_KV;
 use super::{manual, node_name};
 use crate::kv::mvcc::{HISTORY_BYTES, REVISION_MAX, Revision};
 use crate::protocol::NodeId;
@@ -299,7 +300,7 @@ pub fn is_stream(file: impl AsRef<OsStr>) -> bool {
 
 /// Parses a command line, including the program's name.
 pub fn parse(words: &[OsString]) -> Result<KvLine, Stop> {
-    let line = with_flag_as_value(words).map_or_else(|| KvLine::try_parse_from(words), Ok);
+    let line = with_flag_as_value(words).map_or_else(|| usage::parse(words, OF_KV), Ok);
     let line = line.map_err(|error| match error.kind() {
         ErrorKind::DisplayHelp => refuse_doubtful_help(words).unwrap_or(error),
         _ => error,

@@ -1,15 +1,20 @@
 //! The command lines of both programs. No file is opened here.
 
+mod guesses;
 pub mod kv;
 mod manual;
+#[cfg(test)]
+#[path = "../../terminal/tests/shared/typos.rs"]
+mod typos;
 
+use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use quorate_client::internal::AddressError;
-use quorate_terminal::Stop;
+use quorate_terminal::{Stop, usage};
 use tracing::level_filters::LevelFilter;
 
 use crate::config::{self, ID_MAX};
@@ -196,6 +201,11 @@ pub(crate) fn node_name(name: &str) -> Result<NodeId, String> {
     let id = name.strip_prefix('n').unwrap_or(name).parse().ok();
     let id = id.filter(|id| (1..=ID_MAX).contains(id));
     id.map(NodeId).ok_or_else(|| format!("expected a node id from 1 to {ID_MAX}, as in 1 or n1"))
+}
+
+/// Parses the command line of `quorate-node`, including the program's name.
+pub fn parse_node(arguments: impl IntoIterator<Item = OsString>) -> Result<NodeLine, Stop> {
+    Ok(usage::parse(&Vec::from_iter(arguments), guesses::OF_NODE)?)
 }
 
 /// Reports why a node does not start with its command line, and returns the exit code. A service manager does

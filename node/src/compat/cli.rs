@@ -8,7 +8,7 @@ use clap::error::ErrorKind;
 use clap::{Parser, Subcommand};
 
 use crate::command_line::kv::{KvCommand, KvLine};
-use crate::command_line::{NodeCommand, NodeLine, node_name};
+use crate::command_line::{NodeCommand, NodeLine, node_name, parse_node};
 use crate::config;
 use crate::protocol::NodeId;
 
@@ -122,7 +122,7 @@ pub enum Command {
 
 /// Parses the command line of `quorate-node`, including the program's name.
 pub fn node(arguments: impl IntoIterator<Item = OsString>) -> Result<NodePlan, Stop> {
-    let NodeLine { member, run, metrics, command, .. } = NodeLine::try_parse_from(arguments)?;
+    let NodeLine { member, run, metrics, command, .. } = parse_node(arguments)?;
     match (command, member, metrics) {
         (None, Some(member), None) => Ok(NodePlan::Run(member, run)),
         (Some(NodeCommand::Init { init, .. }), ..) => Ok(NodePlan::Init(init)),

@@ -10,7 +10,7 @@ use clap_complete::Generator;
 use clap_complete::shells::{Bash, Fish, Zsh};
 
 use crate::stdio::{self, Stdout, located};
-use crate::{BAD_ARGUMENTS, Stop};
+use crate::{BAD_ARGUMENTS, Stop, usage};
 
 const NAME: &str = "generate";
 
@@ -32,8 +32,8 @@ pub fn run_if_requested(program: fn() -> Command) -> Option<ExitCode> {
         return None;
     }
     let dir = Arg::new("DIR").value_parser(value_parser!(PathBuf));
-    let matches = match Command::new(NAME).arg(option().exclusive(false)).arg(dir).try_get_matches()
-    {
+    let mut grammar = Command::new(NAME).arg(option().exclusive(false)).arg(dir);
+    let matches = match usage::matches(&mut grammar, &Vec::from_iter(env::args_os()), &[]) {
         Ok(matches) => matches,
         Err(error) => return Some(Stop::from(error).report()),
     };

@@ -10,9 +10,15 @@ pub mod duration;
 #[doc(hidden)]
 pub mod generate;
 pub mod printable;
+#[cfg(feature = "clap")]
+#[doc(hidden)]
+pub mod spelling;
 pub mod stdio;
 #[cfg(feature = "clap")]
 mod stop;
+#[cfg(feature = "clap")]
+#[doc(hidden)]
+pub mod usage;
 mod words;
 
 #[cfg(feature = "clap")]

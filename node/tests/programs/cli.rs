@@ -122,14 +122,14 @@ fn usage_errors_name_the_mistake() {
     #[rustfmt::skip]
     let errors = [
         ("quorate-node", "error: the following required arguments were not provided: --id <ID> --cluster <FILE> --data <DIR>; try --help"),
-        ("quorate-node --id 0 --cluster c --data d", "error: invalid value '0' for '--id <ID>': 0 is not in 1..=65534; try --help"),
+        ("quorate-node --id 0 --cluster c --data d", "error: invalid value '0' for '--id <ID>': expected a whole number from 1 to 65534; try --help"),
         ("quorate-node --id 1 --cluster c --data d --sync never", "error: invalid value 'never' for '--sync <WHEN>' [possible values: always, os]; try --help"),
         ("quorate-node --id 1 --cluster c --data d --snyc os", "error: unexpected argument '--snyc' found; tip: a similar argument exists: '--sync'; try --help"),
         ("quorate-node --id 1 --id 2 --cluster c --data d", "error: the argument '--id <ID>' cannot be used multiple times; try --help"),
-        ("quorate-node init --nodes 0 --dir d", "error: invalid value '0' for '--nodes <N>': 0 is not in 1..=256; try --help"),
+        ("quorate-node init --nodes 0 --dir d", "error: invalid value '0' for '--nodes <N>': expected a whole number from 1 to 256; try --help"),
         ("quorate-node init --nodes 3", "error: the following required arguments were not provided: --dir <DIR>; try --help"),
         ("quorate-node --id 1 init --nodes 3 --dir d", "error: the subcommand 'init' cannot be used with '--id <ID>'; try --help"),
-        ("kv fetch k", "error: unrecognized subcommand 'fetch'; tip: a similar subcommand exists: 'health'; try --help"),
+        ("kv fetch k", "error: unrecognized subcommand 'fetch'; tip: use `kv get KEY`; try --help"),
         ("kv get", "error: the following required arguments were not provided: <KEY>; try --help"),
         ("kv cas k", "error: the following required arguments were not provided: <OLD> <NEW>; try --help"),
         ("kv cas k new", "error: the following required arguments were not provided: <NEW>; try --help"),

@@ -16,6 +16,7 @@ mod causes;
 mod determinism;
 mod faults;
 mod given;
+mod guesses;
 mod load;
 mod maelstrom;
 mod manual;
@@ -44,21 +45,13 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Command, 
     if arguments.first().is_some_and(|program| Path::new(program).ends_with("maelstrom")) {
         arguments.splice(..1, ["checker".into(), "maelstrom".into()]);
     }
-    match arguments.get(1).and_then(|word| word.to_str()) {
-        Some(name) if InternalCommand::has_subcommand(name) => {
-            let command = InternalCommand::try_parse_from(arguments)?;
-            return Ok((Command::Internal(command), Given::default()));
-        }
-        // That is the command of Jepsen and of Maelstrom.
-        Some("test") => {
-            return Err(
-                usage("no command 'test': use `checker run`, or `checker maelstrom test`").into()
-            );
-        }
-        _ => {}
+    let name = arguments.get(1).and_then(|word| word.to_str());
+    if name.is_some_and(InternalCommand::has_subcommand) {
+        let command = InternalCommand::try_parse_from(arguments)?;
+        return Ok((Command::Internal(command), Given::default()));
     }
 
-    let matches = Line::command().try_get_matches_from(arguments)?;
+    let matches = quorate_terminal::usage::matches(&mut grammar(), &arguments, guesses::GUESSES)?;
     let Line { command } = Line::from_arg_matches(&matches)?;
     if let Command::Bench(plan) = &command {
         plan.check().map_err(usage)?;
@@ -103,6 +96,7 @@ pub enum Command {
     /// Writes NAME.toml and client.py to the current directory. Fill in the command that starts a
     /// node, and the code that reads and writes a key. Then repeat `checker try NAME.toml` until
     /// all steps succeed. For a built-in system, such as etcd, writes a copy of its description.
+    /// Never replaces a file, and keeps a client.py that exists.
     New {
         /// The name of the system
         name: String,
@@ -115,6 +109,8 @@ pub enum Command {
     Try(TryLine),
 
     /// List the features that work on this machine, and how to enable the others
+    ///
+    /// Exits with 254 if the sandbox is missing, which clusters of other systems than Quorate need.
     Doctor,
 
     /// Print what a rule of the verdict means, and its remedy
