@@ -20,7 +20,10 @@ pub struct Scratch {
 impl Scratch {
     /// Creates a directory whose name starts with `prefix`, in the directory for temporary files.
     pub fn create(prefix: &str) -> io::Result<Scratch> {
-        let dir = tempfile::Builder::new().prefix(prefix).tempdir()?;
+        let dir = tempfile::Builder::new().prefix(prefix).tempdir().map_err(|error| {
+            let why = format!("{error}; set TMPDIR to a directory that can be written");
+            io::Error::new(error.kind(), why)
+        })?;
         let mut remover = Command::new("sh");
         remover.args(["-c", REMOVE]).arg(dir.path()).stdin(Stdio::piped()).stdout(Stdio::null());
         // Ctrl-C must reach only the checker.

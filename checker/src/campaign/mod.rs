@@ -1,8 +1,9 @@
 //! The runs of one command line: one run, many seeds, several schedules, a search, or the runs that shrink a finding.
 //!
-//! A [`Request`] goes in; the runs in the store, their text and an exit code come out. Start with `execute`, which takes
-//! one run from its plan to its output. `jobs` is the loop over the seeds of `series` and `search`, and adds them to the
-//! `journal` and the `results`, from which `summary` reads. Nothing here parses a command line, or decides a verdict.
+//! A [`Request`] goes in; the runs in the store, their text and a [`Conclusion`] come out. Start
+//! with `execute`, which takes one run from its plan to its output. `jobs` is the loop over the
+//! seeds of `series` and `search`, and adds them to the `journal` and the `results`, from which
+//! `summary` reads. Nothing here parses a command line, or decides a verdict.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,6 +17,7 @@ use crate::run::RunOptions;
 use crate::storage::passwords;
 use crate::{machine, output, report};
 
+mod conclusion;
 mod execute;
 mod jobs;
 mod journal;
@@ -30,6 +32,7 @@ pub(crate) mod summary;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use conclusion::{Conclusion, Failure};
 pub(crate) use execute::clean::clean;
 pub(crate) use execute::orders::{find_again, replay_quietly};
 pub(crate) use execute::worker::{WORKER, WorkerLine, work};
@@ -94,9 +97,9 @@ pub struct OutputOptions {
 }
 
 impl Request {
-    /// Performs all runs, prints their results, and returns the exit code. Fails if the arguments
+    /// Performs all runs, and prints their results. Fails if the arguments
     /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
-    pub fn run(&self) -> Result<u8, Error> {
+    pub fn run(&self) -> Result<Conclusion, Failure> {
         match self {
             Request::Test(campaign) => {
                 let junit = JunitFile::new(campaign.output.junit.as_deref());
@@ -134,11 +137,11 @@ impl Campaign {
 }
 
 impl Prepared<'_> {
-    fn run(self, options: RunOptions) -> Result<u8, Error> {
+    fn run(self, options: RunOptions) -> Result<Conclusion, Failure> {
         let Prepared { campaign, ref machine, ref outline, ref remarks, ref junit } = self;
         let Campaign { test, seed, .. } = campaign;
         if let (Mode::Search(search), Some(seeds)) = (&test.mode, campaign.seeds) {
-            return search::run(self, seeds, search, options);
+            return Ok(search::run(self, seeds, search, options)?);
         }
         stdio::print_error(output::introduction(outline));
         remarks.iter().for_each(stdio::print_error);
@@ -148,7 +151,7 @@ impl Prepared<'_> {
             let options = RunOptions { captures: test.finding.is_some(), ..options };
             return single::run(&plan, options, junit);
         };
-        series::run(Setup::new(self, seeds, options))
+        Ok(series::run(Setup::new(self, seeds, options))?)
     }
 }
 

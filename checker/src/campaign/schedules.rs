@@ -10,9 +10,11 @@
 use quorate_harness::internal::nodes;
 use quorate_terminal::stdio;
 
+use super::conclusion::{Conclusion, Failure, Kind};
 use super::results::junit::JunitFile;
 use super::{Campaign, Prepared};
 use crate::error::Error;
+use crate::exit_code::BAD_ARGUMENTS;
 use crate::exit_code::Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
 use crate::run::RunOptions;
 use crate::terminal;
@@ -21,7 +23,7 @@ use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
 
 /// Checks all campaigns before the first one runs, and returns the worst exit code. `campaigns`: at least one, with
 /// the same options apart from the schedule and the seed.
-pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
+pub(super) fn run(campaigns: &[Campaign]) -> Result<Conclusion, Failure> {
     let output = &campaigns[0].output;
     let junit = JunitFile::new(output.junit.as_deref());
     let prepared = campaigns.iter().map(|campaign| campaign.prepare(&junit));
@@ -29,6 +31,7 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
     let options = output.run_options()?;
 
     let mut results = Vec::new();
+    let mut objects = Vec::new();
     for (campaign, prepared) in campaigns.iter().zip(prepared) {
         let number = results.len() + 1;
         let name = name_of(campaign);
@@ -36,17 +39,23 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
 
         let may_leave_damage = prepared.outline.may_leave_damage();
         let ended = prepared.run(RunOptions { spin: Default::default(), ..options.clone() });
-        let is_refused = ended.as_ref().is_err_and(Error::is_refusal);
-        let result = match ended {
-            Ok(code) => result_of(code),
-            Err(Error::Cluster(nodes::Error::Cancelled)) => break,
-            Err(error) if is_refused && results.is_empty() => return Err(error),
-            Err(error) => {
-                stdio::print_error(format_args!("checker: {error}"));
-                result_of(error.code())
+        let is_refused = ended.as_ref().is_err_and(|failure| failure.error.is_refusal());
+        let conclusion = match ended {
+            Ok(conclusion) => conclusion,
+            Err(Failure { error: Error::Cluster(nodes::Error::Cancelled), .. }) => break,
+            Err(failure)
+                if results.is_empty() && (is_refused || failure.error.code() == BAD_ARGUMENTS) =>
+            {
+                return Err(failure);
+            }
+            Err(failure) => {
+                stdio::print_error(format_args!("checker: {}", failure.error));
+                Conclusion::of_failure(&failure)
             }
         };
+        let result = result_of(conclusion.exit_code);
         results.push(result);
+        objects.push(conclusion.with("schedule", name).json());
         // By the same rules as for seeds.
         let must_stop = (may_leave_damage && !result.passes())
             || (campaign.test.stop_at_first && result.is_accusation());
@@ -65,7 +74,10 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<u8, Error> {
     text += &format!("{} · the worst of {} schedules", decision.word(), campaigns.len());
     text += if is_interrupted { " · interrupted\n" } else { "\n" };
     stdio::print(terminal::with_colour(&text)).map_err(Error::io("standard output"))?;
-    Ok(decision.code())
+    Ok(Conclusion::of_decision(Kind::Schedules, &decision)
+        .in_dir(&output.store)
+        .with("interrupted", is_interrupted)
+        .with("schedules", objects))
 }
 
 fn name_of(campaign: &Campaign) -> String {

@@ -4,8 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate_harness::internal::nodes;
+use quorate_lab::internal::lock::lock;
 use quorate_terminal::stdio;
 
+use super::conclusion::{Conclusion, Failure, Kind};
 use super::execute::{execute, worker};
 use super::results::junit::{Junit, JunitFile, Suite};
 use super::results::row::{Row, State};
@@ -30,19 +32,24 @@ pub struct ReplayRequest {
 }
 
 impl ReplayRequest {
-    pub(super) fn run(&self) -> Result<u8, Error> {
+    pub(super) fn run(&self) -> Result<Conclusion, Failure> {
         let dir = &self.replay.dir;
         let plan = plan_replay(&self.replay)?;
         if self.stop_at.is_some() && plan.original.repeats.is_none() {
             let why = "--stop-at needs a run with --deterministic; this one ran in real time";
-            return Err(Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why)));
+            let error = storage::Error::malformed(&dir.join(storage::TEST), why);
+            return Err(Error::Replay(error).into());
         }
         if self.shrinks {
             if plan.target.is_running() {
                 let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
-                return Err(Error::WithCode(BAD_ARGUMENTS, why.to_string()));
+                return Err(Error::WithCode(BAD_ARGUMENTS, why.to_string()).into());
             }
-            return shrink(dir, plan, self.tries, &self.output.store).map(Verdict::code);
+            let (verdict, smallest) = shrink(dir, plan, self.tries, &self.output.store)?;
+            return Ok(match smallest {
+                Some(dir) => Conclusion::of_run(dir.path(), Some(verdict), verdict.code()),
+                None => Conclusion::new(Kind::Run, Some(verdict), verdict.code()),
+            });
         }
 
         check_running_cluster(&plan)?;
@@ -68,8 +75,12 @@ pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
     Ok(plan)
 }
 
-/// Prints the results, and returns the exit code.
-pub(super) fn run(plan: &Plan, options: RunOptions, junit: &Junit<'_>) -> Result<u8, Error> {
+/// Performs the run, and prints its results.
+pub(super) fn run(
+    plan: &Plan,
+    options: RunOptions,
+    junit: &Junit<'_>,
+) -> Result<Conclusion, Failure> {
     let narrates = plan.faults.is_written();
     let captures = options.captures || narrates;
     let options = &RunOptions { narrates, captures, adds_remedies_to_error: true, ..options };
@@ -82,15 +93,24 @@ pub(super) fn run(plan: &Plan, options: RunOptions, junit: &Junit<'_>) -> Result
         ..Row::planned(plan.seed, plan.command.clone())
     };
     let written = junit.write(|name| Suite::of_rows(name, std::slice::from_ref(&row)));
-    match row.state {
-        State::Finished(run) => {
-            stdio::print(terminal::with_colour(&run.text)).map_err(Error::io("standard output"))?;
-            hold(result.frozen, &options.interrupts)?;
-            written.map(|()| if run.is_accepted { 0 } else { run.verdict.code() })
+    let failure =
+        |error| Failure { error, dir: lock(&options.newest_dir).as_deref().map(Box::from) };
+    let run = match row.state {
+        State::Finished(run) => run,
+        State::NotRun => return Err(failure(nodes::Error::Cancelled.into())),
+        State::Failed { error, exit_code, .. } => {
+            return Err(failure(Error::WithCode(exit_code, error)));
         }
-        State::NotRun => Err(nodes::Error::Cancelled.into()),
-        State::Failed { error, exit_code, .. } => Err(Error::WithCode(exit_code, error)),
-    }
+    };
+
+    let dir = run.dir.path();
+    stdio::print(terminal::with_colour(&run.text))
+        .map_err(Error::io("standard output"))
+        .and_then(|()| hold(result.frozen, &options.interrupts))
+        .and(written)
+        .map_err(|error| Failure { error, dir: Some(dir.into()) })?;
+    let exit_code = if run.is_accepted { 0 } else { run.verdict.code() };
+    Ok(Conclusion::of_run(dir, Some(run.verdict), exit_code))
 }
 
 /// Runs a test, prints the results and returns the verdict. Call it only from the main thread,

@@ -34,10 +34,9 @@ pub fn located(name: &str, error: &ReadError) -> String {
     }
 }
 
-/// Writes the error of a file that cannot be read.
-pub fn write_error(out: &mut impl Write, name: &str, error: &ReadError) -> io::Result<()> {
-    let error = located(name, error);
-    write_line(out, &json!({ "file": name, "verdict": "unreadable", "error": error }))
+/// The error of a file that cannot be read.
+pub fn error_line(name: &str, error: &ReadError) -> Json {
+    json!({ "file": name, "verdict": "unreadable", "error": located(name, error) })
 }
 
 /// Writes an object without its closing brace, so that more fields can follow.

@@ -8,14 +8,16 @@ use quorate_lab::internal::{check_seccomp, check_time, obstacle_to_disks, obstac
 use quorate_systems::quorate::program;
 use quorate_terminal::stdio;
 
+use crate::error::Error;
+use crate::exit_code::BAD_ARGUMENTS;
 use crate::machine::{self, Probe};
 
 /// Prints a line for each feature, and then each obstacle once, with its remedy. Fails if there is
 /// no sandbox.
-pub fn doctor() -> Result<(), String> {
+pub fn doctor() -> Result<(), Error> {
     if let Some(probe) = machine::requested_probe() {
         return stdio::print(format_args!("{}\n", serde_json::json!(probe)))
-            .map_err(|error| error.to_string());
+            .map_err(Error::io("standard output"));
     }
 
     let probe = machine::probe();
@@ -43,11 +45,11 @@ pub fn doctor() -> Result<(), String> {
     for (number, obstacle) in (1..).zip(all) {
         text += &format!("{number:>2}. {obstacle}\n");
     }
-    stdio::print(text).map_err(|error| error.to_string())?;
+    stdio::print(text).map_err(Error::io("standard output"))?;
 
     let consequence = "clusters of other systems cannot be started here; Quorate, running clusters, and kills \
          and pauses of a single node need no sandbox";
-    probe.hosts.map_err(|_| consequence.to_string())
+    probe.hosts.map_err(|_| Error::WithCode(BAD_ARGUMENTS, consequence.to_string()))
 }
 
 /// Each feature with all its obstacles.

@@ -4,6 +4,7 @@
 //! with code of its own has a module here. No other layer knows a subcommand or an option.
 
 use std::fmt::Display;
+use std::io;
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
@@ -12,7 +13,7 @@ use quorate_lab::{guard, sandbox};
 use quorate_systems::described::{Source, TrialError, try_description, write_new};
 use quorate_terminal::stdio;
 
-use crate::campaign::{self, Request, clean};
+use crate::campaign::{self, Conclusion, Request, clean};
 use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::run::deterministic;
 use crate::storage::passwords;
@@ -22,6 +23,7 @@ pub(crate) mod benchmark;
 mod bundle;
 pub(crate) mod doctor;
 mod explain;
+mod json_output;
 pub(crate) mod line;
 mod serve;
 pub(crate) mod summary;
@@ -38,10 +40,30 @@ pub fn main() -> ExitCode {
     }
     passwords::learn_from_process();
     let ended = panic::catch_unwind(AssertUnwindSafe(|| {
-        line::parse(std::env::args_os()).and_then(|(command, given)| run(command, given))
+        let arguments = Vec::from_iter(std::env::args_os());
+        let (command, given) = line::parse(arguments.iter().cloned()).inspect_err(|_| {
+            if json_output::is_among(&arguments) {
+                // The error in the arguments matters more.
+                let _ = json_output::open();
+            }
+        })?;
+        run(command, given)
     }));
-    // The panic message is already printed. Return one of the documented exit codes.
-    ended.unwrap_or(Ok(CHECKER_FAILED)).map_or_else(|stop| stop.report(), ExitCode::from)
+    match ended {
+        Ok(Ok(code)) => ExitCode::from(code),
+        Ok(Err(stop)) => {
+            if stop.code() != 0 {
+                json_output::print_error(stop.code(), stop.message());
+            }
+            stop.report()
+        }
+        // The panic message is already printed. Return one of the documented exit codes.
+        Err(_) => {
+            let error = String::from("the checker has a bug; see standard error");
+            json_output::print_error(CHECKER_FAILED, error);
+            ExitCode::from(CHECKER_FAILED)
+        }
+    }
 }
 
 /// Runs a subcommand, and returns its exit code. `given`: the options that it was given.
@@ -50,19 +72,27 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
     if !matches!(command, Command::Internal(_) | Command::Verify(_)) {
         stdio::set_filter(|text| terminal::escape_layout_marks(&passwords::mask(text)));
     }
+    if given.has(json_output::OPTION)
+        && let Err(error) = prepare_json(&command)
+    {
+        return Ok(code(Err(format!("--json: {error}")), failed));
+    }
     Ok(match command {
         Command::Verify(line) => code(verify::verify(&line.settings(&given)?), failed),
-        Command::Run(line) => perform(&line.request(&given)?),
-        Command::Search(line) => perform(&line.request(&given)?),
-        Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.request(&given)?),
+        Command::Run(line) => perform(&line.request(&given)?, &given),
+        Command::Search(line) => perform(&line.request(&given)?, &given),
+        Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.request(&given)?, &given),
         Command::Maelstrom(MaelstromLine::Demo) => return Err(line::lacking_command()),
         Command::Serve(options) | Command::Maelstrom(MaelstromLine::Serve(options)) => {
             code(done(serve::serve(&options)), |_| BAD_ARGUMENTS)
         }
         Command::Bench(plan) => code(benchmark::run(&plan), error::Error::code),
         Command::Report { dir } => code(report::print(&dir), storage::Error::code),
-        Command::Summary(options) => code(summary::run(&options), storage::Error::code),
-        Command::New { name } => code(done(write_new(&name)), failed),
+        Command::Summary(options) => match summary::run(&options) {
+            Ok(conclusion) => conclude(&conclusion),
+            Err(error) => code(Err(error), storage::Error::code),
+        },
+        Command::New { name } => code(done(write_new(&name)), error::code_of_path_error),
         Command::Try(line) => try_system(&line.source()?),
         Command::Bundle { run, to, no_shrink, include } => {
             code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
@@ -71,7 +101,7 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
         Command::Explain { rule } => {
             code(done(explain::explain(rule.as_deref())), error::Error::code)
         }
-        Command::Doctor => code(done(doctor::doctor()), failed),
+        Command::Doctor => code(done(doctor::doctor()), error::Error::code),
         Command::Internal(command) => run_internal(command),
     })
 }
@@ -104,11 +134,35 @@ fn try_system(source: &Source) -> u8 {
     code(done(try_description(source, without_sandbox)), |error| match error {
         TrialError::Step(_) => STEP_FAILED,
         TrialError::Machine(_) => CHECKER_FAILED,
+        TrialError::Scratch(error) => error::code_of_path_error(error),
     })
 }
 
-fn perform(request: &Request) -> u8 {
-    request.run().unwrap_or_else(|error| code(Err(error), error::Error::code))
+fn prepare_json(command: &Command) -> io::Result<()> {
+    match command {
+        Command::Bench(_) => Ok(()),
+        // It prints an object for each file, and needs another only after an error.
+        Command::Verify(_) => json_output::open(),
+        _ => json_output::open().and_then(|()| json_output::divert_text()),
+    }
+}
+
+fn perform(request: &Request, given: &Given) -> u8 {
+    if let Some(remark) = given.remark() {
+        stdio::print_error(remark);
+    }
+    conclude(&request.run().unwrap_or_else(|failure| {
+        stdio::print_error(format_args!("checker: {}", failure.error));
+        Conclusion::of_failure(&failure)
+    }))
+}
+
+/// Prints the object of `--json`, and returns the exit code.
+fn conclude(conclusion: &Conclusion) -> u8 {
+    match json_output::print(conclusion) {
+        Ok(()) => conclusion.exit_code,
+        Err(error) => code(Err(format!("standard output: {error}")), failed),
+    }
 }
 
 /// Returns the exit code for the result of a subcommand, and prints its error. `of_error`: returns
@@ -117,6 +171,7 @@ fn code<E: Display>(ended: Result<Verdict, E>, of_error: impl Fn(&E) -> u8) -> u
     ended.map_or_else(
         |error| {
             stdio::print_error(format_args!("checker: {error}"));
+            json_output::print_error(of_error(&error), error.to_string());
             of_error(&error)
         },
         Verdict::code,

@@ -4,9 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::campaign::summary;
+use crate::campaign::{Conclusion, summary};
 use crate::error::FileError;
-use crate::exit_code::Verdict;
 
 /// Print a table of past runs, and merge the shards of campaigns
 ///
@@ -14,6 +13,7 @@ use crate::exit_code::Verdict;
 /// searches, counts each seed once, groups the findings by cause, names missing seeds, and writes
 /// summary.html and summary.xml into the directory.
 #[derive(Args)]
+#[command(arg = super::json_output::option())]
 pub(crate) struct Options {
     /// A store, a directory in a store, or a directory with several stores
     #[arg(value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
@@ -28,6 +28,7 @@ pub(crate) struct Options {
     junit: Option<PathBuf>,
 }
 
-pub(crate) fn run(options: &Options) -> Result<Verdict, FileError> {
-    summary::print(&options.dir, options.complete, options.junit.as_deref())
+pub(crate) fn run(options: &Options) -> Result<Conclusion, FileError> {
+    let (_, conclusion) = summary::print(&options.dir, options.complete, options.junit.as_deref())?;
+    Ok(conclusion)
 }

@@ -52,7 +52,11 @@ pub mod say {
 pub mod systems {
     pub use quorate_systems::described::{Described, Source, try_system, write_new};
 
-    pub use crate::commands::doctor::doctor;
+    /// Prints the features that work on this machine, and the obstacles to the others. Fails if
+    /// there is no sandbox.
+    pub fn doctor() -> Result<(), String> {
+        crate::commands::doctor::doctor().map_err(|error| error.to_string())
+    }
 }
 
 /// `checker summary`: a table of many runs.
@@ -64,6 +68,6 @@ pub mod summary {
 
     /// Prints the tables of the runs at or below this directory. Returns the worst verdict of all.
     pub fn print(dir: &Path) -> Result<Finding, Error> {
-        crate::campaign::summary::print(dir, false, None)
+        crate::campaign::summary::print(dir, false, None).map(|(verdict, _)| verdict)
     }
 }

@@ -116,6 +116,7 @@ pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
     replay
         .current()
         .and_then(|plan| campaign::shrink(&replay.dir, plan, Some(*tries), &replay.store))
+        .map(|(verdict, _)| verdict)
         .map_err(Error::of)
 }
 

@@ -7,6 +7,22 @@ use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED};
 
 pub(crate) const FULL_STORE_REMEDY: &str = "free some space, or use another --store";
 
+/// Whether another path, or other permissions, would avoid `error`. A full or failed disk is not
+/// such a mistake.
+pub(crate) fn is_wrong_path(error: &io::Error) -> bool {
+    use io::ErrorKind as Kind;
+    matches!(
+        error.kind(),
+        Kind::NotFound
+            | Kind::AlreadyExists
+            | Kind::NotADirectory
+            | Kind::IsADirectory
+            | Kind::InvalidFilename
+            | Kind::PermissionDenied
+            | Kind::ReadOnlyFilesystem
+    )
+}
+
 /// An error in a file or directory of the store.
 #[derive(Debug)]
 pub struct FileError {
@@ -23,7 +39,11 @@ impl FileError {
 
     pub(crate) fn io(path: &Path, error: io::Error) -> FileError {
         let (why, code) = match error.kind() {
-            io::ErrorKind::NotFound => {
+            io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
+                let advice = "change the permissions, or use a copy that you may read and write";
+                (format!("{error}; {advice}"), BAD_ARGUMENTS)
+            }
+            _ if is_wrong_path(&error) => {
                 let advice = "use the directory of a finished run, such as store/latest";
                 (format!("{error}; {advice}"), BAD_ARGUMENTS)
             }

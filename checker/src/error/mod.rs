@@ -16,6 +16,7 @@ use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED};
 pub(crate) mod file;
 
 pub use file::FileError;
+pub(crate) use file::is_wrong_path;
 
 /// An error that prevents a verdict.
 #[derive(Debug)]
@@ -32,6 +33,9 @@ pub enum Error {
     File(ClusterError),
     /// The cluster could not be started.
     Cluster(nodes::Error),
+    /// The nodes did not start, and the message names what to correct in their description or to
+    /// install.
+    Description(String),
     /// A budget was exceeded before the load started.
     Budget(Box<Exceeded>),
     /// A file, a socket or a signal handler failed.
@@ -56,6 +60,7 @@ impl Error {
     pub fn code(&self) -> u8 {
         match self {
             Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
+            Error::Description(_) => BAD_ARGUMENTS,
             Error::Replay(error) | Error::Bundle(error) => error.code(),
             Error::Stopped => 0,
             Error::WithCode(code, _) => *code,
@@ -65,13 +70,31 @@ impl Error {
 
     /// Whether the arguments or the sandbox were refused, so that nothing has run.
     pub(crate) fn is_refusal(&self) -> bool {
-        self.code() == BAD_ARGUMENTS || matches!(self, Error::Cluster(nodes::Error::Sandbox(_)))
+        match self {
+            Error::Description(_) => false,
+            Error::Cluster(nodes::Error::Sandbox(_)) => true,
+            _ => self.code() == BAD_ARGUMENTS,
+        }
     }
 
     /// Returns a function for `map_err` that converts an error of the history at `path`.
     pub(crate) fn file(path: &Path) -> impl Fn(io::Error) -> Error {
         let located = located(path);
         move |error| Error::Io { what: "the history", error: located(error) }
+    }
+
+    /// Converts the failure to create something in `--store`. `error` has the path.
+    pub(crate) fn of_new_store(error: io::Error) -> Error {
+        if !is_wrong_path(&error) {
+            return Error::io("the store")(error);
+        }
+        let why = format!("--store {error}; give a directory that can be written");
+        Error::WithCode(BAD_ARGUMENTS, why)
+    }
+
+    /// Converts the failure to create a temporary directory. `error` has the remedy.
+    pub(crate) fn of_scratch(error: io::Error) -> Error {
+        Error::WithCode(code_of_path_error(&error), error.to_string())
     }
 
     pub(crate) fn io(what: &'static str) -> impl Fn(io::Error) -> Error {
@@ -105,6 +128,7 @@ impl fmt::Display for Error {
             Error::Bundle(error) => error.fmt(f),
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
             Error::WithCode(_, message) | Error::Unscheduled(message) => f.write_str(message),
+            Error::Description(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
             Error::Cluster(
                 error @ nodes::Error::Sandbox(quorate_lab::sandbox::Error::Namespaces(_)),
@@ -127,6 +151,11 @@ impl fmt::Display for Error {
 }
 
 impl std::error::Error for Error {}
+
+/// The exit code for an error at a path that the user has chosen.
+pub(crate) fn code_of_path_error(error: &io::Error) -> u8 {
+    if is_wrong_path(error) { BAD_ARGUMENTS } else { CHECKER_FAILED }
+}
 
 /// Describes an error of the operating system, with the remedy if it has a usual one.
 pub fn with_remedy(error: &io::Error) -> String {

@@ -1,7 +1,7 @@
 //! How this process performs a run. None of it belongs to the plan, or is stored.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use crate::error::Error;
@@ -19,6 +19,8 @@ pub(crate) struct RunOptions {
     pub keeps_data: bool,
     /// The command that replays the run, if its directory will be moved.
     pub replay_command: Option<String>,
+    /// Gets the directory of each run that starts, so that an error can name it.
+    pub newest_dir: Arc<Mutex<Option<PathBuf>>>,
 
     /// Whether to print the course of the run, as for a written schedule.
     pub narrates: bool,
@@ -60,6 +62,7 @@ impl RunOptions {
             is_latest: false,
             keeps_data: false,
             replay_command: None,
+            newest_dir: Arc::default(),
             narrates: false,
             adds_remedies_to_error: false,
             // Checkers that run side by side should not all take the first processor.

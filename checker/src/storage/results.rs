@@ -263,6 +263,11 @@ impl Results {
         read(&dir.join(RESULTS))
     }
 
+    /// As [`Results::read`], with all keys of the file.
+    pub(crate) fn read_json(dir: &Path) -> Result<Json, Error> {
+        read(&dir.join(RESULTS))
+    }
+
     /// Whether the run is not valid, but only for causes that its description accepts.
     pub fn is_accepted(&self) -> bool {
         self.exit_code == 0 && self.verdict.is_accusation()

@@ -143,7 +143,7 @@ fn benchmark_that_cannot_start_prints_one_line() {
     for (line, code, part) in [
         ("bench --cluster none.json", 254, "none.json"),
         ("bench --node-bin no/such/program", 254, ""),
-        ("bench --cluster silent.json", 255, "check that a quorum runs"),
+        ("bench --cluster silent.json", 254, "check that a quorum runs"),
     ] {
         let output = project.expect(line, code, &[part]);
         output.has_one_line();

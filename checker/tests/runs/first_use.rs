@@ -12,7 +12,7 @@ const AS_IN_DOCKER: &str =
 #[test]
 fn doctor_lists_all_obstacles() {
     let Some(project) = Project::with(&[Feature::Seccomp]) else { return };
-    let report = project.restricted(AS_IN_DOCKER, "doctor").finish();
+    let report = project.restricted(AS_IN_DOCKER, "doctor").expect(254, &[]);
     report.has_once(&["user.max_user_namespaces", "--device /dev/net/tun"]);
     report.lacks(&["seccomp notifications"]);
 }

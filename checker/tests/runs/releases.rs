@@ -69,7 +69,7 @@ const RUNS: [&str; 16] = [
     "b8027e3/run",
 ];
 
-fn pinned(release: &str, name: &str) -> PathBuf {
+pub fn pinned(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(release).join(name)
 }
 
@@ -81,7 +81,7 @@ fn lines_of_releases(name: &str) -> String {
 }
 
 /// Returns a project whose directory `run` is a copy of a sample.
-fn copy_of(sample: &str) -> Project {
+pub fn copy_of(sample: &str) -> Project {
     let project = Project::new();
     project.command("cp").arg("-R").arg(pinned(sample, "")).arg("run").expect(0, &[]);
     project
@@ -99,7 +99,7 @@ fn dir_in(said: &str) -> &Path {
 }
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
-fn keys(json: &Json, path: &str) -> BTreeSet<String> {
+pub fn keys(json: &Json, path: &str) -> BTreeSet<String> {
     match json {
         Json::Array(elements) => elements.iter().flat_map(|one| keys(one, path)).collect(),
         Json::Object(fields) => {

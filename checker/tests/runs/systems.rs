@@ -290,7 +290,17 @@ fn disk_behaves_like_a_directory() {
     let setup = format!("{python} {{{{here}}}}/compare.py 1 {{{{here}}}}/plain");
     project.write("mydb.toml", format!("setup = \"{setup}\"\n{}", project.read("mydb.toml")));
     let said = project.checker("run mydb.toml --nemesis power-loss --time-limit 1").finish();
-    assert_ne!(said.code, Some(255), "{said}");
+    assert!(!matches!(said.code, Some(254 | 255)), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn try_fails_if_the_nodes_are_separate_stores() {
+    let Some(project) = new_system(&[], START) else { return };
+    let text =
+        project.read("mydb.toml").replace("\nnodes = 1", "").replace("\nleader", "\n# leader");
+    project.write("mydb.toml", text);
+    project.expect("try mydb.toml", 1, &["do not share their data", "add `nodes = 1`"]);
 }
 
 #[test]
@@ -301,7 +311,8 @@ fn errors_are_explained() {
     for (line, why) in [
         ("run a.toml", "a.toml:2: unknown name \"nmaes\"; known names: node, number"),
         ("run b.toml", "b.toml: No such file"),
-        ("run etdc", "no system \"etdc\"; use etcd, redis, postgres"),
+        ("run etdc", "no system \"etdc\"; did you mean `etcd`?"),
+        ("run banana", "no system \"banana\"; use etcd, redis, postgres"),
         ("run etcd --set raeds=x", "settings of etcd: fencing, flags, progress, reads"),
         ("run etcd --partitions 2", "--partitions"),
         ("run postgres --nodes 3", "postgres has a single node"),
@@ -318,7 +329,7 @@ fn errors_are_explained() {
     project.write("client.py", "for _ in open(0): print('hello', flush=True)");
     project.expect("try mydb.toml", 1, &["the client printed \"hello\"; expected a JSON object"]);
     project.remove("client.py");
-    project.expect("new mydb", 255, &["mydb.toml: it exists already"]);
+    project.expect("new mydb", 254, &["mydb.toml: it exists already"]);
     assert!(!project.exists("client.py"), "nothing is written");
 
     let Some(project) = new_system(&[], "echo no disk; exit 7") else { return };

@@ -147,7 +147,7 @@ pub struct Site {
 /// The reason why a system was not installed.
 #[derive(Debug)]
 pub enum Error {
-    /// The program of the nodes does not exist.
+    /// The program of the nodes does not exist, or is not executable.
     NoProgram(PathBuf),
     /// The machine refused the named resource.
     Io(&'static str, io::Error),
@@ -164,6 +164,9 @@ impl From<super::Error> for Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Error::NoProgram(path) if path.is_file() => {
+                write!(f, "{0}: it is not executable; run: chmod +x {0}", path.display())
+            }
             Error::NoProgram(path) => write!(
                 f,
                 "{}: no such program; install quorate-node beside the checker or on PATH with `cargo \

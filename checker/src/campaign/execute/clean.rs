@@ -38,8 +38,11 @@ pub fn clean(dir: &Path) -> Result<(), Error> {
     let own_data = subject.own_data();
     let removed = subject.remove_data(&Vec::from_iter(keys));
     removed.map_err(|why| {
-        let hint = if has_passwords { String::new() } else { format!("; {}", passwords::MISSING) };
-        Error::WithCode(CHECKER_FAILED, format!("cannot remove {own_data}: {why}{hint}"))
+        let why = format!("cannot remove {own_data}: {why}");
+        if has_passwords {
+            return Error::WithCode(CHECKER_FAILED, why);
+        }
+        Error::WithCode(BAD_ARGUMENTS, format!("{why}; {}", passwords::MISSING))
     })?;
     stdio::print_error(format_args!("removed {own_data}"));
     Ok(())

@@ -6,6 +6,7 @@
 use std::time::SystemTime;
 
 use quorate_harness::internal::nodes;
+use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 
@@ -82,7 +83,8 @@ pub(super) fn execute(plan: Plan, options: &RunOptions) -> Result<FinishedRun, E
         running.check_risks(volume(&plan)).map_err(|why| Error::WithCode(BAD_ARGUMENTS, why))?;
         stdio::print_error(output::announce_own_data(&running));
     }
-    let dir = RunDir::create(&options.store, &plan.name()).map_err(Error::io("the store"))?;
+    let dir = RunDir::create(&options.store, &plan.name()).map_err(Error::of_new_store)?;
+    *lock(&options.newest_dir) = Some(dir.path().to_path_buf());
     store_description(&plan, &dir)?;
     mask_passwords(&plan, &dir);
 

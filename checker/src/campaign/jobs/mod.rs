@@ -25,8 +25,9 @@ use super::results::coverage::{Coverage, SeedCoverage};
 use super::results::junit::{Junit, Suite};
 use super::results::row::{Row, State};
 use super::single::{hold, print_start};
-use super::{Campaign, Seeds};
+use super::{Campaign, Conclusion, Seeds};
 use crate::error::Error;
+use crate::exit_code::BAD_ARGUMENTS;
 use crate::plan::{self, Machine, Plan};
 use crate::run::RunOptions;
 use crate::storage::Calls;
@@ -218,6 +219,20 @@ impl Jobs<'_> {
         let decision = self.journal().results.decide(is_interrupted, &[]);
         self.write_junit(&lock(&self.shared), Some(&decision))?;
         Ok(decision)
+    }
+
+    /// Lists each seed that has run, or of a search those that are kept.
+    pub fn conclusion(&self, decision: &Decision) -> Conclusion {
+        let shared = lock(&self.shared);
+        let results = &shared.journal.results;
+        let rows = self.rows_so_far(&shared).unwrap_or_else(|| results.findings.rows());
+        let runs =
+            rows.iter().filter(|row| row.has_run()).map(|row| Conclusion::of_row(row).json());
+        Conclusion::of_campaign(&self.id, &self.junit.name, results, decision)
+            .in_dir(&self.campaign.output.store)
+            .with("first_seed", self.seeds.first_of_all())
+            .with("interrupted", self.options.interrupts.received())
+            .with("runs", Vec::from_iter(runs))
     }
 
     /// A row for each seed, ascending. With a limit of time, only for those that have started.
@@ -414,7 +429,10 @@ impl Jobs<'_> {
 
         let Shared { journal, queue, crash_points, .. } = shared;
         if let State::Failed { error, exit_code, is_fatal } = &row.state {
-            if *is_fatal
+            // The seeds of a search have different settings, so a mistake in one need not be in
+            // all.
+            let is_mistake = *exit_code == BAD_ARGUMENTS && !self.campaign.test.is_search();
+            if (*is_fatal || is_mistake)
                 && journal.results.findings.results().all(|result| result == RunResult::Failed)
             {
                 return Err(Error::WithCode(*exit_code, error.clone()));

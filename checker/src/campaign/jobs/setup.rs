@@ -12,7 +12,7 @@ use quorate_terminal::stdio;
 use super::{Copies, Jobs, Queue, Shared, Strategy, resume};
 use crate::campaign::journal::build::Base;
 use crate::campaign::journal::{FORMAT, Header, Journal, named_files};
-use crate::campaign::{Campaign, Prepared, Seeds, StoredJournal};
+use crate::campaign::{Campaign, Conclusion, Prepared, Seeds, StoredJournal};
 use crate::error::Error;
 use crate::plan::Style;
 use crate::run::RunOptions;
@@ -65,12 +65,12 @@ impl<'a> Setup<'a> {
         }
     }
 
-    /// Creates the journal, and calls `run` with the jobs. Returns its exit code.
+    /// Creates the journal, and calls `run` with the jobs.
     pub fn run(
         self,
         strategy: &'a dyn Strategy,
-        run: impl FnOnce(&mut Jobs<'a>) -> Result<u8, Error>,
-    ) -> Result<u8, Error> {
+        run: impl FnOnce(&mut Jobs<'a>) -> Result<Conclusion, Error>,
+    ) -> Result<Conclusion, Error> {
         let mut jobs = self.start(strategy)?;
         run(&mut jobs).inspect_err(|_| {
             let journal = jobs.journal();
@@ -99,7 +99,7 @@ impl<'a> Setup<'a> {
             expected_entries: outline.expected_entries(),
         };
         let shared = Mutex::new(Shared {
-            journal: Journal::create(&output.store, header).map_err(Error::io("the store"))?,
+            journal: Journal::create(&output.store, header).map_err(Error::of_new_store)?,
             rows: self.keeps_rows.then(BTreeMap::new),
             earlier: self.earlier,
             crash_points: CrashPoints::default(),

@@ -16,7 +16,7 @@ use super::jobs::{Jobs, Review, Setup, Strategy, Taken};
 use super::results::coverage::{Coverage, SeedCoverage};
 use super::results::row::{Finished, Row, State};
 use super::shrink::shrink_finding;
-use super::{Prepared, Seeds, plan_replay, print_pages};
+use super::{Conclusion, Prepared, Seeds, plan_replay, print_pages};
 use crate::error::Error;
 use crate::exit_code::Verdict;
 use crate::plan::{Machine, Plan, Replay, SearchOptions, SearchPlanner, Technique};
@@ -53,13 +53,13 @@ struct Search<'a> {
     longest: Mutex<Duration>,
 }
 
-/// Performs a search, prints its results, and returns the exit code.
+/// Performs a search, and prints its results.
 pub(super) fn run(
     mut prepared: Prepared<'_>,
     seeds: Seeds,
     options: &SearchOptions,
     of_runs: RunOptions,
-) -> Result<u8, Error> {
+) -> Result<Conclusion, Error> {
     prepared.remarks.iter().for_each(stdio::print_error);
     prepared.junit.rename(&prepared.outline);
     let mut setup = Setup::new(prepared, seeds, RunOptions { is_latest: false, ..of_runs });
@@ -84,7 +84,7 @@ pub(super) fn run(
     setup.run(&search, |jobs| run_jobs(jobs, &search))
 }
 
-fn run_jobs(jobs: &mut Jobs<'_>, search: &Search<'_>) -> Result<u8, Error> {
+fn run_jobs(jobs: &mut Jobs<'_>, search: &Search<'_>) -> Result<Conclusion, Error> {
     stdio::print_error(output::search_introduction(
         &jobs.outline,
         jobs.seeds.first(),
@@ -130,7 +130,7 @@ fn run_jobs(jobs: &mut Jobs<'_>, search: &Search<'_>) -> Result<u8, Error> {
     text += &results.summary_line(&decision);
     text += if jobs.options.interrupts.received() { " · interrupted\n" } else { "\n" };
     stdio::print(terminal::with_colour(text.trim_start())).map_err(Error::io("standard output"))?;
-    Ok(decision.code())
+    Ok(jobs.conclusion(&decision))
 }
 
 impl Search<'_> {

@@ -6,9 +6,9 @@ use quorate_terminal::stdio;
 use table::Table;
 
 use super::jobs::{Jobs, Setup, Strategy};
-use super::print_pages;
 use super::results::row::Row;
 use super::results::{describe_gaps, summary_line};
+use super::{Conclusion, print_pages};
 use crate::error::Error;
 use crate::storage::Label;
 use crate::terminal;
@@ -21,12 +21,12 @@ struct Series;
 
 impl Strategy for Series {}
 
-/// Runs the seeds, prints their results, and returns the exit code.
-pub(super) fn run(setup: Setup<'_>) -> Result<u8, Error> {
+/// Runs the seeds, and prints their results.
+pub(super) fn run(setup: Setup<'_>) -> Result<Conclusion, Error> {
     setup.run(&Series, run_jobs)
 }
 
-fn run_jobs(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
+fn run_jobs(jobs: &mut Jobs<'_>) -> Result<Conclusion, Error> {
     let campaign = jobs.campaign;
     match campaign.budget.map(humantime::format_duration) {
         Some(time) => {
@@ -76,7 +76,7 @@ fn run_jobs(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     text += &summary_line(&decision, rows.iter().map(|row| (row.word(), 1)));
     text += if is_interrupted { " · interrupted\n" } else { "\n" };
     stdio::print(terminal::with_colour(&text)).map_err(Error::io("standard output"))?;
-    Ok(decision.code())
+    Ok(jobs.conclusion(&decision))
 }
 
 /// Counts the violation of the survey, unless a seed has shown one, too.

@@ -26,7 +26,7 @@ use crate::error::Error;
 use crate::exit_code::Verdict;
 use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
-use crate::storage::{Calls, Results};
+use crate::storage::{Calls, Results, RunDir};
 
 mod removals;
 mod text;
@@ -48,19 +48,25 @@ const FAULTS_SHARE: f64 = 0.8;
 /// The most runs that remove the late messages of one fault.
 const MESSAGE_RUNS_MAX: u32 = 20;
 
-/// Shrinks the finding in `dir`, prints the result and returns its verdict: vacuous if no replay had its cause.
-/// Call it only from the main thread, like [`super::run_once`]. `tries`: the argument of `--tries`.
-pub fn shrink(dir: &Path, plan: Plan, tries: Option<u32>, store: &Path) -> Result<Verdict, Error> {
+/// Shrinks the finding in `dir`, and prints the result. Returns the verdict and the directory of
+/// the smallest run; vacuous and `None` if no replay had the cause. Call it only from the main
+/// thread, like [`super::run_once`]. `tries`: the argument of `--tries`.
+pub fn shrink(
+    dir: &Path,
+    plan: Plan,
+    tries: Option<u32>,
+    store: &Path,
+) -> Result<(Verdict, Option<RunDir>), Error> {
     let mut shrinker = Shrinker::new(dir, plan, &RunOptions::new(store)?);
     shrinker.stated_tries = tries;
     shrinker.prints_runs = true;
 
-    let (text, verdict) = match shrinker.run()? {
-        Some(smallest) => (smallest.text, smallest.verdict),
-        None => (text::without_violation(&shrinker), Verdict::Vacuous),
+    let (text, verdict, dir) = match shrinker.run()? {
+        Some(smallest) => (smallest.text, smallest.verdict, Some(smallest.dir)),
+        None => (text::without_violation(&shrinker), Verdict::Vacuous, None),
     };
     stdio::print(text).map_err(Error::io("standard output"))?;
-    Ok(verdict)
+    Ok((verdict, dir))
 }
 
 /// As [`shrink`], without output, and for about `time` at most. Returns the smallest run.

@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use quorate_terminal::printable::printable;
 use quorate_terminal::{counted, stdio};
 
-use super::{Role, Suite, write_suites};
-use crate::exit_code::{CHECKER_FAILED, Verdict};
+use super::conclusion::{Conclusion, Kind};
+use super::{Header, Role, Suite, write_suites};
+use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::plan::Plan;
 use crate::report;
 use crate::storage::{self, Error, Label, Results, replace_file};
@@ -50,12 +51,12 @@ struct Run {
     results: Option<Results>,
 }
 
-/// Prints the summary, and writes its files. Returns the worst verdict of all.
+/// Prints the summary, and writes its files. Returns the worst verdict of all, and the details.
 pub(crate) fn print(
     dir: &Path,
     must_be_complete: bool,
     junit: Option<&Path>,
-) -> Result<Verdict, Error> {
+) -> Result<(Verdict, Conclusion), Error> {
     let summary = Summary::read(dir, must_be_complete)?;
     for problem in summary.problems() {
         stdio::print_error(format_args!("checker: {}", printable(&problem)));
@@ -73,7 +74,7 @@ pub(crate) fn print(
     {
         stdio::print_error(format_args!("checker: cannot write the files of the summary: {error}"));
     }
-    Ok(summary.verdict())
+    Ok((summary.verdict(), summary.conclusion()))
 }
 
 /// Returns the page of a directory as HTML.
@@ -165,6 +166,21 @@ impl Summary {
     fn shown_verdict(&self) -> Verdict {
         let decision = self.decision();
         decision.accepted().unwrap_or(decision.verdict_of_summary())
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        let tests = self.campaigns.tests.iter().map(|test| {
+            let Header { test: id, name, .. } = &test.header;
+            let decision = test.decide(self.must_be_complete);
+            let campaign = Conclusion::of_campaign(id, name, &test.merged.results, &decision);
+            campaign.in_dir(&self.dir).with("missing", &test.missing).json()
+        });
+        let runs = self.runs.iter().map(|run| run.conclusion().json());
+        Conclusion::new(Kind::Summary, Some(self.shown_verdict()), self.verdict().code())
+            .in_dir(&self.dir)
+            .with("tests", Vec::from_iter(tests))
+            .with("runs", Vec::from_iter(runs))
+            .with("problems", self.problems())
     }
 
     fn decision(&self) -> Decision {
@@ -289,7 +305,8 @@ impl Run {
         let results = is_finished.then(|| Results::read(dir)).transpose()?;
         // A run whose load did not start has results, but is unfinished.
         let results = results.filter(|results| {
-            (results.verdict, results.exit_code) != (Verdict::Vacuous, CHECKER_FAILED)
+            results.verdict != Verdict::Vacuous
+                || ![BAD_ARGUMENTS, CHECKER_FAILED].contains(&results.exit_code)
         });
         let test = Plan::read(dir)?;
         Ok(Run { dir: dir.to_path_buf(), label: Label::of(&test), test, results })
@@ -301,6 +318,23 @@ impl Run {
             Some(results) => RunResult::of(results.verdict),
             None => RunResult::Failed,
         }
+    }
+
+    /// It has the keys of [`Conclusion::of_row`].
+    fn conclusion(&self) -> Conclusion {
+        let results = self.results.as_ref();
+        let run = match results {
+            Some(results) => Conclusion::new(Kind::Run, Some(results.verdict), results.exit_code),
+            None => Conclusion::of_unfinished(&self.dir),
+        };
+        let reason = results.and_then(|results| {
+            results.causes.first().map(|cause| &cause.reason).or(results.reasons.first())
+        });
+        run.in_dir(&self.dir)
+            .with("seed", self.test.seed)
+            .with("cause", results.and_then(|results| results.cause.as_ref()))
+            .with("reason", reason)
+            .with("replay", results.map(|results| &results.replay))
     }
 
     fn word(&self) -> &'static str {
@@ -331,7 +365,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::exit_code::BAD_ARGUMENTS;
 
     fn leave(store: &Path, name: &str, verdict: Verdict, faults: &[(&str, u64, u64)]) {
         let dir = store.join("kill").join(name);

@@ -18,7 +18,7 @@ use quorate_harness::internal::nodes;
 use rustix::thread::set_current_timer_slack;
 
 use crate::error::Error;
-use crate::exit_code::Verdict;
+use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::interrupts::Interrupts;
 use crate::output::StatusLine;
 
@@ -80,8 +80,9 @@ fn fill(plan: &Plan, subject: &MeasuredCluster, interrupts: &Interrupts) -> Resu
         if pipeline.in_flight() == 0 {
             return Ok(());
         }
-        let failed =
-            |why: String| Error::io("cannot write the first values")(io::Error::other(why));
+        // As for `checker run`, a cluster that does not serve is a wrong argument.
+        let code = if plan.cluster.is_some() { BAD_ARGUMENTS } else { CHECKER_FAILED };
+        let failed = |why| Error::WithCode(code, format!("cannot write the first values: {why}"));
         match pipeline.poll(TIMEOUT).map(|completion| completion.outcome) {
             None | Some(Outcome::Ok(_)) => {}
             Some(Outcome::Fail(Failure::NotSent(why)) | Outcome::Indeterminate(why)) => {

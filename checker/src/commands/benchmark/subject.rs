@@ -41,10 +41,12 @@ impl MeasuredCluster {
         let node_bin = Some(program(plan.node_bin.as_deref())?);
         let home = match &plan.store {
             Some(store) => RunDir::create(store, "bench")
-                .and_then(|dir| dir.make_latest(store).map(|()| NodeDir::Stored(dir))),
-            None => Scratch::create("checker-bench-").map(NodeDir::Temporary),
+                .and_then(|dir| dir.make_latest(store).map(|()| NodeDir::Stored(dir)))
+                .map_err(Error::of_new_store)?,
+            None => {
+                NodeDir::Temporary(Scratch::create("checker-bench-").map_err(Error::of_scratch)?)
+            }
         };
-        let home = home.map_err(Error::io("a directory for the nodes"))?;
         let arguments = vec!["--sync".to_string(), plan.sync.clone()];
         let local =
             LocalCluster { node_bin, partitions: plan.partitions, limits: json!({}), arguments };

@@ -65,7 +65,7 @@ pub fn write(
         let store = store.unwrap_or(Path::new(DEFAULT_STORE)).to_path_buf();
         let replay = plan_replay(&Replay::of(dir));
         match replay.and_then(|plan| shrink(dir, plan, None, &store)) {
-            Ok(found) if found == verdict => run = store.join("latest"),
+            Ok((found, Some(smallest))) if found == verdict => run = smallest.path().to_path_buf(),
             Ok(_) => stdio::print_error("checker: the bundle has the whole run"),
             Err(error) => {
                 stdio::print_error(format_args!("checker: {error}; the bundle has the whole run"))
@@ -77,7 +77,7 @@ pub fn write(
     let plan = Plan::read(&run).map_err(Error::Bundle)?;
     let mut contents = Contents::select(&run, &plan, included).map_err(Error::Bundle)?;
     let mut exactness = None;
-    let scratch = Scratch::create("checker-bundle-").map_err(Error::io("a temporary directory"))?;
+    let scratch = Scratch::create("checker-bundle-").map_err(Error::of_scratch)?;
     if plan.time.is_virtual() {
         let system = contents.system(&plan);
         let mut repeated =

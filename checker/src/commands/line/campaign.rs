@@ -54,7 +54,7 @@ pub(super) struct CampaignLine {
 
 impl CampaignLine {
     /// Options that do not belong into the command of one run.
-    pub const OF_ALL_RUNS: [&str; 6] = ["jobs", "seeds", "for", "shard", "junit", "resume"];
+    pub const OF_ALL_RUNS: [&str; 7] = ["jobs", "seeds", "for", "shard", "junit", "resume", "json"];
 
     pub fn output(&self, store: PathBuf) -> OutputOptions {
         OutputOptions { store, junit: self.junit.clone(), keeps_data: self.keep_data }

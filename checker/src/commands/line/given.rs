@@ -3,6 +3,7 @@
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 
+use super::test_options::NETWORK_PARTITIONS;
 use super::typed;
 
 /// The options of a subcommand, in the order of `--help`.
@@ -41,8 +42,18 @@ impl Given {
         Given(options)
     }
 
-    pub(super) fn has(&self, name: &str) -> bool {
+    pub(in crate::commands) fn has(&self, name: &str) -> bool {
         self.0.iter().any(|option| option.name == name)
+    }
+
+    /// A line about an option whose name misleads, if one was given.
+    pub(in crate::commands) fn remark(&self) -> Option<String> {
+        let option = self.0.iter().find(|option| option.name == "partitions")?;
+        Some(format!(
+            "--partitions {} sets the number of replication groups, as --groups does; \
+             {NETWORK_PARTITIONS}",
+            option.value.as_ref()?
+        ))
     }
 
     /// Returns all options except those with these names, each with its value quoted for a shell.

@@ -24,8 +24,8 @@ Exit codes (each command uses some of them):
   2    unknown: the check, a node or a test command reached a limit
   3    vacuous: too few results to prove anything
   4    crashed: a node ended unexpectedly, or the system did not recover
-  254  bad arguments
-  255  the checker failed";
+  254  bad arguments or files, or something is missing; the message has the remedy
+  255  the checker or the machine failed, or the nodes did not start for an unknown reason";
 
 pub(super) const RUN_SHORT: &str = "--help shows all options, with examples and exit codes.";
 

@@ -17,6 +17,7 @@ use super::schedule::ScheduleFile;
 use super::test_options::{NEMESIS, NEMESIS_EMBEDDED, TestOptions};
 use super::{Given, load, manual, regression, schedule, unusable};
 use crate::campaign::{ReplayRequest, Request};
+use crate::commands::json_output;
 use crate::plan::{BudgetOption, Mode, Replay, SeedCommand};
 
 /// Test a cluster under load and faults
@@ -29,6 +30,7 @@ use crate::plan::{BudgetOption, Mode, Replay, SeedCommand};
 /// With --cluster or --endpoints, it tests a cluster that you have started, under faults of your own.
 #[derive(Args)]
 #[command(after_long_help = [manual::RUN, manual::CODES].concat())]
+#[command(arg = json_output::option())]
 #[command(after_help = manual::RUN_SHORT, mut_args = short_help)]
 pub struct RunLine {
     #[arg(help = format!(
@@ -79,7 +81,8 @@ pub struct RunLine {
     #[arg(help_heading = LOAD)]
     nemesis_interval: Option<Duration>,
 
-    /// Number of replication groups that share the keys [default: 1]
+    /// Number of replication groups that share the keys; network partitions are a value of
+    /// --nemesis [default: 1]
     #[arg(long, visible_alias = "groups", value_name = "N",
           value_parser = clap::value_parser!(u32).range(1..=64))]
     #[arg(help_heading = OF_QUORATE)]
@@ -149,7 +152,7 @@ const OF_QUORATE: &str = "Nodes of Quorate";
 const FINDINGS: &str = "Findings";
 
 /// The options that `-h` shows, each with one line. `--help` shows all, in full.
-const SHORT_HELP: [(&str, &str); 13] = [
+const SHORT_HELP: [(&str, &str); 14] = [
     ("system", "etcd, redis, postgres and others, or a file such as mydb.toml [default: Quorate]"),
     ("set", "A setting of that system"),
     ("nodes", "Number of nodes [default: 3]"),
@@ -163,6 +166,7 @@ const SHORT_HELP: [(&str, &str); 13] = [
     ("cluster", "Test the Quorate cluster of this cluster file"),
     ("deterministic", "Run in virtual time, so that the run repeats exactly"),
     ("seeds", "Run N seeds, and print one table"),
+    ("json", "Print the results as one JSON object"),
 ];
 
 fn short_help(option: clap::Arg) -> clap::Arg {

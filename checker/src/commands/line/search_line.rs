@@ -14,6 +14,7 @@ use super::load::{Concurrency, LoadLine, concurrency, workloads};
 use super::test_options::TestOptions;
 use super::{Given, determinism, load, manual, typed};
 use crate::campaign::{OutputOptions, Request, Shard};
+use crate::commands::json_output;
 use crate::plan::{BudgetOption, Determinism, Fixed, Mode, SearchOptions, SeedCommand, Technique};
 
 const USUAL_TIME: Duration = Duration::from_secs(300);
@@ -29,6 +30,7 @@ const OTHER: &str = "Other options of `checker run`";
 /// as a crash would leave them. The first finding of each cause is replayed and shrunk. Only three seeds of each cause
 /// keep their files. Needs no option.
 #[derive(Args)]
+#[command(arg = json_output::option())]
 #[command(after_long_help = [manual::SEARCH, manual::CODES].concat())]
 pub struct SearchLine {
     #[arg(help = format!(

@@ -17,6 +17,11 @@ impl Stop {
         self.0.code()
     }
 
+    /// The error without the word before it.
+    pub(in crate::commands) fn message(&self) -> String {
+        self.to_string().trim_start_matches("error: ").trim_start_matches("checker: ").to_string()
+    }
+
     /// Prints errors to standard error and other text to standard output. Returns the exit code.
     pub fn report(&self) -> ExitCode {
         if self.code() == 0 {

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_harness::internal::faults::{Clock, written};
+use quorate_harness::internal::faults::{Clock, Kind, written};
 use quorate_lab::internal::disk::Rules;
 use quorate_systems::described::Source;
 
@@ -20,6 +20,9 @@ use crate::run::deterministic::{clean_values, named_values};
 
 pub(super) const NEMESIS: &str = "kill,pause,partition";
 pub(super) const NEMESIS_EMBEDDED: &str = "kill,power-loss,disk-full,disk-error";
+
+/// For users who take `--partitions` for a fault.
+pub(super) const NETWORK_PARTITIONS: &str = "for network partitions, use --nemesis partition";
 
 /// What a user has stated about a test. `checker run --help` explains the fields.
 #[derive(Clone, Default)]
@@ -99,12 +102,13 @@ impl TestOptions {
         }
         if self.partitions.is_some() || self.node_bin.is_some() {
             return Err(format!(
-                "--partitions, --groups and --node-bin cannot be used with {name}; they are for Quorate"
+                "--partitions, --groups and --node-bin cannot be used with {name}; they select the \
+                 replication groups and the program of Quorate; {NETWORK_PARTITIONS}"
             ));
         }
         crate::storage::passwords::learn_from_file(Path::new(name));
         let read = if self.running.is_given() { Source::read_client } else { Source::read };
-        let source = read(name, &self.set)?;
+        let source = read(name, &self.set).map_err(|why| misplaced(name).unwrap_or(why))?;
         super::causes::check(&source)?;
         Ok(Some(source))
     }
@@ -227,4 +231,25 @@ impl TestOptions {
     fn named_faults(&self) -> Option<String> {
         (!self.nemesis.is_empty()).then(|| self.nemesis.join(","))
     }
+}
+
+/// The error for a word in the place of the system that belongs to an option or another command.
+fn misplaced(word: &str) -> Option<String> {
+    let path = Path::new(word);
+    let extension = path.extension().and_then(|extension| extension.to_str());
+    let remedy = if path.join(crate::storage::TEST).is_file() {
+        format!("to repeat that run, use `checker run --replay {}`", typed(word))
+    } else if word.parse::<Kind>().is_ok() {
+        String::from("separate faults by commas, as in --nemesis kill,pause")
+    } else if matches!(extension, Some("edn" | "jsonl")) {
+        format!("to check a history, use `checker verify {}`", typed(word))
+    } else if matches!(extension, Some("py" | "js" | "rb" | "sh")) {
+        String::from(
+            "describe your program with `checker new NAME`, or use \
+             `checker maelstrom test --bin FILE`",
+        )
+    } else {
+        return None;
+    };
+    Some(format!("no system {word:?}; {remedy}"))
 }

@@ -9,6 +9,7 @@ use quorate_terminal::stdio;
 
 use crate::checking::{CheckedFile, Settings, check_file, json, output, source};
 use crate::exit_code::Verdict;
+use crate::storage::passwords;
 use crate::terminal;
 use crate::terminal::Escaping;
 
@@ -29,18 +30,12 @@ pub fn verify(settings: &Settings) -> io::Result<Verdict> {
     let report = settings.report.as_deref().map(|path| ReportFile::create(path, settings));
     let mut report = match report.transpose() {
         Ok(report) => report,
-        Err(error) => {
-            terminal::print_error(&format!("--report {error}"));
-            return Ok(Verdict::Unreadable);
-        }
+        Err(error) => return Ok(refuse(format!("--report {error}"))),
     };
     let proofs = settings.proof.as_deref().map(|path| Proofs::create(path, &settings.files));
     let mut proofs = match proofs.transpose() {
         Ok(proofs) => proofs,
-        Err(error) => {
-            terminal::print_error(&format!("--proof {error}"));
-            return Ok(Verdict::Unreadable);
-        }
+        Err(error) => return Ok(refuse(format!("--proof {error}"))),
     };
     let on_output = stdio::located(Path::new("standard output"));
     let mut out = Escaping(stdio::Stdout::lock());
@@ -72,6 +67,13 @@ pub fn verify(settings: &Settings) -> io::Result<Verdict> {
     Ok(verdicts.into_iter().max().unwrap_or(Verdict::Valid))
 }
 
+/// Prints the reason why no file is checked.
+fn refuse(error: String) -> Verdict {
+    terminal::print_error(&error);
+    super::json_output::print_error(Verdict::Unreadable.code(), error);
+    Verdict::Unreadable
+}
+
 /// Prints the verdict on a file, or the error that prevented one.
 fn write_result(
     out: &mut Escaping<impl Write>,
@@ -82,7 +84,11 @@ fn write_result(
     match checked {
         Ok(checked) if settings.json => json::write_line(out, &json::line(settings, checked)),
         Ok(checked) => output::write(out, settings, checked),
-        Err(error) if settings.json => json::write_error(out, name, error),
+        Err(error) if settings.json => {
+            let mut line = json::error_line(name, error);
+            passwords::mask_json(&mut line);
+            json::write_line(out, &line)
+        }
         Err(error) => {
             out.flush()?;
             terminal::print_error(&json::located(name, error));

@@ -24,7 +24,7 @@ impl Proofs<'_> {
             let why = "this would overwrite a history: give another file";
             return Err(located(path)(io::Error::new(io::ErrorKind::InvalidInput, why)));
         }
-        let out = Escaping(BufWriter::new(File::create(path).map_err(located(path))?));
+        let out = Escaping(BufWriter::new(File::create(path).map_err(unwritable(path))?));
         Ok(Proofs { path, out })
     }
 
@@ -37,6 +37,15 @@ impl Proofs<'_> {
     /// Writes everything that is still buffered.
     pub fn finish(mut self) -> io::Result<()> {
         self.out.flush().map_err(located(self.path))
+    }
+}
+
+/// Returns a function for `map_err` that adds the path and the remedy to the failure to create a
+/// file.
+pub(super) fn unwritable(path: &Path) -> impl Fn(io::Error) -> io::Error {
+    let located = located(path);
+    move |error| {
+        located(io::Error::new(error.kind(), format!("{error}; give a file that can be written")))
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use quorate_consistency::history::ReadError;
 use quorate_terminal::stdio::located;
 
-use super::proofs::{is_history, is_same};
+use super::proofs::{is_history, is_same, unwritable};
 use crate::checking::{CheckedFile, Settings, json, output};
 use crate::report::Histories;
 
@@ -32,7 +32,8 @@ impl ReportFile<'_> {
             return refuse("standard output has the verdicts");
         }
         let is_placeholder = fs::symlink_metadata(path).is_err();
-        let file = File::options().append(true).create(true).open(path).map_err(located(path))?;
+        let file =
+            File::options().append(true).create(true).open(path).map_err(unwritable(path))?;
         // The file exists from here on, so that its other names can be recognised.
         let report = ReportFile { path, file, is_placeholder, histories: Histories::default() };
         if is_history(path, &settings.files) {

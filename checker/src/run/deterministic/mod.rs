@@ -168,6 +168,9 @@ fn record_of(seen: Option<Seen>, dir: &RunDir) -> Result<RunRecord, FailedRun> {
         Some(Seen { record: None, error: Some((CHECKER_FAILED, message)), .. }) => {
             Err(FailedRun { error: Error::Unscheduled(message), record: None })
         }
+        Some(Seen { record: Some(record), error: Some((BAD_ARGUMENTS, message)), .. }) => {
+            Err(FailedRun { error: Error::Description(message), record: Some(Box::new(record)) })
+        }
         Some(Seen { record, error: Some((code, message)), .. }) => {
             Err(FailedRun { error: Error::WithCode(code, message), record: record.map(Box::new) })
         }

@@ -11,9 +11,9 @@ use assertions::add_to_record;
 use quorate_harness::internal::assertions::Assertions;
 use quorate_harness::internal::load::Recorder;
 use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::Nodes;
 use quorate_harness::internal::nodes::clocks::Library;
 use quorate_harness::internal::nodes::subject::{Serving, Site};
+use quorate_harness::internal::nodes::{FailedStart, Nodes};
 use quorate_lab::internal::budget::Meter;
 use quorate_lab::proxy::Proxy;
 use quorate_systems::described::COMMANDS_LOG;
@@ -60,7 +60,8 @@ pub(super) fn perform(
     let assertions =
         &Assertions::new(&dir.nodes(), meter.clone()).map_err(Error::io("the store"))?;
     let installed = install(plan, dir, meter, assertions, options);
-    let cluster = budgets::check_start(meter, installed)?;
+    let cluster = budgets::check_start(meter, installed)
+        .map_err(|error| blame_description(error.into(), plan, None))?;
     let nodes = &cluster.nodes;
 
     let policy = Policy::of(plan);
@@ -76,7 +77,9 @@ pub(super) fn perform(
     };
     let started = budgets::enforce(meter, assertions, nodes, start);
     if let Err(error) = budgets::check_start(meter, started) {
-        return record_failed_start(error, assertions, dir).map(|record| (record, cluster));
+        let record = record_failed_start(error, assertions, dir)
+            .map_err(|failed| blame_description(failed, plan, Some(nodes)))?;
+        return Ok((record, cluster));
     }
 
     let single_leader =
@@ -163,6 +166,22 @@ pub(super) fn perform(
     }
     drop(commands);
     Ok((record, Cluster { copies, ..cluster }))
+}
+
+/// Makes a failed start an [`Error::Description`] if it has a remedy there. A node that ends or
+/// stays silent for an unknown reason may have a bug.
+fn blame_description(failed: FailedRun, plan: &Plan, nodes: Option<&Nodes>) -> FailedRun {
+    let has_remedy = match &failed.error {
+        Error::Cluster(nodes::Error::InitFailed(_)) => plan.target.description().is_some(),
+        Error::Cluster(nodes::Error::Ended { status, .. }) => {
+            nodes.and_then(|nodes| nodes.system().advice(FailedStart::Ended(*status))).is_some()
+        }
+        _ => false,
+    };
+    if !has_remedy {
+        return failed;
+    }
+    FailedRun { error: Error::Description(failed.error.to_string()), ..failed }
 }
 
 /// Returns the record of a run without operations, if an assertion has failed before `error` ended the start.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::fs;
+use std::path::Path;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
@@ -16,6 +17,9 @@ use crate::{nodes, stdio};
 
 /// The exit code of a shell that does not find a program.
 pub(super) const NOT_FOUND: i32 = 127;
+
+/// The exit code of a shell that finds a program, but cannot start it.
+pub(super) const NOT_EXECUTABLE: i32 = 126;
 
 /// Time after which the user is told that a command still runs.
 const LONG: Duration = Duration::from_secs(30);
@@ -140,6 +144,9 @@ impl Config {
         let is_missing = code == Some(NOT_FOUND);
         let why = format!("{hook} fails on n{node}: {why}");
         let advice = self.names.quoting_advice(template);
+        // Other hooks may fail for a while, and are repeated.
+        let runs_once = matches!(hook, Hook::Setup | Hook::Version);
+        let advice = advice.or_else(|| runs_once.then(|| self.path_advice(template))?);
         let advice = advice.or_else(|| is_missing.then(|| self.missing_program()));
         let why = advice.map_or(why.clone(), |advice| format!("{why}; {advice}"));
         Err(if is_missing { Failure::Hopeless(why) } else { Failure::Failed(why) })
@@ -165,6 +172,23 @@ impl Config {
             },
             _ => self.run(hook, id, condition).map(drop),
         }
+    }
+
+    /// Returns advice if a command names a file beside the description by a relative path, which no
+    /// node finds in its own working directory.
+    pub(super) fn path_advice(&self, template: &str) -> Option<String> {
+        let words = template.split(|c: char| c.is_whitespace() || "=;&|<>()'\"".contains(c));
+        let is_beside = |word: &&str| {
+            Path::new(word).is_relative()
+                && Path::new(&self.names.here).join(word).is_file()
+                && (1..=self.names.nodes).all(|node| !self.data(NodeId(node)).join(word).exists())
+        };
+        let file = words.take_while(|word| *word != "cd").find(is_beside)?;
+        Some(format!(
+            "each node runs in a directory of its own; for the file beside the description, write \
+             {{{{here}}}}/{}",
+            file.trim_start_matches("./")
+        ))
     }
 
     /// The remedy for a program that the shell does not find.

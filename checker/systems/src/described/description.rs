@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fmt, fs, io};
 
 use quorate_lab::internal::disk::Rules;
+use quorate_terminal::spelling::{closest, question};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use toml::Spanned;
 
@@ -231,6 +232,33 @@ fn known_clients() -> String {
     names.collect::<String>() + "or a command as in [\"python3\", \"client.py\"]"
 }
 
+/// The error for a system that is not built in, and whose file cannot be read.
+fn unreadable(name: &str, error: &io::Error) -> String {
+    let dir = Path::new(name).parent().unwrap_or(Path::new(""));
+    let entries = fs::read_dir(Path::new(".").join(dir)).into_iter().flatten().flatten();
+    let files = entries.map(|entry| dir.join(entry.file_name()).to_string_lossy().into_owned());
+    let files = Vec::from_iter(files.filter(|file| file.ends_with(".toml")));
+    let stems = files.iter().filter_map(|file| file.strip_suffix(".toml"));
+    let similar = closest(name.trim_end_matches(".toml"), stems);
+    let similar = similar.first().map(|stem| format!("did you mean the description {stem}.toml?"));
+
+    if name.ends_with(".toml") {
+        let remedy = match error.kind() {
+            io::ErrorKind::NotFound => similar.unwrap_or_else(|| {
+                String::from("correct the path, or write a description with `checker new`")
+            }),
+            _ => return format!("{name}: {error}"),
+        };
+        return format!("{name}: {error}; {remedy}");
+    }
+    let remedy = similar.or_else(|| question(name, catalogue::ALL.iter().map(|entry| entry.name)));
+    let remedy = remedy.unwrap_or_else(|| {
+        let names = Source::built_in_names();
+        format!("use {names} or the path of a description, which ends in .toml")
+    });
+    format!("no system {name:?}; {remedy}")
+}
+
 fn no_client() -> ClientName {
     ClientName::Program(Vec::new())
 }
@@ -249,16 +277,9 @@ impl Source {
         let (text, here) = match built_in {
             Some(entry) => (entry.text.to_string(), PathBuf::from("/")),
             None => {
-                let names = Source::built_in_names();
-                let failed = |error| match name.ends_with(".toml") {
-                    true => format!("{name}: {error}"),
-                    false => format!(
-                        "no system {name:?}; use {names} or the path of a description, which ends \
-                         in .toml"
-                    ),
-                };
-                let file = fs::canonicalize(name).map_err(&failed)?;
-                let text = fs::read(&file).and_then(decode).map_err(&failed)?;
+                let failed = |error| unreadable(name, &error);
+                let file = fs::canonicalize(name).map_err(failed)?;
+                let text = fs::read(&file).and_then(decode).map_err(failed)?;
                 (text, file.parent().expect("a file is in a directory").to_path_buf())
             }
         };
@@ -656,9 +677,30 @@ fn in_words(message: &str) -> String {
     ];
     let message = message.replace('\n', "; ");
     let Some((found, expected)) = message.rsplit_once(", expected ") else { return message };
+    let quoted = |text| Vec::from_iter(str::split(text, '`').skip(1).step_by(2));
+    if let (true, [word]) = (found.starts_with("unknown "), &quoted(found)[..])
+        && let Some(question) = question_about_field(word, quoted(expected))
+    {
+        return format!("{found}; {question}");
+    }
     let words = TYPES.iter().find(|(name, _)| *name == expected);
     let found = found.strip_prefix("invalid type: ").unwrap_or(found);
     words.map_or(message.clone(), |(_, words)| format!("expected {words}, found {found}"))
+}
+
+/// Suggests one of the `known` fields or values in place of `word`.
+fn question_about_field(word: &str, known: Vec<&str>) -> Option<String> {
+    // From Docker Compose and systemd. `commands` is close to one of them, but means something
+    // else.
+    const OTHER_WORDS: [(&[&str], &str); 4] = [
+        (&["command", "cmd", "start", "exec", "entrypoint"], "run"),
+        (&["replicas", "node_count"], "nodes"),
+        (&["environment"], "env"),
+        (&["healthcheck", "health"], "ready"),
+    ];
+    let usual =
+        OTHER_WORDS.iter().find(|(words, field)| words.contains(&word) && known.contains(field));
+    question(usual.map_or(word, |(_, field)| field), known)
 }
 
 fn line_at(text: &str, at: usize) -> usize {
@@ -724,6 +766,9 @@ mod tests {
         assert_eq!(source(valid, &[]), Ok(()));
         for (text, start, word) in [
             (format!("{valid}nods = 3\n"), "mydb.toml:5: unknown field `nods`", "`nodes`"),
+            (format!("{valid}prot = 3\n"), "mydb.toml:5: unknown field `prot`", "mean `port`?"),
+            (format!("{valid}command = 3\n"), "mydb.toml:5: unknown field", "mean `run`?"),
+            (format!("{valid}banana = 3\n"), "mydb.toml:5: unknown field", "expected one of `run`"),
             (valid.replace("number", "nmaes"), "mydb.toml:4: unknown name \"nmaes\"", "names"),
             (valid.replace("number", "set.x"), "mydb.toml:4: unknown name \"set.x\"", "names"),
             (valid.replace("}}", "}"), "mydb.toml:2: ", "expected"),

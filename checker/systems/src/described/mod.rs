@@ -55,7 +55,7 @@ mod workloads;
 #[doc(hidden)]
 pub use catalogue::UNPACKED;
 pub(crate) use clients::PROBED_KEY;
-use commands::{Failure, Hook, NOT_FOUND};
+use commands::{Failure, Hook, NOT_EXECUTABLE, NOT_FOUND};
 pub use description::Source;
 #[doc(hidden)]
 pub use description::VALUE_BYTES_MAX;
@@ -306,7 +306,10 @@ impl System for Described {
             return lock(&self.readiness).client_advice();
         };
         let Config { name, description, names, .. } = &self.config;
-        let quoting = description.commands().find_map(|(_, run)| names.quoting_advice(run));
+        let mut mistake = description.commands().find_map(|(_, run)| names.quoting_advice(run));
+        if mistake.is_none() && !lock(&self.readiness).has_served() {
+            mistake = description.commands().find_map(|(_, run)| self.config.path_advice(run));
+        }
         match status.code()? {
             0 if matches!(description.client, ClientName::Store(_)) => Some(format!(
                 "{name}: the program of `store` must read requests until its input ends"
@@ -315,8 +318,11 @@ impl System for Described {
                 "{name}: a node ends with the first of its commands; keep them in the foreground, \
                  and move a command that must run once to the field `init`"
             )),
-            NOT_FOUND if quoting.is_none() => Some(self.config.missing_program()),
-            _ => quoting.map(|advice| format!("{name}: {advice}")),
+            NOT_FOUND if mistake.is_none() => Some(self.config.missing_program()),
+            NOT_EXECUTABLE if mistake.is_none() => {
+                Some(format!("{name}: make the program executable with chmod +x"))
+            }
+            _ => mistake.map(|advice| format!("{name}: {advice}")),
         }
     }
 

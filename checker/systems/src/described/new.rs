@@ -1,38 +1,50 @@
 //! `checker new`: writes a description to start from.
 
-use std::fs;
-use std::io;
-use std::path::Path;
+use std::fs::File;
+use std::io::{self, ErrorKind, Write};
+
+use quorate_terminal::quoted;
 
 use super::catalogue;
 use crate::stdio;
-use crate::stdio::located;
 
 /// Writes the description NAME.toml and a client in Python, or a copy of a built-in system.
-/// Prints the next step. Never replaces a file.
+/// Prints the next step. Never replaces a file: fails if the description exists, and keeps a client
+/// that exists, because several descriptions may share it.
 pub fn write_new(name: &str) -> io::Result<()> {
     let name = name.strip_suffix(".toml").unwrap_or(name);
     let file = format!("{name}.toml");
-    let files = match catalogue::find(name) {
-        Some(entry) => {
-            // Several systems share some of these files.
-            let is_new = |(name, text): &(&str, &str)| fs::read(name).ok() != Some((*text).into());
-            let companions = entry.companions.iter().copied().filter(is_new);
-            let files = [(file.as_str(), entry.text)].into_iter().chain(companions);
-            files.map(|(name, text)| (name, text.to_string())).collect()
-        }
-        None => vec![
-            (file.as_str(), include_str!("mydb.toml").replace("mydb", name)),
-            ("client.py", include_str!("client.py").to_string()),
-        ],
+    let (text, companions) = match catalogue::find(name) {
+        Some(entry) => (entry.text.to_string(), entry.companions),
+        None => (
+            include_str!("mydb.toml").replace("mydb", name),
+            &[("client.py", include_str!("client.py"))][..],
+        ),
     };
-    if let Some((name, _)) = files.iter().find(|(name, _)| Path::new(name).exists()) {
-        let exists = io::Error::other("it exists already; delete it, or work in another directory");
-        return Err(located(name.as_ref())(exists));
+
+    create(&file, &text)?;
+    for (name, text) in companions {
+        match create(name, text) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+                stdio::print(format_args!("kept {name}, which exists already; {file} uses it\n"))?;
+            }
+            created => created?,
+        }
     }
-    for (name, text) in files {
-        fs::write(name, text).map_err(located(name.as_ref()))?;
-        stdio::print(format_args!("wrote {name}\n"))?;
-    }
-    stdio::print(format_args!("next: edit {file}, then run `checker try {file}`\n"))
+    stdio::print(format_args!("next: edit {file}, then run `checker try {}`\n", quoted(&file)))
+}
+
+/// Writes a new file, and prints its name. Errors have the name and the remedy.
+fn create(name: &str, text: &str) -> io::Result<()> {
+    let written = File::create_new(name).and_then(|mut file| file.write_all(text.as_bytes()));
+    written.map_err(|error| {
+        let why = match error.kind() {
+            ErrorKind::AlreadyExists => {
+                String::from("it exists already; choose another name, or delete it")
+            }
+            _ => format!("{error}; use a plain name, in a directory that can be written"),
+        };
+        io::Error::new(error.kind(), format!("{name}: {why}"))
+    })?;
+    stdio::print(format_args!("wrote {name}\n"))
 }

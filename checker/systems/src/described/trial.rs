@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use std::{fmt, thread};
+use std::{fmt, io, thread};
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
@@ -50,12 +50,13 @@ pub enum TrialError {
     Step(String),
     /// The machine lacks something, such as a sandbox.
     Machine(String),
+    /// The temporary directory cannot be created.
+    Scratch(io::Error),
 }
 
 /// As [`try_system`]. `without_sandbox`: see [`Site`].
 pub fn try_description(source: &Source, without_sandbox: bool) -> Result<(), TrialError> {
-    let dir = Scratch::create("checker-try-");
-    let dir = dir.map_err(|error| TrialError::Machine(error.to_string()))?;
+    let dir = Scratch::create("checker-try-").map_err(TrialError::Scratch)?;
     let path = dir.path().to_path_buf();
     if let Some(options) = source.maelstrom() {
         let located =
@@ -96,8 +97,10 @@ pub fn try_description(source: &Source, without_sandbox: bool) -> Result<(), Tri
 
 impl fmt::Display for TrialError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (TrialError::Step(why) | TrialError::Machine(why)) = self;
-        f.write_str(why)
+        match self {
+            TrialError::Step(why) | TrialError::Machine(why) => f.write_str(why),
+            TrialError::Scratch(error) => error.fmt(f),
+        }
     }
 }
 
@@ -183,12 +186,13 @@ impl Trial {
             }
         }
         let workloads = source.workloads();
+        let mut are_separate = false;
         // Each workload has its own key, because an object cannot change its type.
         for (key, &workload) in workloads.iter().enumerate() {
             let (mut client, key) = self.try_workload(source, workload, key)?;
             if *workload == REGISTER {
                 self.check_unmarked(source)?;
-                self.find_separate(key)?;
+                are_separate = self.find_separate(source, key)?;
                 if source.functions().contains(&"cas") {
                     client.check(&register::cas(key, Some("1"), "2"), None)?;
                     client.check(&register::read(key), Some("2".into()))?;
@@ -222,7 +226,14 @@ impl Trial {
         if workloads.contains(&&REGISTER) {
             self.mark_data(source)?;
         }
-        self.check_running()
+        self.check_running()?;
+        if are_separate {
+            return Err(String::from(
+                "the nodes do not share their data, so each run would be invalid; \
+                 add `nodes = 1`, or let them replicate",
+            ));
+        }
+        Ok(())
     }
 
     /// Writes the values by which a later trial or run notices that the nodes have kept this data.
@@ -284,24 +295,28 @@ impl Trial {
         Ok(())
     }
 
-    /// Prints advice if a node still lacks the first value after [`TIMEOUT`]: the nodes may be
-    /// separate stores.
-    fn find_separate(&self, key: usize) -> Result<(), String> {
+    /// Prints advice if a node still lacks the first value after the time of a failover. Returns
+    /// whether the nodes then count as separate stores, which they do not if the system documents
+    /// anomalies.
+    fn find_separate(&self, source: &Source, key: usize) -> Result<bool, String> {
+        let may_lag = !source.documented(REGISTER.name, &[], source.nodes()).is_empty();
+        let timeout = if may_lag { TIMEOUT } else { TIMEOUT.max(source.failover()) };
         let started = Instant::now();
         for id in self.nodes.ids() {
             let mut client = self.client(id, &REGISTER);
             while client.perform(0, &register::read(key)) == Completion::DONE {
-                if started.elapsed() > TIMEOUT {
-                    let advice = "if the nodes do not replicate writes, add `nodes = 1`";
-                    return report(&format!(
-                        "n{} does not have the value of k{key}: {advice}",
-                        id.0
-                    ));
+                if started.elapsed() > timeout {
+                    let why = format!(
+                        "{id} does not have the value of k{key} after {} s: if the nodes do not \
+                         replicate writes, add `nodes = 1`",
+                        timeout.as_secs()
+                    );
+                    return report(&why).map(|()| !may_lag);
                 }
                 thread::sleep(Duration::from_millis(20));
             }
         }
-        Ok(())
+        Ok(false)
     }
 
     /// Kills a node, and restarts it. Meanwhile, the others must accept a write if the system claims that.

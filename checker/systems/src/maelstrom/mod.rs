@@ -177,7 +177,12 @@ impl System for Maelstrom {
             true => Some("a script needs a first line such as #!/usr/bin/env python3"),
             false => status.success().then_some("a node must read messages until its input ends"),
         };
-        advice.map(String::from)
+        advice.map(String::from).or_else(|| {
+            let mut arguments = self.options.arguments.split(' ');
+            let file = arguments
+                .find(|word| Path::new(word).is_relative() && Path::new(word).is_file())?;
+            Some(format!("each node runs in a directory of its own; write \"$PWD/{file}\""))
+        })
     }
 
     fn status(&self, _: NodeId) -> Option<Status> {

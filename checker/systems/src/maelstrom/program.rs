@@ -11,7 +11,12 @@ use rustix::fs::{Access, access};
 pub(crate) fn check_program(program: &Path, named: &str) -> Result<(), String> {
     let name = quoted(named);
     if !program.is_file() {
-        let remedy = "give the path of an executable file, with --bin or --set program=./node";
+        let mut remedy =
+            String::from("give the path of an executable file, with --bin or --set program=./node");
+        if named.contains(' ') || (!named.contains('/') && !program.is_dir()) {
+            remedy += ". PATH is not searched, and arguments follow the options, as in \
+                       --bin /usr/bin/python3 -- \"$PWD/node.py\"";
+        }
         let state = if program.is_dir() { "a directory" } else { "missing" };
         return Err(format!("the node {name} is {state}: {remedy}"));
     }

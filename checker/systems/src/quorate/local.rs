@@ -135,18 +135,18 @@ pub(crate) fn member_refusal(node_bin: Option<&Path>) -> Option<&'static str> {
 /// Returns the absolute path of the node program: `node_bin`, or `quorate-node` beside this
 /// program or else on PATH.
 pub fn program(node_bin: Option<&Path>) -> Result<PathBuf, Error> {
+    let runs = |file: &PathBuf| file.is_file() && access(file, Access::EXEC_OK).is_ok();
     let installed = || {
         let beside = std::env::current_exe()?.with_file_name("quorate-node");
         let path = std::env::var_os("PATH").unwrap_or_default();
         let on_path = std::env::split_paths(&path).map(|dir| dir.join("quorate-node"));
-        let runs = |file: &PathBuf| file.is_file() && access(file, Access::EXEC_OK).is_ok();
         Ok([beside.clone()].into_iter().chain(on_path).find(runs).unwrap_or(beside))
     };
     let program = node_bin.map(Path::to_path_buf).map_or_else(installed, Ok);
     let program = program.map_err(|error| Error::Io("the program of a node", error))?;
     // The guard needs an absolute path, and a name without a directory must not be searched in
     // PATH.
-    let absolute = program.canonicalize().ok().filter(|program| program.is_file());
+    let absolute = program.canonicalize().ok().filter(runs);
     absolute.ok_or(Error::NoProgram(program))
 }
 
