@@ -33,8 +33,7 @@ pub enum Error {
     File(ClusterError),
     /// The cluster could not be started.
     Cluster(nodes::Error),
-    /// The nodes did not start, and the message names what to correct in their description or to
-    /// install.
+    /// The nodes did not start, because their description is wrong, or names a missing program.
     Description(String),
     /// A budget was exceeded before the load started.
     Budget(Box<Exceeded>),

@@ -224,9 +224,9 @@ fn failed_start_ends_with_results() {
     let hangs = "command_timeout = 0.5\nHOOK = 'sleep 1000'";
     for hook in ["setup", "init"] {
         project.describe(&[QUEUE, &hangs.replace("HOOK", hook)]);
-        project.expect(&format!("run db.toml --nemesis none --store {hook}"), 254, &[]);
+        project.expect(&format!("run db.toml --nemesis none --store {hook}"), 255, &[]);
         let results = project.json(format!("{hook}/latest/results.json"));
-        assert_eq!(results["exit_code"], 254);
+        assert_eq!(results["exit_code"], 255);
         assert_eq!(results["verdict"], "vacuous");
         results["reasons"][0].as_str().expect("text").has(&[&format!("`{hook}` did not end")]);
         project.expect(&format!("summary {hook}"), 4, &["unfinished"]);
@@ -261,7 +261,7 @@ fn client_that_fails_the_first_read_gets_a_remedy() {
     project.write("mute.py", "import sys\nsys.stdin.read()\n");
     for (client, remedy) in [("one_queue.py", "reply `ok`"), ("mute.py", "flush it")] {
         project.describe(&[&QUEUE.replace("one_queue.py", client), "start_timeout = 1"]);
-        let said = project.expect("run db.toml --nemesis none --set refused=read", 254, &[]);
+        let said = project.expect("run db.toml --nemesis none --set refused=read", 255, &[]);
         said.line_after("checker: db.toml: client: ").has(&["k1000000000", remedy]);
         said.lacks(&["last log lines"]);
     }

@@ -58,14 +58,16 @@ fn partitions_are_called_groups_and_a_store_must_be_writable() {
 
 #[test]
 #[ignore = "slow"]
-fn failed_start_is_a_mistake_only_if_it_has_a_remedy() {
+fn failed_start_is_a_mistake_only_if_the_description_is_surely_wrong() {
     let Some(project) = Project::with_python(&[]) else { return };
     project.write("server.sh", "sleep 1000");
     for (fields, options, code, words) in [
         ("run = 'true'\nversion = 'no-such-db'\ninstall = 'get it'", "", 254, "install it: get it"),
         ("run = 'no-such-db'", "--seeds 2", 254, "add its directory to `path`"),
         ("run = 'sh ./server.sh'", "", 254, "write {{here}}/server.sh"),
-        ("run = 'exit 7'", "", 255, "exit status: 7"),
+        ("run = 'sleep 1000'\nready = 'no-such-cli'", "", 254, "add its directory to `path`"),
+        ("run = 'sleep 1000'\nsetup = 'exit 3'", "", 255, "`setup` fails"),
+        ("run = 'exit 7'", "", 255, "rule: incomplete · remedy: read the logs of the nodes"),
     ] {
         project.describe(&["client = 'redis'\nnodes = 1\n", fields]);
         project.expect(&format!("run db.toml --nemesis none {options}"), code, &[words]);

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -142,6 +144,9 @@ pub struct Site {
     pub meter: Meter,
     /// Collects the assertions of client programs.
     pub assertions: Assertions,
+    /// Set by a system that fails to start because its description is wrong, or names a missing
+    /// program. A timeout or an unexplained failure does not set it: the system may have a bug.
+    pub is_misdescribed: Arc<AtomicBool>,
 }
 
 /// The reason why a system was not installed.

@@ -4,6 +4,7 @@
 //! phase its part of the plan. In virtual time, the guest of the scheduler calls it.
 
 use std::fs::File;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
@@ -11,9 +12,9 @@ use assertions::add_to_record;
 use quorate_harness::internal::assertions::Assertions;
 use quorate_harness::internal::load::Recorder;
 use quorate_harness::internal::nodes;
+use quorate_harness::internal::nodes::Nodes;
 use quorate_harness::internal::nodes::clocks::Library;
 use quorate_harness::internal::nodes::subject::{Serving, Site};
-use quorate_harness::internal::nodes::{FailedStart, Nodes};
 use quorate_lab::internal::budget::Meter;
 use quorate_lab::proxy::Proxy;
 use quorate_systems::described::COMMANDS_LOG;
@@ -59,9 +60,18 @@ pub(super) fn perform(
     let meter = &budgets::meter(plan, dir);
     let assertions =
         &Assertions::new(&dir.nodes(), meter.clone()).map_err(Error::io("the store"))?;
-    let installed = install(plan, dir, meter, assertions, options);
-    let cluster = budgets::check_start(meter, installed)
-        .map_err(|error| blame_description(error.into(), plan, None))?;
+    let is_misdescribed = Arc::<AtomicBool>::default();
+    let blame_description = |failed: FailedRun| match failed.error {
+        Error::Cluster(nodes::Error::InitFailed(_) | nodes::Error::Ended { .. })
+            if is_misdescribed.load(Ordering::Relaxed) =>
+        {
+            FailedRun { error: Error::Description(failed.error.to_string()), ..failed }
+        }
+        _ => failed,
+    };
+    let installed = install(plan, dir, meter, assertions, &is_misdescribed, options);
+    let cluster =
+        budgets::check_start(meter, installed).map_err(|error| blame_description(error.into()))?;
     let nodes = &cluster.nodes;
 
     let policy = Policy::of(plan);
@@ -77,8 +87,7 @@ pub(super) fn perform(
     };
     let started = budgets::enforce(meter, assertions, nodes, start);
     if let Err(error) = budgets::check_start(meter, started) {
-        let record = record_failed_start(error, assertions, dir)
-            .map_err(|failed| blame_description(failed, plan, Some(nodes)))?;
+        let record = record_failed_start(error, assertions, dir).map_err(blame_description)?;
         return Ok((record, cluster));
     }
 
@@ -168,22 +177,6 @@ pub(super) fn perform(
     Ok((record, Cluster { copies, ..cluster }))
 }
 
-/// Makes a failed start an [`Error::Description`] if it has a remedy there. A node that ends or
-/// stays silent for an unknown reason may have a bug.
-fn blame_description(failed: FailedRun, plan: &Plan, nodes: Option<&Nodes>) -> FailedRun {
-    let has_remedy = match &failed.error {
-        Error::Cluster(nodes::Error::InitFailed(_)) => plan.target.description().is_some(),
-        Error::Cluster(nodes::Error::Ended { status, .. }) => {
-            nodes.and_then(|nodes| nodes.system().advice(FailedStart::Ended(*status))).is_some()
-        }
-        _ => false,
-    };
-    if !has_remedy {
-        return failed;
-    }
-    FailedRun { error: Error::Description(failed.error.to_string()), ..failed }
-}
-
 /// Returns the record of a run without operations, if an assertion has failed before `error` ended the start.
 fn record_failed_start(
     error: Error,
@@ -208,6 +201,7 @@ fn install(
     dir: &RunDir,
     meter: &Meter,
     assertions: &Assertions,
+    is_misdescribed: &Arc<AtomicBool>,
     options: &RunOptions,
 ) -> Result<Cluster, Error> {
     let site = Site {
@@ -221,6 +215,7 @@ fn install(
         workload: plan.load.workload.name.to_string(),
         meter: meter.clone(),
         assertions: assertions.clone(),
+        is_misdescribed: is_misdescribed.clone(),
     };
     let installed = plan.subject().install(&site).map_err(Error::from);
     if options.is_latest && !installed.as_ref().is_err_and(Error::is_refusal) {

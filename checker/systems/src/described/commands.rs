@@ -148,7 +148,11 @@ impl Config {
         let runs_once = matches!(hook, Hook::Setup | Hook::Version);
         let advice = advice.or_else(|| runs_once.then(|| self.path_advice(template))?);
         let advice = advice.or_else(|| is_missing.then(|| self.missing_program()));
-        let why = advice.map_or(why.clone(), |advice| format!("{why}; {advice}"));
+        let why = match advice {
+            Some(advice) if runs_once => self.blame_description(format!("{why}; {advice}")),
+            Some(advice) => format!("{why}; {advice}"),
+            None => why,
+        };
         Err(if is_missing { Failure::Hopeless(why) } else { Failure::Failed(why) })
     }
 

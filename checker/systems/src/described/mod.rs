@@ -3,6 +3,7 @@
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 use std::{io, thread};
@@ -115,6 +116,8 @@ struct Config {
     dir: PathBuf,
     meter: Meter,
     assertions: Assertions,
+    /// See [`Site::is_misdescribed`].
+    is_misdescribed: Arc<AtomicBool>,
     client_startup: Arc<Startup>,
     /// Reports the first timeout or missing program of `leader`.
     leader_warning: Arc<Once>,
@@ -150,8 +153,9 @@ impl Described {
             (Config { hosts: hosts.into(), ..config }, proxy)
         };
         config.watch_output();
-        config.check_client().map_err(nodes::Error::InitFailed)?;
-        let test_commands = config.test_commands().map_err(nodes::Error::InitFailed)?;
+        let misdescribed = |why| nodes::Error::InitFailed(config.blame_description(why));
+        config.check_client().map_err(misdescribed)?;
+        let test_commands = config.test_commands().map_err(misdescribed)?;
         ids.iter().try_for_each(|id| config.set_up(*id))?;
         // The machine was installed long before its first power loss.
         config.hosts.iter().filter_map(|host| host.disk.as_ref()).for_each(Disk::sync);
@@ -179,7 +183,7 @@ impl Described {
 impl Config {
     /// Creates a configuration without hosts.
     fn new(source: &Source, site: &Site) -> Result<Config, nodes::Error> {
-        let Site { dir, nodes, workload, meter, assertions, .. } = site.clone();
+        let Site { dir, nodes, workload, meter, assertions, is_misdescribed, .. } = site.clone();
         let description = source.description();
         let names = Names {
             nodes,
@@ -202,9 +206,16 @@ impl Config {
             dir,
             meter,
             assertions,
+            is_misdescribed,
             client_startup: Arc::default(),
             leader_warning: Arc::new(Once::new()),
         })
+    }
+
+    /// Records that the user must correct the description or install a program, and returns `why`.
+    fn blame_description(&self, why: String) -> String {
+        self.is_misdescribed.store(true, Ordering::Relaxed);
+        why
     }
 
     /// The replica of a node, or `None` if the node does not reply.
@@ -310,7 +321,7 @@ impl System for Described {
         if mistake.is_none() && !lock(&self.readiness).has_served() {
             mistake = description.commands().find_map(|(_, run)| self.config.path_advice(run));
         }
-        match status.code()? {
+        let advice = match status.code()? {
             0 if matches!(description.client, ClientName::Store(_)) => Some(format!(
                 "{name}: the program of `store` must read requests until its input ends"
             )),
@@ -323,7 +334,8 @@ impl System for Described {
                 Some(format!("{name}: make the program executable with chmod +x"))
             }
             _ => mistake.map(|advice| format!("{name}: {advice}")),
-        }
+        };
+        advice.map(|advice| self.config.blame_description(advice))
     }
 
     fn version(&self) -> Option<&str> {

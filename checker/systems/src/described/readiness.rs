@@ -61,12 +61,14 @@ impl Readiness {
                     if other == id { why } else { format!("`init` waits for {other}, whose {why}") }
                 })?;
             }
-            config.run(Hook::Init, NodeId(1), init.get_ref()).map_err(|why| self.not_ready(why))?;
+            config
+                .run(Hook::Init, NodeId(1), init.get_ref())
+                .map_err(|why| self.not_ready(config, why))?;
             self.is_initialized = true;
         }
         if let Some(ready) = &description.ready {
             let holds = config.holds(Hook::Ready, id, ready.get_ref(), FIRST_TIMEOUT);
-            holds.map_err(|why| self.not_ready(why))?;
+            holds.map_err(|why| self.not_ready(config, why))?;
         }
         if description.serves(id.0) {
             check_port(config, id, self.has_served)?;
@@ -86,11 +88,12 @@ impl Readiness {
         Ok(())
     }
 
-    fn not_ready(&self, failure: Failure) -> NotReady {
+    fn not_ready(&self, config: &Config, failure: Failure) -> NotReady {
         match failure {
-            Failure::Hopeless(why) | Failure::TimedOut(why) if !self.has_served => {
-                NotReady::Ever(why)
+            Failure::Hopeless(why) if !self.has_served => {
+                NotReady::Ever(config.blame_description(why))
             }
+            Failure::TimedOut(why) if !self.has_served => NotReady::Ever(why),
             failure => {
                 thread::sleep(COMMAND_PAUSE);
                 NotReady::Yet(failure.to_string())
@@ -148,7 +151,11 @@ impl Readiness {
         let is_client_failure = !self.has_served && program.state() != State::Ready;
         self.client_failures += u32::from(is_client_failure);
         if is_client_failure && self.client_failures >= CLIENT_TRIES {
-            let why = format!("`{words}` failed {CLIENT_TRIES} times: {why}; {remedy}");
+            let mut why = format!("`{words}` failed {CLIENT_TRIES} times: {why}; {remedy}");
+            // A late client may only wait for its node.
+            if program.state() == State::Broken {
+                why = config.blame_description(why);
+            }
             return Err(NotReady::Ever(format!("{name}: client: {why}")));
         }
         self.client_advice = (!self.has_client_read).then(|| {
