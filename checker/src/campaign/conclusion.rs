@@ -5,6 +5,9 @@
 
 use std::path::Path;
 
+use quorate_harness::internal::nodes;
+use quorate_terminal::printable::printable;
+use quorate_terminal::stdio;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
@@ -12,7 +15,7 @@ use super::results::CampaignResults;
 use super::results::row::{Row, State};
 use crate::error::Error;
 use crate::exit_code::{CHECKER_FAILED, Verdict};
-use crate::storage::{Results, passwords};
+use crate::storage::{Results, RuleWithRemedy, passwords};
 use crate::verdict::many::Decision;
 
 /// How a command, or a part of it, has ended.
@@ -49,6 +52,22 @@ pub struct Failure {
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         Failure { error, dir: None }
+    }
+}
+
+impl Failure {
+    /// Prints the error. A run that has not started also has a rule, with its remedy.
+    pub fn print(&self) {
+        stdio::print_error(format_args!("checker: {}", self.error));
+        let results = self.dir.as_deref().and_then(|dir| Results::read(dir).ok());
+        if let Some(results) = results.filter(|results| results.history.is_null())
+            && !matches!(self.error, Error::Cluster(nodes::Error::Cancelled))
+            && self.error.code() != 0
+        {
+            for remedy in results.rules_with_remedies() {
+                stdio::print_error(format_args!("  {}", printable(&remedy.to_string())));
+            }
+        }
     }
 }
 
@@ -104,6 +123,7 @@ impl Conclusion {
         run.with("seed", row.seed)
             .with("cause", row.finished().and_then(|run| run.cause.as_ref()))
             .with("reason", row.reason())
+            .with_remedy(row.remedy())
             .with("replay", row.replay())
     }
 
@@ -145,6 +165,11 @@ impl Conclusion {
     pub(super) fn with(mut self, key: &str, value: impl Serialize) -> Conclusion {
         self.details[key] = json!(value);
         self
+    }
+
+    pub(super) fn with_remedy(self, remedy: Option<&RuleWithRemedy>) -> Conclusion {
+        self.with("rule", remedy.map(|remedy| &remedy.rule))
+            .with("remedy", remedy.map(|remedy| &remedy.remedy))
     }
 
     /// The object, without passwords.

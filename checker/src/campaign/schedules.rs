@@ -49,7 +49,7 @@ pub(super) fn run(campaigns: &[Campaign]) -> Result<Conclusion, Failure> {
                 return Err(failure);
             }
             Err(failure) => {
-                stdio::print_error(format_args!("checker: {}", failure.error));
+                failure.print();
                 Conclusion::of_failure(&failure)
             }
         };

@@ -82,8 +82,7 @@ pub(super) fn run(
     junit: &Junit<'_>,
 ) -> Result<Conclusion, Failure> {
     let narrates = plan.faults.is_written();
-    let captures = options.captures || narrates;
-    let options = &RunOptions { narrates, captures, adds_remedies_to_error: true, ..options };
+    let options = &RunOptions { narrates, captures: options.captures || narrates, ..options };
     print_start(plan);
     let started = Instant::now();
     let result = worker::run_here(plan, options);

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_terminal::printable::printable;
-use quorate_terminal::stdio;
+use quorate_terminal::{spelling, stdio};
 
 use crate::error::Error;
 use crate::exit_code::{BAD_ARGUMENTS, Verdict};
@@ -34,9 +34,11 @@ fn text_of(topic: &str) -> Result<String, String> {
         let results = Results::read(Path::new(topic)).map_err(|error| error.to_string())?;
         return Ok(of_run(&results));
     }
+    let tip = spelling::question(&name, entries().iter().map(|entry| entry.name));
     Err(format!(
-        "'{}' is neither a rule nor the directory of a run; `checker explain` lists the rules",
-        printable(topic)
+        "'{}' is neither a rule nor the directory of a run; {}",
+        printable(topic),
+        tip.as_deref().unwrap_or("`checker explain` lists the rules")
     ))
 }
 
@@ -151,5 +153,6 @@ mod tests {
     fn other_topic_is_refused_as_text() {
         let why = text_of("no\u{1b}[2J").expect_err("it is not a rule");
         assert!(why.contains("lists the rules") && !why.contains('\u{1b}'), "{why}");
+        assert!(text_of("few-sucesses").is_err_and(|why| why.contains("`few-successes`?")));
     }
 }

@@ -152,7 +152,7 @@ fn perform(request: &Request, given: &Given) -> u8 {
         stdio::print_error(remark);
     }
     conclude(&request.run().unwrap_or_else(|failure| {
-        stdio::print_error(format_args!("checker: {}", failure.error));
+        failure.print();
         Conclusion::of_failure(&failure)
     }))
 }

@@ -73,7 +73,7 @@ impl Output<'_> {
     }
 
     /// A line for each rule that explains the verdict, with its remedy.
-    pub fn lines_of_remedies(&self) -> String {
+    pub(super) fn lines_of_remedies(&self) -> String {
         let line = |remedy| {
             format!(
                 "  {}

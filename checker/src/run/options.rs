@@ -24,8 +24,6 @@ pub(crate) struct RunOptions {
 
     /// Whether to print the course of the run, as for a written schedule.
     pub narrates: bool,
-    /// Whether the error of a run that has no history ends with its rule and remedy.
-    pub adds_remedies_to_error: bool,
 
     // Only for deterministic runs.
     /// Whether the run prints nothing, and leaves nothing if it fails.
@@ -64,7 +62,6 @@ impl RunOptions {
             replay_command: None,
             newest_dir: Arc::default(),
             narrates: false,
-            adds_remedies_to_error: false,
             // Checkers that run side by side should not all take the first processor.
             turn: std::process::id() as usize,
             is_quiet: false,

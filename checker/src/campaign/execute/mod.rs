@@ -273,13 +273,7 @@ fn conclude_failure(
         let _ = dir.write_plan(plan);
     }
     let _ = output.write_files(&results, None);
-    if !options.adds_remedies_to_error
-        || matches!(error, Error::Stopped | Error::Cluster(nodes::Error::Cancelled))
-    {
-        return error;
-    }
-    let text = format!("{}\n{}", error.to_string().trim_end(), output.lines_of_remedies());
-    Error::WithCode(error.code(), text.trim_end().to_string())
+    error
 }
 
 fn replay_command(plan: &Plan, dir: &RunDir, options: &RunOptions) -> String {

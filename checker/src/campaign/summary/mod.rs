@@ -334,6 +334,7 @@ impl Run {
             .with("seed", self.test.seed)
             .with("cause", results.and_then(|results| results.cause.as_ref()))
             .with("reason", reason)
+            .with_remedy(results.and_then(|results| results.causes.first()?.remedy.as_ref()))
             .with("replay", results.map(|results| &results.replay))
     }
 

@@ -139,8 +139,9 @@ rules! {
     INCOMPLETE, "incomplete", Vacuous,
         condition: "the nodes or a command did not start, or the faults or the final checks ended early",
         remedy: "remove the cause of the printed error, and run again",
-        details: "If the nodes do not start, the exit code is 255; read their logs, and test the description with \
-            `checker try`. If the checker cannot inject or heal a fault, it ends the load and still checks the \
+        details: "If the nodes do not start, the exit code is 255, or 254 for a missing program or a wrong \
+            description; read their logs, and test the description with `checker try`.\n\n\
+            If the checker cannot inject or heal a fault, it ends the load and still checks the \
             history. Such a run can show a violation, but cannot be valid. The faults also stop if an operation \
             type does not succeed for the recovery time without a fault. The replay of a finding is incomplete if \
             it has tested the files of another checkout than the one that you are in; name the system before --replay.";

@@ -47,6 +47,7 @@ fn try_workload(
         workload: name,
         meter: Meter::default(),
         assertions: Default::default(),
+        is_misdescribed: Default::default(),
     };
     let (system, proxy) =
         Maelstrom::install(options.clone(), &site).map_err(|error| error.to_string())?;
