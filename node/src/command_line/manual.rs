@@ -110,7 +110,7 @@ Examples:
   kv --cluster /etc/quorate/cluster.json --json status
   kv put -- \"$key\" \"$value\"   -- lets keys and values look like flags
   kv put logo --file logo.png
-  kv backup - | gzip > orders.backup.gz
+  kv backup orders.backup
 
 kv finds the leader, and retries until it gets a reply or --timeout-ms expires.
 These retries take effect once. But if the outcome is unknown, running the command

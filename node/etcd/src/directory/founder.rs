@@ -69,7 +69,9 @@ impl Founder {
             .ok_or_else(|| {
                 let file = dir.join(FILE);
                 Failure::machine(format!(
-                    "{}: cannot be read; copy it from a member, and set its name",
+                    "{}: cannot be read; check its permissions. If it is damaged, an initial member can \
+                     use the file of another initial member, with its own name. For an added member, \
+                     keep this directory, and remove and add the member with etcdctl",
                     file.display()
                 ))
             })

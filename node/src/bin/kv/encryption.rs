@@ -77,8 +77,9 @@ pub fn differences(statuses: &Statuses) -> String {
         .into_iter()
         .map(|(node, names)| format!("{node} has {}", Vec::from_iter(names).join(" and ")));
     format!(
-        "the secrets of the nodes differ: {}; copy cluster.secret to the other nodes from the host \
-         on which `quorate-node secret` or `init` last ran, and send them SIGHUP\n",
+        "the secrets of the nodes differ: {}; during a change of the secrets, copy cluster.secret \
+         from the host on which `quorate-node secret` last ran. Otherwise copy it from a node of the \
+         serving majority to the others. Keep each old file, and send those nodes SIGHUP\n",
         lists.chain(others).collect::<Vec<String>>().join(", ")
     )
 }

@@ -574,7 +574,8 @@ impl Operator<'_> {
             Some(_) => ", which has other cluster files or another release; stop it, correct that",
         };
         format!(
-            "{node}{problem}; start it{directory}: quorate-node --id {id}{listen} --cluster {file} --data DIR"
+            "{node}{problem}; start it{directory}: quorate-node --id {id}{listen} --cluster {file} --data DIR \
+             (but start a quorate-etcd with its usual flags; see docs/tasks/members.md)"
         )
     }
 

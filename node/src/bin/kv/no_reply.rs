@@ -23,8 +23,8 @@ impl Kv {
 /// Returns the text for a request that any leader could have served.
 pub fn of_leader(cluster: &Cluster) -> String {
     format!(
-        "tried {}; check that a majority of the nodes runs, and that {} has their addresses; see: \
-         kv status",
+        "tried {}; check that a majority of the nodes runs, or all in a new cluster, and that {} has \
+         their addresses; see: kv status",
         listed(cluster.all_nodes()),
         cluster.file.display()
     )
