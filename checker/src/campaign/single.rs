@@ -36,7 +36,8 @@ impl ReplayRequest {
         let dir = &self.replay.dir;
         let plan = plan_replay(&self.replay)?;
         if self.stop_at.is_some() && plan.original.repeats.is_none() {
-            let why = "--stop-at needs a run with --deterministic; this one ran in real time";
+            let why = "--stop-at needs a run with --deterministic; this one ran in real time. First \
+                       replay it with --deterministic alone, and then stop the replay of that new run";
             let error = storage::Error::malformed(&dir.join(storage::TEST), why);
             return Err(Error::Replay(error).into());
         }

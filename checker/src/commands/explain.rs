@@ -14,7 +14,7 @@ use crate::verdict::manual::{Entry, Scope, entries};
 const COVERAGE: &str = "This rule belongs to the minimum coverage: what a run must have tested before it can \
     be valid. If a run lacks that at its time limit, the checker extends the load.";
 
-/// `topic`: a rule, a waiver, a verdict, or the directory of a run; `None` for a list of all rules.
+/// `topic`: a rule, a waiver, a verdict or its exit code, or the directory of a run; `None` for a list of all rules.
 pub fn explain(topic: Option<&str>) -> Result<(), Error> {
     let text = match topic {
         None => list(|_| true),
@@ -38,7 +38,9 @@ fn text_of(topic: &str) -> Result<String, String> {
     Err(format!(
         "'{}' is neither a rule nor the directory of a run; {}",
         printable(topic),
-        tip.as_deref().unwrap_or("`checker explain` lists the rules")
+        tip.as_deref().unwrap_or(
+            "`checker explain` lists the rules, and docs/reference/glossary.md the terms"
+        )
     ))
 }
 
@@ -58,8 +60,10 @@ fn of_verdict(name: &str) -> Option<String> {
         (Vacuous, "the run shows neither that the system is correct, nor that it has a bug"),
         (Crashed, "a node exited, or the system stopped serving"),
     ];
-    let (wanted, meaning) = meanings.into_iter().find(|(verdict, _)| verdict.name() == name)?;
-    let text = format!("{name} (exit code {}): {meaning}.\n", wanted.code());
+    let (wanted, meaning) = meanings
+        .into_iter()
+        .find(|(verdict, _)| verdict.name() == name || verdict.code().to_string() == name)?;
+    let text = format!("{} (exit code {}): {meaning}.\n", wanted.name(), wanted.code());
     if wanted == Valid {
         return Some(text);
     }
@@ -146,6 +150,7 @@ mod tests {
     fn cause_leads_to_its_rule_and_verdict_to_its_rules() {
         assert_eq!(text_of("violation lost-data"), text_of("violation"));
         let vacuous = text_of("vacuous").expect("a verdict");
+        assert_eq!(text_of("3").as_ref(), Ok(&vacuous));
         assert!(vacuous.contains("few-successes") && !vacuous.contains("node-exited"), "{vacuous}");
     }
 

@@ -10,6 +10,9 @@ use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED, LINE_UNTESTED};
 
+/// A fault that ends sooner has no effect on many systems.
+const AT_ONCE_NS: u64 = 100_000_000;
+
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let Some(lines) = &policy.load.written_lines else { return Vec::new() };
     let mut gaps = Vec::new();
@@ -35,6 +38,14 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         } else {
             continue;
         };
+        let healed = fault.record.healed.unwrap_or(u64::MAX);
+        if !fault.has_missed && healed.saturating_sub(fault.record.started) < AT_ONCE_NS {
+            let reason = format!("{reason}; it was healed at once");
+            let remedy = "only `wait` and `expect` let time pass; put one before the `heal`, or \
+                          give the fault a longer `for`, and remove the `heal`";
+            gaps.push(gap(FAULT_MISSING, reason, remedy));
+            continue;
+        }
         let remedy = if fault.has_missed {
             "let that line hit another node, or remove the line"
         } else {

@@ -238,7 +238,8 @@ fn check_port(config: &Config, id: NodeId, has_served: bool) -> Result<(), Strin
             return format!("port {} is closed: {error}; let it listen on {{{{listen}}}}, which is {}", address.port(), address.ip());
         }
         format!(
-            "port {} is closed: {error}; does it listen on {address}? If it uses another port, set `port`. If n{} serves no clients, \
+            "port {} is closed: {error}; does it listen on {address} or 0.0.0.0, and not only on 127.0.0.1? \
+             If it uses another port, set `port`. If n{} serves no clients, \
              list the other nodes in `clients`",
             address.port(),
             id.0
