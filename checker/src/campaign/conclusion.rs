@@ -123,7 +123,7 @@ impl Conclusion {
         run.with("seed", row.seed)
             .with("cause", row.finished().and_then(|run| run.cause.as_ref()))
             .with("reason", row.reason())
-            .with_remedy(row.remedy())
+            .with_remedy(row.remedy().as_ref())
             .with("replay", row.replay())
     }
 

@@ -11,6 +11,9 @@ use crate::verdict::{Evidence, Finding, rules};
 /// With this many successful writes for each key, chance does not explain a key without one.
 const WRITES_PER_KEY: u64 = 20;
 
+const RAISE_TIMEOUT: &str = "most of these operations got no reply; if the system needs longer, \
+    raise `timeout` in its description; otherwise check that it supports them";
+
 const KEEP_FILES: &str = "let the nodes keep their files in their working directories";
 
 impl Output<'_> {
@@ -99,7 +102,8 @@ impl Output<'_> {
                 if finding.rule == rules::INCOMPLETE && is_described =>
             {
                 String::from(
-                    "read the logs of the nodes, and test the description with `checker try`",
+                    "correct what the error names, or read the logs of the nodes; `checker try` tests \
+                     the description step by step",
                 )
             }
             Fact::NodeGivenUp { cause, .. } => {
@@ -114,6 +118,7 @@ impl Output<'_> {
             Fact::TestCommandNotStarted { .. } => {
                 String::from("install that program, or correct the command")
             }
+            Fact::NeverWritten if self.may_need_longer_timeout() => String::from(RAISE_TIMEOUT),
             Fact::OtherCheckout { .. } => String::from("name the system before --replay"),
             Fact::CommandFailed { .. } => String::from("correct the command of that fault"),
             Fact::FunctionStalled { function } => {
@@ -159,6 +164,9 @@ impl Output<'_> {
         match shortage {
             Shortage::Interrupted => String::from("let the run finish"),
             Shortage::ClientMistakes => String::from(rules::CLIENT_FAILED.remedy),
+            Shortage::Errors { .. } if self.may_need_longer_timeout() => {
+                String::from(RAISE_TIMEOUT)
+            }
             Shortage::Errors { ok: 0, .. } => {
                 String::from("check that the client and the system support it")
             }
@@ -175,7 +183,7 @@ impl Output<'_> {
             Shortage::Outage => String::from(
                 "look for the stall in the logs of the nodes, or use a quieter machine",
             ),
-            Shortage::LowRate { .. } if self.policy.has_fixed_length => {
+            Shortage::LowRate { rate } if self.policy.has_fixed_length && *rate > 0.0 => {
                 String::from("raise --rate or --time-limit")
             }
             Shortage::LowRate { .. } => String::from("raise --rate"),
@@ -183,6 +191,12 @@ impl Output<'_> {
                 format!("{}, raise --concurrency, or use a quieter machine", self.longer_run())
             }
         }
+    }
+
+    /// Whether most of the operations that did not succeed are indeterminate.
+    fn may_need_longer_timeout(&self) -> bool {
+        let totals = &self.record.totals;
+        self.policy.has_foreign_client && totals.indeterminate > totals.failed
     }
 
     /// A written schedule takes no `--time-limit`.

@@ -52,8 +52,8 @@ impl Output<'_> {
 }
 
 impl Shortage {
-    /// `rate`: the requested operations per second; 0 for as many as possible.
-    fn of(gap: &Gap, record: &RunRecord, rate: f64) -> Option<Shortage> {
+    /// `rate`: the requested operations per second; `None` for as many as possible.
+    fn of(gap: &Gap, record: &RunRecord, rate: Option<f64>) -> Option<Shortage> {
         let Remedy::ForShortage(function) = &gap.remedy else { return None };
         if record.has_client_lost_most() {
             return Some(Shortage::ClientMistakes);
@@ -84,9 +84,10 @@ impl Shortage {
 
         let answered = record.load.availability.answered;
         let time_ns = record.time_of(&Fact::LoadEnded).unwrap_or(record.ended_ns);
-        let requested = rate * time_ns as f64 / 1e9;
         // Operations come in random bursts, and faults take their share.
-        if rate > 0.0 && answered as f64 >= requested / 2.0 {
+        if let Some(rate) = rate
+            && answered as f64 >= rate * time_ns as f64 / 1e9 / 2.0
+        {
             Some(Shortage::LowRate { rate })
         } else {
             Some(Shortage::SlowSystem { answered, time_ns })

@@ -95,7 +95,7 @@ fn too_few_successes_are_blamed_on_their_planted_cause() {
             1 => (&fast_load, 0.5 + 2.0 * rng.f64()),
             _ => (&fast_load, 100.0),
         };
-        let rate = plan.load.requested_rate();
+        let rate = plan.load.requested_rate().expect("it has a rate");
         let record = simulate(&mut rng, rate, capacity, cause == 2);
         let text = with_output(plan, &record, |output| {
             output.reasons().join("\n") + &output.lines_of_remedies()

@@ -77,11 +77,11 @@ impl Load {
         }
     }
 
-    /// The value of `--rate`, in operations per second.
-    pub(crate) fn requested_rate(&self) -> f64 {
+    /// The requested operations per second; `None` for as many as possible.
+    pub(crate) fn requested_rate(&self) -> Option<f64> {
         match self.kind {
-            LoadKind::Phased(_) => self.rate.into(),
-            LoadKind::Maelstrom(AsMaelstrom { rate }) => rate,
+            LoadKind::Phased(_) => (self.rate > 0).then_some(self.rate.into()),
+            LoadKind::Maelstrom(AsMaelstrom { rate }) => Some(rate),
         }
     }
 

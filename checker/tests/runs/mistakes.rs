@@ -67,7 +67,7 @@ fn failed_start_is_a_mistake_only_if_the_description_is_surely_wrong() {
         ("run = 'sh ./server.sh'", "", 254, "write {{here}}/server.sh"),
         ("run = 'sleep 1000'\nready = 'no-such-cli'", "", 254, "add its directory to `path`"),
         ("run = 'sleep 1000'\nsetup = 'exit 3'", "", 255, "`setup` fails"),
-        ("run = 'exit 7'", "", 255, "rule: incomplete · remedy: read the logs of the nodes"),
+        ("run = 'exit 7'", "", 255, "rule: incomplete · remedy: correct what the error names"),
     ] {
         project.describe(&["client = 'redis'\nnodes = 1\n", fields]);
         project.expect(&format!("run db.toml --nemesis none {options}"), code, &[words]);

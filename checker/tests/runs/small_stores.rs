@@ -43,7 +43,7 @@ fn data_of_an_earlier_run_accuses_no_store() {
     describe(&project, "cd {{here | quote}};", "none", "nodes = 1");
     project.expect(RUN, 0, &["valid"]);
     project.expect("try db.toml", 1, &["data of an earlier run; delete it"]);
-    project.expect(RUN, 255, &["data of an earlier run; delete it"]);
+    project.expect(RUN, 254, &["data of an earlier run; delete it"]);
 
     // Only the load reads these keys.
     let entries = (1..20).map(|key| format!("[\"k{key}\", \"final.{key}\"]\n"));

@@ -51,6 +51,9 @@ pub(crate) struct SeedCoverage {
     /// The same for the rare functions, of which the verdict demands none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     rare_successes: BTreeMap<String, u64>,
+    /// The latest error of each function that has never succeeded.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    errors: BTreeMap<String, String>,
     overlapping: u64,
     /// The numbers of the faults that had an effect.
     faults: BTreeMap<Kind, u64>,
@@ -194,6 +197,13 @@ impl SeedCoverage {
         let (successes, rare_successes) =
             counts.partition(|(name, _)| functions.contains(&name.as_str()));
 
+        let mut errors = BTreeMap::new();
+        for (name, failures) in &run.load.availability.failures {
+            if ok.of(name) == 0 && failures.errors > failures.redirects {
+                errors.insert(name.clone(), failures.last_error.clone());
+            }
+        }
+
         let asks_for_leader = plan.target.nodes > 1 && plan.target.profile().finds_leader;
         let elections =
             if asks_for_leader { crate::report::count_elections(run.dir.path()) } else { None };
@@ -204,6 +214,7 @@ impl SeedCoverage {
         SeedCoverage {
             successes,
             rare_successes,
+            errors,
             overlapping: run.load.availability.overlapping,
             faults,
             roles: affected_roles(run, plan),
@@ -281,6 +292,13 @@ impl Coverage {
         covered.has_driver_succeeded = covered.has_driver_succeeded.max(seed.has_driver_succeeded);
         let has_reached = seed.has_reached_assertion.or_else(|| has_reached_any(&seed.assertions));
         covered.has_reached_assertion = covered.has_reached_assertion.max(has_reached);
+        for (function, error) in &seed.errors {
+            // The least one, so that the order of the seeds does not matter.
+            let known = covered.errors.entry(function.clone()).or_insert_with(|| error.clone());
+            if error < known {
+                known.clone_from(error);
+            }
+        }
         for (name, has_ended) in &seed.commands {
             *covered.commands.entry(name.clone()).or_default() |=
                 *has_ended && !(wants_faults && seed.faults.is_empty());

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::campaign::execute::FinishedRun;
 use crate::exit_code::Verdict;
 use crate::storage::{Cause, RuleWithRemedy, RunDir};
-use crate::verdict::many::RunResult;
+use crate::verdict::many::{RUN_FAILED, RunResult};
 
 /// One run of a campaign.
 #[derive(Clone)]
@@ -178,8 +178,13 @@ impl Row {
     }
 
     /// The rule of its cause, with the remedy.
-    pub fn remedy(&self) -> Option<&RuleWithRemedy> {
-        self.own_cause()?.remedy.as_ref()
+    pub fn remedy(&self) -> Option<RuleWithRemedy> {
+        if let State::Failed { .. } = self.state {
+            let rule = RUN_FAILED.name.to_string();
+            let remedy = RUN_FAILED.remedy.to_string();
+            return Some(RuleWithRemedy { rule, waiver: None, remedy });
+        }
+        self.own_cause()?.remedy.clone()
     }
 
     fn own_cause(&self) -> Option<&Cause> {

@@ -91,8 +91,8 @@ pub(super) fn check_aim(
 ) -> Result<(), String> {
     if request.names_leader() && !finds_leader {
         return Err(format!(
-            "the checker cannot find the leader; add the field `leader` to the description or the file of \
-             --faults, or write {}:one",
+            "the checker cannot find the leader; write {}:one, or add the field `leader` if you have a \
+             description or a file of --faults",
             request.kind
         ));
     }

@@ -38,6 +38,7 @@ pub(super) const GUESSES: &[Guess] = &[
     ("bench", "--concurrency --threads -c", "use `--clients C`"),
     ("run, search", "--parallel -j", "use `--jobs N`"),
     ("run, search", "--key-count", "use `--keys K`"),
+    ("maelstrom test", "--keys", "use `--key-count K`"),
     ("run, search", "--model --test -w", "use `--workload WORKLOAD`"),
     ("run, search, maelstrom test", "--out --output --dir --data --data-dir --results -o",
         "use `--store DIR`"),

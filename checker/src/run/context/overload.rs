@@ -33,7 +33,7 @@ impl Overload {
         (threads > THREADS_MAX * processors as f64).then(|| {
             format!(
                 "this machine was overloaded, with {threads:.0} threads for {}, so timeouts may not be \
-                 the fault of the system or its client; stop other work, lower --rate, or use --deterministic",
+                 the fault of the system or its client; stop other work, or lower --rate",
                 quorate_terminal::counted(processors as u64, "processor")
             )
         })

@@ -14,6 +14,7 @@ use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::Path;
 use std::sync::Mutex;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::workloads::Workload;
 use quorate_lab::internal::lock::lock;
@@ -150,13 +151,29 @@ fn learn(password: &str) {
     if password.trim().is_empty() || password.contains(PLACEHOLDER) {
         return;
     }
-    let in_json = Json::from(password).to_string();
-    let in_shell = password.replace('\'', r"'\''");
-    lock(&KNOWN).extend([
+    lock(&KNOWN).extend(spellings(password));
+}
+
+/// A password as it is, and as programs quote it: in JSON, in a shell and in a URL.
+fn spellings(password: &str) -> Vec<String> {
+    const IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+    let quoted = Json::from(password).to_string();
+    let in_json = &quoted[1..quoted.len() - 1];
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    let in_url = utf8_percent_encode(password, IN_URL).to_string();
+    vec![
         password.to_string(),
-        in_json[1..in_json.len() - 1].to_string(),
-        in_shell,
-    ]);
+        in_json.to_string(),
+        in_json.encode_utf16().map(escape).collect(),
+        password.replace('\'', r"'\''"),
+        in_url.replace("%2F", "/"),
+        in_url.replace("%20", "+"),
+        in_url,
+    ]
 }
 
 fn learn_from_setting(name: &str, value: &str) {
@@ -265,5 +282,16 @@ mod tests {
         assert_eq!(mask("long Tr0ub … b4dor line").matches(PLACEHOLDER).count(), 2);
         assert_eq!(mask(&masked), masked);
         assert_eq!(restore(&masked), text);
+    }
+
+    /// The copies are those of Python's `quote`, `quote_plus` and `json.dumps`.
+    #[test]
+    fn encoded_copies_are_masked() {
+        learn("hunter2 é&x/y=");
+        for copy in
+            ["hunter2%20%C3%A9%26x/y%3D", "hunter2+%C3%A9%26x%2Fy%3D", r"hunter2 \u00e9&x/y="]
+        {
+            assert!(!mask(copy).contains("hunter"), "{copy}");
+        }
     }
 }

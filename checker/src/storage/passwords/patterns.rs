@@ -131,7 +131,10 @@ fn in_addresses(word: &str) -> Vec<&str> {
         let has_port = host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
         let is_port =
             password.split_once(['/', ',']).is_some_and(|(port, _)| port.parse::<u16>().is_ok());
-        ((has_scheme || has_port) && !user.contains('/') && !is_port).then_some(password)
+        // Go's driver for MySQL takes `USER:PASSWORD@tcp(HOST:PORT)/DATABASE`.
+        let has_network = host.starts_with("tcp(") || host.starts_with("unix(");
+        ((has_scheme || has_port || has_network) && !user.contains('/') && !is_port)
+            .then_some(password)
     });
     passwords.collect()
 }
@@ -218,6 +221,7 @@ mod tests {
             r#"{"password": "X"}"#,
             "redis://:X@db:1/0",
             "ann:X@db:1",
+            "ann:X@tcp(db:3306)/shop",
             "http://db/?password=X&a=1",
             "redis-cli -h db -a X ping",
             "mysql -pX",

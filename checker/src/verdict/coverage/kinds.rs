@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::internal::faults::{FaultRequest, Idle, Kind};
+use quorate_harness::internal::faults::{FaultRequest, Idle, Kind, Needs};
 use quorate_harness::internal::load::Tally;
 
 use super::{Extension, Gap, OK_MIN, QUORUM_NS_MIN, has_successes, shortage};
@@ -91,6 +91,11 @@ pub(super) fn explain_idle_fault(
         return gap;
     } else if policy.has_outside_faults {
         ("the node kept answering", "correct the command, or remove its `alias`")
+    } else if injected.fault.kind().needs == Needs::Commands {
+        (
+            "its command has failed, or the node was down",
+            "correct the command; standard error has its failure",
+        )
     } else if let Idle::Unused(why) = injected.fault.kind().idle {
         (why, "let such faults last longer, or leave them out")
     } else if load.are_links_unused && injected.fault.kind().affects_only_messages {

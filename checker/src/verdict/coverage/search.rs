@@ -46,6 +46,8 @@ pub(crate) struct Covered {
     pub successes: BTreeMap<String, u64>,
     pub overlapping: u64,
     pub faults: BTreeMap<Kind, u64>,
+    /// For each function that has only failed in some seed, one of its errors.
+    pub errors: BTreeMap<String, String>,
     /// The roles that those faults have taken down or cut off.
     pub roles: BTreeSet<String>,
     pub claims: Vec<Claim>,
@@ -105,7 +107,17 @@ pub(super) fn few_successes(_: &Requirements, covered: &Covered) -> Gap {
     }
     let (function, count) = covered.successes.iter().find(|(_, count)| **count < OK_MIN)?;
     let operations = counted(*count, &format!("{function} operation"));
-    Some(BrokenRule::new(rules::FEW_SUCCESSES, format!("only {operations} succeeded")))
+    let reason = format!("only {operations} succeeded");
+    Some(match covered.errors.get(function) {
+        Some(error) => BrokenRule::new(
+            rules::FEW_SUCCESSES,
+            format!("{reason}; others failed with: {error}"),
+        )
+        .with_remedy(
+            "check the client and the system; `checker run` prints the mistakes of a client",
+        ),
+        None => BrokenRule::new(rules::FEW_SUCCESSES, reason),
+    })
 }
 
 pub(super) fn no_overlap(search: &Requirements, covered: &Covered) -> Gap {

@@ -1,7 +1,7 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
-use quorate_harness::internal::faults::Condition;
+use quorate_harness::internal::faults::{Condition, Needs};
 
 use super::kinds::{explain_idle_fault, has_misfired, misses_the_data};
 use super::{Extension, Gap, absent_function, has_successes, left_out};
@@ -39,7 +39,9 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
             continue;
         };
         let healed = fault.record.healed.unwrap_or(u64::MAX);
-        if !fault.has_missed && healed.saturating_sub(fault.record.started) < AT_ONCE_NS {
+        let is_of_user = fault.fault.kind().needs == Needs::Commands;
+        let is_brief = healed.saturating_sub(fault.record.started) < AT_ONCE_NS;
+        if is_brief && !fault.has_missed && !is_of_user {
             let reason = format!("{reason}; it was healed at once");
             let remedy = "only `wait` and `expect` let time pass; put one before the `heal`, or \
                           give the fault a longer `for`, and remove the `heal`";

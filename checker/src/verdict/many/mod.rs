@@ -7,6 +7,7 @@ use crate::exit_code::{CHECKER_FAILED, Verdict};
 
 pub(super) mod rules;
 
+pub(crate) use rules::RUN_FAILED;
 use rules::Rule;
 
 pub(crate) use super::coverage::search::{Covered, Requirements};

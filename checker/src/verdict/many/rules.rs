@@ -45,7 +45,7 @@ rules! {
         remedy: SEE_THE_RUN;
     RUN_FAILED, "run-failed", None, Crashed,
         condition: "a run has no verdict, as when a node did not start",
-        remedy: "remove the cause of that run's error",
+        remedy: "remove the cause of that run's error; `checker try` tests a description step by step",
         details: "Wrong arguments end a campaign at once, with the exit code 254.";
     RUN_CRASHED, "run-crashed", Some(Crashed), Crashed,
         condition: "a run crashed",
@@ -83,7 +83,7 @@ rules! {
         remedy: "follow the remedies of the seeds";
     FEW_SUCCESSES, "few-successes", Some(Vacuous), Vacuous,
         condition: "in a whole search, an operation type succeeded fewer than five times, or no load command did",
-        remedy: "search for longer, or check the client";
+        remedy: "search for longer, or raise --rate";
     NO_OVERLAP, "no-overlap", Some(Vacuous), Vacuous,
         condition: "in a whole search, fewer than five operations overlapped",
         remedy: "raise --rate or --concurrency";

@@ -188,12 +188,12 @@ impl Readiness {
             Completion::Ok(value)
                 if value.as_str().map(without_padding).is_some_and(is_value_of_checker) =>
             {
-                Err(NotReady::Ever(printable(format!(
+                Err(NotReady::Ever(printable(config.blame_description(format!(
                     "{}: {} is {:.40} before any write, so {EARLIER_DATA_ADVICE}",
                     config.name,
                     read.key_name(),
                     value.to_string()
-                ))))
+                )))))
             }
             _ => Ok(()),
         }
