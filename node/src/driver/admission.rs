@@ -319,7 +319,8 @@ impl Admission {
     }
 
     fn report_rejection(&self, node: NodeId, recorded: Known, has_served: bool) {
-        let (disk, remedy) = (self.disk(), advice::wrong_directory(self.node()));
+        let disk = self.disk();
+        let remedy = advice::wrong_directory(self.node());
         if recorded.disk == disk {
             return error!(
                 peer = node.0,

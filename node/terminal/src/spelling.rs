@@ -1,7 +1,7 @@
 //! Finds the names that a misspelled word may stand for. A wrong suggestion misleads, so a word
 //! that is not close to a name gets none.
 
-/// More candidates than this are no help.
+/// More candidates than this do not help.
 const CANDIDATES_MAX: usize = 3;
 
 /// Returns the `names` that are closest to `word`, if it is a typo or the start of some.

@@ -32,6 +32,7 @@ mod commands;
 mod description;
 mod digest;
 mod documented;
+mod file_errors;
 mod hosts;
 mod leaders;
 mod limits;
@@ -62,10 +63,10 @@ pub use description::Source;
 pub use description::VALUE_BYTES_MAX;
 #[doc(hidden)]
 pub use description::decode;
-pub(crate) use description::parse_toml;
 use description::{ClientName, Description};
 #[doc(hidden)]
 pub use documented::Documented;
+pub(crate) use file_errors::parse_toml;
 pub use new::write_new;
 #[doc(hidden)]
 pub use portable::{Omission, READABLE_BY_ALL, Selection};
