@@ -128,6 +128,7 @@ cases! {
     quick accepted_seed_of_0_6_stays_accepted,
     quick search_of_0_7_is_summarised_from_its_journal,
     quick search_of_0_8_is_summarised_from_its_journal,
+    quick journal_of_0_8_has_the_error_of_a_function_that_never_succeeds,
     quick journals_of_0_8_tell_whether_nodes_have_compacted,
     quick runs_of_0_8_keep_their_rules_and_remedies,
 }
