@@ -40,7 +40,7 @@ pub(super) fn is_among(arguments: &[OsString]) -> bool {
     options.any(|word| word.to_string_lossy().split('=').next() == Some("--json"))
 }
 
-/// Turns [`print`] on, and lets a signal that ends the process print an object, too.
+/// Turns [`print()`] on, and lets a signal that ends the process print an object, too.
 pub(super) fn open() -> io::Result<()> {
     let file = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let interrupted = interrupts::ABRUPT_EXIT_CODES.map(|exit_code| {
