@@ -16,7 +16,7 @@ impl Output<'_> {
         let doubt = if rule != OUTAGE_UNPROVEN {
             ""
         } else if outage.recovery_ns > 0 {
-            "; a node may still have been recovering from the previous fault"
+            "; perhaps a node was still recovering from the previous fault"
         } else {
             "; clients tried too seldom to be sure"
         };

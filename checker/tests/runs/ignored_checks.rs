@@ -17,7 +17,8 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
     let cut_off = r#"printf '{"antithesis_ass' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#;
     let other_event = r#"echo '{"up":1}' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#;
     for (name, script, code, part) in [
-        ("finally-check", "false", 3, "finally-check never runs; start its name with finally_"),
+        ("finally-check", "false", 3, "finally-check never runs"),
+        ("finally-check", "false", 3, "remedy: start its name with finally_"),
         ("finally_a", &append("antithesis_asert", "sdk.jsonl"), 3, "antithesis_asert"),
         ("finally_a", &wrong_file, 3, "\"sdk.json\", which is not read"),
         ("finally_a", cut_off, 3, "is cut off"),

@@ -65,12 +65,13 @@ fn failed_start_is_a_mistake_only_if_the_description_is_surely_wrong() {
         ("run = 'true'\nversion = 'no-such-db'\ninstall = 'get it'", "", 254, "install it: get it"),
         ("run = 'no-such-db'", "--seeds 2", 254, "add its directory to `path`"),
         ("run = 'sh ./server.sh'", "", 254, "write {{here}}/server.sh"),
-        ("run = 'sleep 1000'\nready = 'no-such-cli'", "", 254, "add its directory to `path`"),
         ("run = 'sleep 1000'\nsetup = 'exit 3'", "", 255, "`setup` fails"),
         ("run = 'exit 7'", "", 255, "rule: incomplete · remedy: correct what the error names"),
     ] {
         project.describe(&["client = 'redis'\nnodes = 1\n", fields]);
         project.expect(&format!("run db.toml --nemesis none {options}"), code, &[words]);
     }
+    project.describe(&["client = ['cat']\nnodes = 1\nrun = 'sleep 1000'\nready = 'no-such-cli'"]);
+    project.expect("run db.toml --nemesis none", 254, &["add its directory to `path`"]);
     project.expect("summary", 4, &["unfinished"]);
 }

@@ -91,7 +91,8 @@ fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
     let Some(project) = moody_store() else { return };
     let said =
         interrupt_with_stopped_scheduler(&project, "").expect(2, &["virtual time stood still"]);
-    let logs = said.rsplit_once("see the logs in ").expect("their place").1.trim();
+    let logs = said.rsplit_once("see the logs in ").expect("their place").1;
+    let logs = logs.lines().next().expect("a path");
     project.read(format!("{logs}/1/node.log")).has(&["drawn "]);
 }
 

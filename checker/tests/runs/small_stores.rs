@@ -48,7 +48,7 @@ fn data_of_an_earlier_run_accuses_no_store() {
     // Only the load reads these keys.
     let entries = (1..20).map(|key| format!("[\"k{key}\", \"final.{key}\"]\n"));
     project.write("log", String::from_iter(entries));
-    let parts = ["data of an earlier run; delete it"];
+    let parts = ["data of an earlier run", "rule: description-wrong · remedy: delete it"];
     project.expect(&RUN.replace("--keys 2", "--keys 20"), 3, &parts);
 }
 

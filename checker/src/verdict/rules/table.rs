@@ -131,7 +131,7 @@ rules! {
         remedy: "check the history again with `checker verify` and higher limits, or lower --concurrency";
     BUDGET_EXCEEDED, "budget-exceeded", Unknown,
         condition: "a node exceeded a budget, or a running cluster is nearly full",
-        remedy: "if the node needs that much, give it more, as the cause says; otherwise look for a leak or a loop";
+        remedy: "look for a leak or a loop in the node; if it really needs more, raise the limit that the cause names";
     COMMAND_TIMEOUT, "command-timeout", Unknown,
         condition: "a test command did not end within `command_timeout` without a fault",
         remedy: "read nodes/commands.log; if the command needs longer, raise `command_timeout`";
