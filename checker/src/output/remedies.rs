@@ -30,12 +30,6 @@ impl Output<'_> {
         }
     }
 
-    /// Those of the findings that explain the verdict, each once.
-    pub(super) fn rules_with_remedies(&self) -> Vec<RuleWithRemedy> {
-        let findings = self.outcome.causes().into_iter();
-        RuleWithRemedy::distinct(findings.map(|finding| self.rule_with_remedy(finding)))
-    }
-
     fn exact_remedy(&self, finding: &Finding) -> Option<String> {
         let rule = finding.rule;
         let remedy = match &finding.evidence {

@@ -33,8 +33,12 @@ fn lines(record: &RunRecord) -> Vec<String> {
     })
 }
 
+fn printed_remedies(output: &Output<'_>) -> String {
+    text::lines_of_remedies(&output.results().rules_with_remedies())
+}
+
 fn remedies(record: &RunRecord) -> String {
-    with_output(&Plan::default(), record, |output| output.lines_of_remedies())
+    with_output(&Plan::default(), record, printed_remedies)
 }
 
 #[track_caller]
@@ -98,7 +102,7 @@ fn too_few_successes_are_blamed_on_their_planted_cause() {
         let rate = plan.load.requested_rate().expect("it has a rate");
         let record = simulate(&mut rng, rate, capacity, cause == 2);
         let text = with_output(plan, &record, |output| {
-            output.reasons().join("\n") + &output.lines_of_remedies()
+            output.reasons().join("\n") + &printed_remedies(output)
         });
         if text.starts_with("only") {
             vacuous[cause] += 1;
@@ -117,7 +121,7 @@ fn each_finding_is_printed_and_stored_with_its_rule_and_a_remedy() {
                 doubt.map(|doubt| (1, doubt)).into_iter().chain([(5, fact.clone())]),
             );
             let (text, results) = with_output(&Plan::default(), &record(&events), |output| {
-                (output.lines_of_remedies(), output.results())
+                (printed_remedies(output), output.results())
             });
             let stored: Results =
                 serde_json::from_value(results.json(&[])).expect("it is read again");

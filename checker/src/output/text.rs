@@ -14,6 +14,7 @@ use super::excerpts::in_one_line;
 use super::{Output, disks, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
 use crate::exit_code::Verdict;
+use crate::storage::{Results, RuleWithRemedy};
 use crate::terminal::{fits, folded};
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::{CommandRecord, Fact, InjectedFault};
@@ -56,32 +57,21 @@ impl Output<'_> {
     }
 
     /// The lines that follow the headline.
-    pub fn details(&self, checked: &CheckedFile<'_>) -> String {
+    pub fn details(&self, checked: &CheckedFile<'_>, results: &Results) -> String {
+        let remedies = results.rules_with_remedies();
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;
             write!(out, "{}", self.lines_of_causes())?;
-            write!(out, "{}", folded(&self.lines_of_remedies(), 4))?;
+            write!(out, "{}", folded(&lines_of_remedies(&remedies), 4))?;
             let mut counts = Vec::new();
             self.write_counts(&mut counts, checked)?;
             write!(out, "{}", folded(&String::from_utf8_lossy(&counts), 4))?;
             self.write_running_cluster(out)?;
-            self.write_paths(out)
+            self.write_paths(out, remedies.first())
         };
         let mut text = Vec::new();
         write(&mut text).expect("writing to memory cannot fail");
         String::from_utf8(text).expect("only text is written")
-    }
-
-    /// A line for each rule that explains the verdict, with its remedy.
-    pub(super) fn lines_of_remedies(&self) -> String {
-        let line = |remedy| {
-            format!(
-                "  {}
-",
-                printable(&format!("{remedy}"))
-            )
-        };
-        self.rules_with_remedies().into_iter().map(line).collect()
     }
 
     fn write_counts(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
@@ -332,17 +322,17 @@ impl Output<'_> {
         Ok(())
     }
 
-    fn write_paths(&self, out: &mut Vec<u8>) -> io::Result<()> {
+    fn write_paths(&self, out: &mut Vec<u8>, first: Option<&RuleWithRemedy>) -> io::Result<()> {
         let Output { plan, dir, .. } = self;
         let level = plan.load.consistency.map(|level| format!(" --consistency {}", level.name()));
         let model = plan.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
         let history = crate::terminal::typed(&dir.history().to_string_lossy());
-        if let Some(first) = self.rules_with_remedies().into_iter().next() {
+        if let Some(first) = first {
             writeln!(
                 out,
                 "  about the rule: checker explain {}",
-                first.waiver.unwrap_or(first.rule)
+                first.waiver.as_ref().unwrap_or(&first.rule)
             )?;
         }
         if self.policy.has_client {
@@ -356,6 +346,11 @@ impl Output<'_> {
         let functions = self.plan.all_functions();
         Vec::from_iter(functions.iter().map(|name| format!("{} {name}", ok.of(name)))).join(", ")
     }
+}
+
+/// A line for each rule that explains the verdict, with its remedy.
+pub(super) fn lines_of_remedies(remedies: &[RuleWithRemedy]) -> String {
+    remedies.iter().map(|remedy| format!("  {}\n", printable(&remedy.to_string()))).collect()
 }
 
 /// A command is never folded, because users copy it.

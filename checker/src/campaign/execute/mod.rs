@@ -210,7 +210,7 @@ fn conclude(
         }
         return Err(Error::io("the store")(error));
     }
-    let mut details = output.details(&checked);
+    let mut details = output.details(&checked, &results);
     let is_kept = if options.is_quiet {
         outcome.verdict.is_accusation()
     } else {
