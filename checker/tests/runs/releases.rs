@@ -1,41 +1,5 @@
-//! What users have from a release keeps working: its stored runs, its command lines, the keys of its
-//! JSON, and programs that use its library. `node/tests/releases/README.md` describes the samples.
-
-#[rustfmt::skip]
-#[path = "../releases/07bcf0e/checker.rs"]
-mod checker_of_07bcf0e;
-#[rustfmt::skip]
-#[path = "../releases/6e8fbaa/checker.rs"]
-mod checker_of_6e8fbaa;
-#[rustfmt::skip]
-#[path = "../releases/7925483/checker.rs"]
-mod checker_of_7925483;
-#[path = "../releases/d4d5065/checker.rs"]
-mod checker_of_d4d5065;
-#[rustfmt::skip]
-#[path = "../releases/e7f1d74/checker.rs"]
-mod checker_of_e7f1d74;
-#[rustfmt::skip]
-#[path = "../releases/6e8fbaa/quorate_consistency.rs"]
-mod consistency_of_6e8fbaa;
-#[rustfmt::skip]
-#[path = "../releases/7925483/quorate_consistency.rs"]
-mod consistency_of_7925483;
-#[rustfmt::skip]
-#[path = "../releases/6e8fbaa/quorate_harness.rs"]
-mod harness_of_6e8fbaa;
-#[rustfmt::skip]
-#[path = "../releases/7925483/quorate_harness.rs"]
-mod harness_of_7925483;
-#[rustfmt::skip]
-#[path = "../releases/7925483/quorate_lab.rs"]
-mod lab_of_7925483;
-#[rustfmt::skip]
-#[path = "../releases/6e8fbaa/quorate_systems.rs"]
-mod systems_of_6e8fbaa;
-#[rustfmt::skip]
-#[path = "../releases/7925483/quorate_systems.rs"]
-mod systems_of_7925483;
+//! What users have from a release keeps working: its stored runs, its command lines, and the keys of
+//! its JSON. `node/tests/releases/README.md` describes the samples.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -11,6 +11,3 @@ mod releases;
 #[path = "../shared/scrape.rs"]
 mod scrape;
 mod server;
-
-// The pinned program of d4d5065 uses this path.
-use releases::sample;

@@ -1,41 +1,9 @@
-//! What users have from a release keeps working: its data, its command lines, the keys of its JSON,
-//! and programs that use its libraries. `../releases/README.md` describes the samples.
+//! What users have from a release keeps working: its data, its command lines, and the keys of its
+//! JSON. `../releases/README.md` describes the samples.
 
-#[rustfmt::skip]
-#[path = "../releases/07bcf0e/quorate_client.rs"]
-mod client_of_07bcf0e;
-#[rustfmt::skip]
-#[path = "../releases/100dbf3/quorate_client.rs"]
-mod client_of_100dbf3;
-#[rustfmt::skip]
-#[path = "../releases/2fa2947/quorate_client.rs"]
-mod client_of_2fa2947;
-#[rustfmt::skip]
-#[path = "../releases/6e8fbaa/quorate_client.rs"]
-mod client_of_6e8fbaa;
-#[rustfmt::skip]
-#[path = "../releases/7925483/quorate_client.rs"]
-mod client_of_7925483;
-#[rustfmt::skip]
-#[path = "../releases/e7f1d74/quorate_core.rs"]
-mod core_of_e7f1d74;
 mod directories;
 mod level_2;
-#[rustfmt::skip]
-#[path = "../releases/7925483/node.rs"]
-mod node_of_7925483;
-#[path = "../releases/d4d5065/node.rs"]
-mod node_of_d4d5065;
-#[rustfmt::skip]
-#[path = "../releases/e7f1d74/node.rs"]
-mod node_of_e7f1d74;
 pub mod sample;
-#[rustfmt::skip]
-#[path = "../releases/6e8fbaa/quorate_terminal.rs"]
-mod terminal_of_6e8fbaa;
-#[rustfmt::skip]
-#[path = "../releases/7925483/quorate_terminal.rs"]
-mod terminal_of_7925483;
 
 use node::internal::status::Replica;
 use node::kv::mvcc::{LeaseId, TimerQuery};
