@@ -373,6 +373,7 @@ impl Pairs<'_> {
             }
             Datum::List(parts) => match (parts.first()?.name()?, &parts[1..]) {
                 ("mismatch", [current]) => Some(Seen::Current(self.value(current))),
+                ("mismatch", []) => Some(Seen::NotOld),
                 ("missing", []) => Some(Seen::Current(Value::MISSING)),
                 _ => None,
             },
