@@ -9,6 +9,7 @@ mod bundles;
 mod calibration;
 mod campaigns;
 mod catalogue;
+mod changed_results;
 mod clocks;
 mod conformance;
 mod controls;
