@@ -84,10 +84,39 @@ fn harmless_mistakes_are_named_beside_the_verdict() {
     assert_eq!(kinds, ["crash", "traceback", "repeated-reply", "stray-output"], "{said}");
     said.has(&["(exit code 1): KeyError: 'oops'", "OSError: \\u{1b}[2Jcleared", "debug \u{fffd}"]);
     project.read("store/latest/nodes/clients.log").has(&["KeyError: 'oops'"]);
-    for (habit, kind) in [("number", "malformed-reply"), ("huge", "huge-line")] {
-        let (said, kinds) = run(&project, &format!("habits=,,,,,,{habit}"), "valid");
+}
+
+#[test]
+#[ignore = "slow"]
+fn result_that_cannot_be_checked_is_never_valid() {
+    let Some(project) = project(&[STORE, CARELESS, TIMEOUTS]) else { return };
+    for (habit, kind, words) in [
+        ("number", "malformed-reply", "its `value` is not a result of `read`"),
+        ("huge", "huge-line", "end each reply with a line break"),
+    ] {
+        let (said, kinds) = run(&project, &format!("habits=,,,,,,{habit}"), "vacuous");
         assert_eq!(kinds, [kind], "{said}");
+        said.has(&[words]);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn mismatch_is_tried_and_checked() {
+    let description = "store = ['PYTHON', 'swapper.py', '{{set.habit}}']\nset.habit = ''";
+    let fields = "operations = ['read', 'write', 'cas']";
+    let Some(project) = project(&[description, fields, TIMEOUTS]) else { return };
+    project.write("swapper.py", include_str!("descriptions/swapper.py"));
+    for (habit, code, words) in [
+        ("reports", 0, "mismatch: the key has another value, as expected"),
+        ("silent", 0, r#"reply with the error ["mismatch", VALUE]"#),
+        ("blind", 1, "check that the client compares the old value"),
+    ] {
+        project.expect(&format!("try db.toml --set habit={habit}"), code, &[words]);
+    }
+    run(&project, "habit=reports", "valid");
+    project.history().has(&[r#""error":["mismatch"]"#]);
+    run(&project, "habit=refuses", "invalid");
 }
 
 #[test]

@@ -41,19 +41,11 @@ pub trait Client: Send {
         self.current_node()
     }
 
-    /// Why the latest operation was [`Completion::NotExecuted`], if a healthy node may do that.
-    fn refusal(&self) -> Option<Refusal> {
-        None
+    /// Whether the latest operation was [`Completion::NotExecuted`] because the node does not lead, and
+    /// the client may use no other.
+    fn was_redirected(&self) -> bool {
+        false
     }
-}
-
-/// A reason for which a healthy node does not execute an operation.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Refusal {
-    /// The key does not have the expected value.
-    Mismatch,
-    /// The node does not lead, and the client may use no other.
-    NotLeader,
 }
 
 /// The nodes that a client uses, and how long it waits for them.

@@ -4,7 +4,7 @@ use std::io;
 
 use quorate_client::wire::NodeId;
 
-use super::{Client, Refusal};
+use super::Client;
 use crate::workloads::{Completion, Operation};
 
 /// A client that adds a prefix to each key. The history has the keys without it.
@@ -43,7 +43,7 @@ impl Client for Prefixed {
         self.client.served_by()
     }
 
-    fn refusal(&self) -> Option<Refusal> {
-        self.client.refusal()
+    fn was_redirected(&self) -> bool {
+        self.client.was_redirected()
     }
 }

@@ -240,8 +240,8 @@ impl Completion {
             }
             (Completion::Lists(_), _) => workloads::Completion::DONE,
             (Completion::Ok(value), _) => workloads::Completion::ok(value),
-            (Completion::Mismatch(found), _) => workloads::Completion::Mismatch(Some(found)),
-            (Completion::Missing, _) => workloads::Completion::Mismatch(None),
+            (Completion::Mismatch(found), _) => workloads::Completion::mismatch(Some(found)),
+            (Completion::Missing, _) => workloads::Completion::mismatch(None),
             (Completion::NotExecuted(why), _) => workloads::Completion::NotExecuted(why),
             (Completion::Indeterminate(why), _) => workloads::Completion::Indeterminate(why),
         }
@@ -257,8 +257,12 @@ impl Completion {
                 Completion::Lists(vec![convert(list)])
             }
             workloads::Completion::Ok(value) => Completion::Ok(value.as_str().map(String::from)),
-            workloads::Completion::Mismatch(found) => {
-                found.map_or(Completion::Missing, Completion::Mismatch)
+            workloads::Completion::Mismatch(workloads::Found::Value(found)) => {
+                Completion::Mismatch(found)
+            }
+            workloads::Completion::Mismatch(workloads::Found::Missing) => Completion::Missing,
+            workloads::Completion::Mismatch(workloads::Found::Unknown) => {
+                Completion::NotExecuted(String::from("the key has another value"))
             }
             workloads::Completion::NotExecuted(why) => Completion::NotExecuted(why),
             workloads::Completion::Indeterminate(why) => Completion::Indeterminate(why),

@@ -8,13 +8,8 @@ use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::stored_outages::{StoredFailures, StoredOutages};
-use crate::client::Refusal;
 use crate::service::Evidence;
 use crate::workloads::{Completion, Function};
-
-/// The error of a `cas` whose client does not know the value that it found. This text is part of the
-/// documented protocol of client programs.
-pub(super) const MISMATCH_ERROR: &str = "the key has another value";
 
 /// A node that takes this many turns with others, without a failure, is not just a new leader.
 const TURNS_MIN: u32 = 10;
@@ -91,7 +86,8 @@ pub(super) struct Reply<'a> {
     pub may_be_refused: bool,
     pub node: Option<NodeId>,
     pub completion: &'a Completion,
-    pub refusal: Option<Refusal>,
+    /// See [`Client::was_redirected`](crate::client::Client::was_redirected).
+    pub is_redirect: bool,
 }
 
 /// Computes the [`Availability`] from the events of a run, in their order.
@@ -159,7 +155,7 @@ impl Tracker {
             return if is_unexplained { Evidence::Failed(error) } else { Evidence::Unclear };
         }
         self.count_unserved(time_ns.start, reply);
-        if reply.is_redirect() { Evidence::Answered } else { Evidence::Failed(error) }
+        if reply.is_redirect { Evidence::Answered } else { Evidence::Failed(error) }
     }
 
     fn count_failure(&mut self, reply: &Reply<'_>) {
@@ -168,9 +164,9 @@ impl Tracker {
         }
         let failures =
             self.availability.failures.entry(reply.function.name.to_string()).or_default();
-        if let Some(error) = reply.error().filter(|error| *error != MISMATCH_ERROR) {
+        if let Some(error) = reply.error() {
             failures.errors += 1;
-            failures.redirects += u64::from(reply.is_redirect());
+            failures.redirects += u64::from(reply.is_redirect);
             failures.last_error = error.to_string();
         } else {
             failures.mismatches += 1;
@@ -232,15 +228,9 @@ impl<'a> Reply<'a> {
     /// `None` after a success and after a mismatch.
     fn error(&self) -> Option<&'a str> {
         match self.completion {
-            Completion::NotExecuted(_) if self.refusal == Some(Refusal::Mismatch) => None,
             Completion::NotExecuted(error) | Completion::Indeterminate(error) => Some(error),
             Completion::Ok(_) | Completion::Mismatch(_) => None,
         }
-    }
-
-    fn is_redirect(&self) -> bool {
-        matches!(self.completion, Completion::NotExecuted(_))
-            && self.refusal == Some(Refusal::NotLeader)
     }
 }
 
@@ -270,7 +260,7 @@ mod tests {
             may_be_refused: function.may_be_refused,
             node,
             completion,
-            refusal: None,
+            is_redirect: false,
         };
         tracker.complete(times, &reply);
     }

@@ -76,7 +76,12 @@ impl<'a> Process<'a> {
         if !matches!(completion, Completion::NotExecuted(_)) {
             self.recorder.uses_node(self.number, self.client.served_by());
         }
-        self.recorder.complete_with(self.number, operation, &completion, self.client.refusal());
+        self.recorder.complete_with(
+            self.number,
+            operation,
+            &completion,
+            self.client.was_redirected(),
+        );
         completion
     }
 

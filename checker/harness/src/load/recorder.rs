@@ -18,13 +18,12 @@ use super::chase::Failover;
 use super::earlier_data::EarlierData;
 use super::stale_watches::{StaleWatches, WatchProgress};
 use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, PROBE_PROCESSES, Totals};
-use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
 use crate::service::{Attempt, Event, Function, Part, Sender, Service};
 use crate::workloads::register::REGISTER;
 use crate::workloads::watch::WATCH;
-use crate::workloads::{Completion, Operation, WRITE_ONCE_KEYS};
+use crate::workloads::{Completion, Found, Operation, WRITE_ONCE_KEYS};
 
 /// Writes `history.jsonl` and counts events. An event is recorded under a lock, so the order in the
 /// file is a possible real-time order.
@@ -361,22 +360,23 @@ impl Recorder {
 
     /// Records a completion.
     pub fn complete(&self, process: u64, operation: &Operation, completion: &Completion) {
-        self.complete_with(process, operation, completion, None);
+        self.complete_with(process, operation, completion, false);
     }
 
-    /// Records a completion, with what the client knows about a refusal.
+    /// Records a completion, with [`Client::was_redirected`](crate::client::Client::was_redirected).
     pub(super) fn complete_with(
         &self,
         process: u64,
         operation: &Operation,
         completion: &Completion,
-        refusal: Option<Refusal>,
+        is_redirect: bool,
     ) {
         let (function, value) = (operation.function.name, operation.completed(completion));
         let (what, error) = match completion {
             Completion::Ok(_) => ("ok", None),
-            Completion::Mismatch(Some(found)) => ("fail", Some(json!(["mismatch", found]))),
-            Completion::Mismatch(None) => ("fail", Some(json!(["missing"]))),
+            Completion::Mismatch(Found::Value(found)) => ("fail", Some(json!(["mismatch", found]))),
+            Completion::Mismatch(Found::Missing) => ("fail", Some(json!(["missing"]))),
+            Completion::Mismatch(Found::Unknown) => ("fail", Some(json!(["mismatch"]))),
             Completion::NotExecuted(why) => ("fail", Some(json!(["not-executed", why]))),
             Completion::Indeterminate(why) => ("info", Some(json!(["unknown", why]))),
         };
@@ -395,7 +395,7 @@ impl Recorder {
             may_be_refused: operation.may_be_refused(),
             node,
             completion,
-            refusal,
+            is_redirect,
         };
         if let Some(invoked_ns) = invoked_ns {
             let outcome = records.tracker.complete(invoked_ns..time, &reply);
@@ -597,9 +597,7 @@ impl Records {
     }
 
     fn count(&mut self, function: &'static str, completion: &Completion) {
-        if let Completion::Indeterminate(why) | Completion::NotExecuted(why) = completion
-            && why != super::availability::MISMATCH_ERROR
-        {
+        if let Completion::Indeterminate(why) | Completion::NotExecuted(why) = completion {
             self.last_error = Some(why.clone());
         }
         match completion {

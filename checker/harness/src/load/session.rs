@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::{Process, Recorder, Shared, wait_until};
-use crate::client::{Client, Refusal};
+use crate::client::Client;
 use crate::workloads::{Completion, Operation};
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.
@@ -22,7 +22,7 @@ pub(super) struct Session<'a> {
 pub(super) struct Processes {
     number: u64,
     step: u64,
-    /// The connection and the node with which the present process has last succeeded.
+    /// The connection and the node that have last served the present process.
     served_by: Option<(u64, NodeId)>,
 }
 
@@ -67,11 +67,11 @@ impl<'a> Session<'a> {
             wait_until(Instant::now() + pause, shared.is_over);
             completion = self.process.run(&follow_up);
         }
-        if self.process.client.refusal() == Some(Refusal::NotLeader) {
+        if self.process.client.was_redirected() {
             wait_until(Instant::now() + NOT_LEADER_PAUSE, shared.is_over);
         }
 
-        if completion.is_ok() {
+        if completion.is_served() {
             processes.served_by = self.connection();
         } else if matches!(completion, Completion::Indeterminate(_)) {
             processes.retire();

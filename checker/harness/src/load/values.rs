@@ -12,9 +12,9 @@ use fastrand::Rng;
 use quorate_client::wire::NodeId;
 use serde_json::Value as Json;
 
-use crate::client::{Client, Refusal};
+use crate::client::Client;
 use crate::lock::lock;
-use crate::workloads::{Completion, Operation};
+use crate::workloads::{Completion, Found, Operation};
 
 const SEPARATOR: char = '_';
 
@@ -175,7 +175,8 @@ impl Client for Padded {
                 known.written_bytes = known.written_bytes.max(largest);
                 known.total_bytes += sum;
             }
-            Completion::Mismatch(found) => found.iter_mut().for_each(|text| sizes.strip(text)),
+            Completion::Mismatch(Found::Value(text)) => sizes.strip(text),
+            Completion::Mismatch(_) => {}
             Completion::NotExecuted(why) | Completion::Indeterminate(why) => {
                 let mut known = lock(&sizes.0);
                 if largest > 2 * known.written_bytes && !operation.function.may_be_refused {
@@ -194,8 +195,8 @@ impl Client for Padded {
         self.client.current_node()
     }
 
-    fn refusal(&self) -> Option<Refusal> {
-        self.client.refusal()
+    fn was_redirected(&self) -> bool {
+        self.client.was_redirected()
     }
 
     fn served_by(&self) -> Option<NodeId> {
@@ -221,7 +222,7 @@ mod tests {
                 }
                 "write" => *value = operation.text().into(),
                 _ if swap(operation).0 == Some(&value) => *value = swap(operation).1.into(),
-                _ => return Completion::Mismatch(Some(value.clone())),
+                _ => return Completion::mismatch(Some(value.clone())),
             }
             Completion::DONE
         }
@@ -253,7 +254,7 @@ mod tests {
         small.perform(0, &write(0, "0.1".into()));
         assert!((100..=900).contains(&lock(&stored).len()));
         assert_eq!(small.perform(0, &cas(0, Some("0.1"), "0.2")), Completion::DONE);
-        let mismatch = Completion::Mismatch(Some("0.2".into()));
+        let mismatch = Completion::mismatch(Some("0.2".into()));
         assert_eq!(small.perform(0, &cas(0, Some("0.1"), "0.3")), mismatch);
         assert_eq!(small.perform(0, &read(0)), Completion::ok("0.2"));
         lock(&stored).truncate(50);

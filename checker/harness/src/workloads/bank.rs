@@ -1,7 +1,7 @@
 //! Banks: each key has a few accounts, among which money moves. Source: Jepsen's test `bank`.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 
 use super::operation::integer;
 use super::{
@@ -97,7 +97,9 @@ fn transfer(key: usize, from: usize, to: usize, amount: i64) -> Operation {
 
 fn parse(_: &Operation, value: &Json) -> Option<Json> {
     let mut stored = vec![None; ACCOUNTS];
-    for (account, balance) in value.get(1)?.as_object()?.iter().filter(|(_, it)| !it.is_null()) {
+    let accounts =
+        Option::<Map<String, Json>>::deserialize(value.get(1)?).ok()?.unwrap_or_default();
+    for (account, balance) in accounts.iter().filter(|(_, balance)| !balance.is_null()) {
         *stored.get_mut(account.parse::<usize>().ok()?)? = Some(integer(balance)?.to_string());
     }
     Some(balances(stored))

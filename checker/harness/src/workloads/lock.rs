@@ -23,7 +23,7 @@ pub static LOCK: Workload = Workload {
     functions: &[
         Function {
             may_be_refused: true,
-            result: Some(|_, value| match &value[1] {
+            result: Some(|_, value| match optional_result(value)? {
                 Json::Null => Some(Json::Null),
                 token => Some(integer(token)?.into()),
             }),
@@ -33,7 +33,9 @@ pub static LOCK: Workload = Workload {
             origin: Origin::FollowUp,
             // A holder gives up its lock even if the release fails. The lock then expires.
             never_fails: true,
-            result: Some(|_, value| Some((value[1] == LOST).then_some(LOST).into())),
+            result: Some(|_, value| {
+                optional_result(value).filter(|word| word.is_null() || *word == LOST).cloned()
+            }),
             ..Function::write("release")
         },
     ],
@@ -70,6 +72,11 @@ const SHORT_HOLD_MS: Range<u64> = 0..40;
 /// Long enough that most faults leave time for the lease to expire, even if a new leader first
 /// extends it.
 const LONG_HOLD_MS: Range<u64> = 10_000..20_000;
+
+/// The result in the `value` of a reply that need not have one. `None` if that is not a key with a result.
+fn optional_result(value: &Json) -> Option<&Json> {
+    (value.is_array() || value.is_null()).then(|| &value[1])
+}
 
 /// The clients that stay at one node hold their locks for long, so that each fault finds a holder.
 /// They never block the first lock, so that the others can always proceed.

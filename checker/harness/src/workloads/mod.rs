@@ -28,7 +28,9 @@ mod write_once;
 
 use generator::Draws;
 pub use generator::{Generator, SeenValues};
-pub use operation::{Completion, Function, Operation, Origin, Step, key_name, key_number, number};
+pub use operation::{
+    Completion, Found, Function, Operation, Origin, Step, key_name, key_number, number,
+};
 pub use phases::Phases;
 use probes::ProbedKeys;
 pub use rate::RateLimit;

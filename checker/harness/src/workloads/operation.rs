@@ -68,12 +68,24 @@ pub enum Origin {
 pub enum Completion {
     /// The operation happened, with this result; null if it has none.
     Ok(Json),
-    /// A compare-and-set found this other value, or none, and did nothing.
-    Mismatch(Option<String>),
+    /// A compare-and-set did nothing, because the key did not have the expected value. That is checked
+    /// like a read, so a lost race is [`Completion::NotExecuted`].
+    Mismatch(Found),
     /// The operation definitely did not happen, for this reason.
     NotExecuted(String),
     /// The outcome is unknown, for this reason.
     Indeterminate(String),
+}
+
+/// What a compare-and-set found in place of the expected value.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Found {
+    /// The key had this value.
+    Value(String),
+    /// The key had no value.
+    Missing,
+    /// The system does not report it.
+    Unknown,
 }
 
 /// One step of a transaction.
@@ -224,6 +236,16 @@ impl Completion {
     pub fn is_ok(&self) -> bool {
         matches!(self, Completion::Ok(_))
     }
+
+    /// The mismatch of a compare-and-set that found this value, or none.
+    pub fn mismatch(found: Option<String>) -> Completion {
+        Completion::Mismatch(found.map_or(Found::Missing, Found::Value))
+    }
+
+    /// Whether a node has served the operation: with a success, or with a mismatch.
+    pub fn is_served(&self) -> bool {
+        matches!(self, Completion::Ok(_) | Completion::Mismatch(_))
+    }
 }
 
 impl Display for Completion {
@@ -232,8 +254,13 @@ impl Display for Completion {
             Completion::Ok(Json::Null) => write!(f, "ok, without a value"),
             Completion::Ok(Json::String(value)) => write!(f, "ok, with the value {value:?}"),
             Completion::Ok(value) => write!(f, "ok, with the value {value}"),
-            Completion::Mismatch(Some(value)) => write!(f, "not executed: the value is {value:?}"),
-            Completion::Mismatch(None) => write!(f, "not executed: there is no value"),
+            Completion::Mismatch(Found::Value(value)) => {
+                write!(f, "mismatch: the value is {value:?}")
+            }
+            Completion::Mismatch(Found::Missing) => write!(f, "mismatch: there is no value"),
+            Completion::Mismatch(Found::Unknown) => {
+                write!(f, "mismatch: the key has another value")
+            }
             Completion::NotExecuted(why) => write!(f, "not executed: {why}"),
             Completion::Indeterminate(why) => write!(f, "outcome unknown: {why}"),
         }

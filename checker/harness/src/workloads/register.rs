@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::operation::text;
-use super::{Completion, Draws, Function, Hooks, Operation, Origin, SeenValues, Workload};
+use super::{Completion, Draws, Found, Function, Hooks, Operation, Origin, SeenValues, Workload};
 
 /// A `cas` has the argument `[old, new]`. Its result is null, unless the store reports another new value.
 pub static REGISTER: Workload = Workload {
@@ -76,7 +76,8 @@ fn observe(operation: &Operation, completion: &Completion, seen: &SeenValues) {
         (Completion::Ok(_), "write") => Some(operation.text()),
         (Completion::Ok(_), "cas") => Some(swap(operation).1),
         (Completion::Ok(found), _) => found.as_str(),
-        (Completion::Mismatch(found), _) => found.as_deref(),
+        (Completion::Mismatch(Found::Value(found)), _) => Some(found.as_str()),
+        (Completion::Mismatch(Found::Missing), _) => None,
         _ => return,
     };
     seen.record(operation.key, value.map(String::from));

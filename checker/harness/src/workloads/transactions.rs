@@ -97,13 +97,24 @@ fn count_writes(txn: &Operation, completion: &Completion, seen: &SeenValues) {
     }
 }
 
-/// Takes only the results of reads from a reply. `result`: parses one of them.
+/// Takes the results of reads from a reply. `None` if it has other steps than the request; it may leave
+/// out those that write. `result`: parses the result of one read.
 fn parse(txn: &Operation, value: &Json, result: fn(&Json) -> Option<Json>) -> Option<Json> {
-    let mut steps = txn.argument.clone();
-    for (at, step) in steps.as_array_mut()?.iter_mut().enumerate().filter(|(_, it)| it[0] == "r") {
-        step[2] = result(value.get(at)?.get(2)?)?;
+    let mut steps = txn.argument.as_array()?.clone();
+    if value.get(steps.len()).is_some() {
+        return None;
     }
-    Some(steps)
+    for (at, step) in steps.iter_mut().enumerate() {
+        let differs = |part: usize| !value[at][part].is_null() && value[at][part] != step[part];
+        let is_read = step[0] == "r";
+        if differs(0) || (!is_read && differs(2)) {
+            return None;
+        }
+        if is_read {
+            step[2] = result(value[at].get(2)?)?;
+        }
+    }
+    Some(steps.into())
 }
 
 /// Erases the keys, which depend on the time.

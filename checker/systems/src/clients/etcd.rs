@@ -164,7 +164,7 @@ fn completion(operation: &Operation, body: &Json) -> Completion {
         ("register", "read") => Completion::ok(values(body).next()),
         ("set", "read") => Completion::Ok(values(body).collect()),
         (_, "cas") if body["succeeded"] != true => {
-            Completion::Mismatch(values(&body["responses"][0]["response_range"]).next())
+            Completion::mismatch(values(&body["responses"][0]["response_range"]).next())
         }
         _ => Completion::DONE,
     }
@@ -213,9 +213,9 @@ mod tests {
             format!(r#"{{{header},"succeeded":true,"responses":[{{"response_put":{{}}}}]}}"#);
         assert_eq!(of(cas(), 200, &swapped), Completion::DONE);
         let differs = format!(r#"{{{header},"responses":[{{"response_range":{{{found}}}}}]}}"#);
-        assert_eq!(of(cas(), 200, &differs), Completion::Mismatch(Some(found_text())));
+        assert_eq!(of(cas(), 200, &differs), Completion::mismatch(Some(found_text())));
         let missing = format!(r#"{{{header},"responses":[{{"response_range":{{}}}}]}}"#);
-        assert_eq!(of(cas(), 200, &missing), Completion::Mismatch(None));
+        assert_eq!(of(cas(), 200, &missing), Completion::mismatch(None));
     }
 
     #[test]

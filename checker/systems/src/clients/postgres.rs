@@ -33,6 +33,8 @@ pub(crate) struct Postgres {
     has_fencing: bool,
     /// The arguments of an advisory lock before its key. They keep it apart from the locks of other users.
     lock_space: String,
+    /// Whether this connection has acquired a lock, and not released it.
+    holds_lock: bool,
 }
 
 /// Error codes which mean that the server has undone a query: the transaction was rolled back
@@ -70,6 +72,7 @@ impl Postgres {
             isolation: level(set.get("isolation").map_or("serializable", String::as_str)),
             has_fencing: has_fencing(set),
             lock_space: prefix.map(|prefix| format!("hashtext('{prefix}'), ")).unwrap_or_default(),
+            holds_lock: false,
         };
         postgres.send(&[], &start)?;
         let started = reply(&mut postgres.stream)?;
@@ -232,7 +235,7 @@ impl Rejection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workloads::register;
+    use crate::workloads::{Found, register};
 
     /// The completion that the client derives from messages of PostgreSQL 15, each a letter and its
     /// body.
@@ -255,7 +258,7 @@ mod tests {
         assert_eq!(of(register::read(7), &[selected]), Completion::DONE);
         assert_eq!(of(register::write(7, text()), &[inserted]), Completion::DONE);
         assert_eq!(of(cas(), &[row, inserted]), Completion::DONE);
-        assert!(matches!(of(cas(), &[inserted]), Completion::NotExecuted(_)));
+        assert_eq!(of(cas(), &[inserted]), Completion::Mismatch(Found::Unknown));
     }
 
     #[test]

@@ -247,8 +247,8 @@ mod tests {
         assert_eq!(of(register::read(7), "$-1\r\n"), Completion::DONE);
         assert_eq!(of(register::write(7, text()), "+OK\r\n"), Completion::DONE);
         assert_eq!(of(cas(), ":1\r\n"), Completion::DONE);
-        assert_eq!(of(cas(), "$3\r\n3.1\r\n"), Completion::Mismatch(Some(text())));
-        assert_eq!(of(cas(), "$-1\r\n"), Completion::Mismatch(None));
+        assert_eq!(of(cas(), "$3\r\n3.1\r\n"), Completion::mismatch(Some(text())));
+        assert_eq!(of(cas(), "$-1\r\n"), Completion::mismatch(None));
         let transaction = || transactions::of(&APPEND, &[(7, Some(text())), (7, None)]);
         let lists = Completion::ok([text()]);
         assert_eq!(of(SET.call("read", 7, ()), "*1\r\n$3\r\n3.1\r\n"), lists);

@@ -4,6 +4,8 @@ Reads one JSON object per line, and writes each back with its outcome as "type":
   ok    it happened; a read also returns the value, or null for a missing key
   fail  it definitely did not happen
   info  unknown, such as after a timeout. If in doubt, never write "fail".
+If you add "cas", and the key has another value, write "fail" with the "error" ["mismatch", VALUE],
+["missing"] or just ["mismatch"]. That is checked like a read, so a lost race needs another "error".
 Print all else to standard error, which is in store/latest/nodes/clients.log. The variable WORKLOAD
 has the name of the workload, and SETTINGS the settings of the description as JSON.
 """

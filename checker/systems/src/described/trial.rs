@@ -196,6 +196,7 @@ impl Trial {
                 if source.functions().contains(&"cas") {
                     client.check(&register::cas(key, Some("1"), "2"), None)?;
                     client.check(&register::read(key), Some("2".into()))?;
+                    client.check_mismatch(&register::cas(key, Some("0"), "3"), "2")?;
                 }
                 if source.functions().contains(&"delete") {
                     client.check(&register::delete(key), None)?;

@@ -6,7 +6,6 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Refusal;
 use quorate_harness::internal::load::FINAL_READERS;
 use serde_json::{Value as Json, json};
 
@@ -14,7 +13,7 @@ use super::message::{excerpt, node_name};
 use super::network::Shared;
 use crate::clients::{Access, Client};
 use crate::lock::lock;
-use crate::workloads::{Completion, Operation};
+use crate::workloads::{Completion, Found, Operation};
 
 /// The codes of errors after which the operation has not happened. All others, also those of users, leave it open.
 const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
@@ -28,7 +27,6 @@ pub(super) struct NodeClient {
     ids: Vec<NodeId>,
     access: Access,
     process: u64,
-    refusal: Option<Refusal>,
     /// Number of its requests.
     count: u64,
     /// The offset from which it polls each of its keys.
@@ -63,16 +61,7 @@ impl NodeClient {
         ids: Vec<NodeId>,
         access: Access,
     ) -> NodeClient {
-        NodeClient {
-            network,
-            highest,
-            ids,
-            access,
-            process: 0,
-            refusal: None,
-            count: 0,
-            offsets: BTreeMap::new(),
-        }
+        NodeClient { network, highest, ids, access, process: 0, count: 0, offsets: BTreeMap::new() }
     }
 
     fn result(&mut self, operation: &Operation) -> Result<Json, Completion> {
@@ -220,16 +209,18 @@ impl NodeClient {
                 excerpt(reply.to_string().as_bytes())
             )
         };
-        let why = match (reply["code"].as_u64(), field) {
-            (Some(KEY_DOES_NOT_EXIST), _)
-                if reply["type"] == "error" && kind == "read" && !request["key"].is_null() =>
-            {
+        let error_code = reply["code"].as_u64().filter(|_| reply["type"] == "error");
+        let why = match (error_code, field) {
+            (Some(KEY_DOES_NOT_EXIST), _) if kind == "read" && !request["key"].is_null() => {
                 return Ok(Json::Null);
             }
-            (Some(code), _) if reply["type"] == "error" && DEFINITE.contains(&code) => {
-                if kind == "cas" && [KEY_DOES_NOT_EXIST, PRECONDITION_FAILED].contains(&code) {
-                    self.refusal = Some(Refusal::Mismatch);
-                }
+            (Some(KEY_DOES_NOT_EXIST), _) if kind == "cas" => {
+                return Err(Completion::Mismatch(Found::Missing));
+            }
+            (Some(PRECONDITION_FAILED), _) if kind == "cas" => {
+                return Err(Completion::Mismatch(Found::Unknown));
+            }
+            (Some(code), _) if DEFINITE.contains(&code) => {
                 return Err(Completion::NotExecuted(in_words(&reply)));
             }
             _ if reply["type"] == "error" && reply["code"].is_string() => {
@@ -278,9 +269,8 @@ fn is_map(map: &Json, is_value: &dyn Fn(&Json) -> bool) -> bool {
 impl Client for NodeClient {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         self.process = process;
-        self.refusal = None;
         let completion = self.result(operation).map_or_else(|failure| failure, Completion::Ok);
-        if !completion.is_ok() && !self.access.is_pinned {
+        if !completion.is_served() && !self.access.is_pinned {
             // Only the leader may serve.
             let at = self.ids.iter().position(|id| *id == self.access.node).unwrap_or(0);
             self.access.node = self.ids[(at + 1) % self.ids.len()];
@@ -291,10 +281,6 @@ impl Client for NodeClient {
     fn reconnect(&mut self) -> io::Result<()> {
         self.offsets.clear();
         Ok(())
-    }
-
-    fn refusal(&self) -> Option<Refusal> {
-        self.refusal
     }
 
     fn current_node(&self) -> Option<NodeId> {

@@ -19,9 +19,9 @@
 //!   Jepsen's log, `history.edn` and plots, ends `--test-count` at the first invalid run, and
 //!   serves on all addresses.
 //! - Maelstrom requires only the last final read of `broadcast` and `g-set` to be complete. It
-//!   ignores a final read that keeps failing, and a read of a missing key in `lin-kv`. It passes an
-//!   element that no client added, and a node that stops serving. We report the latter only if the
-//!   nodes have served side by side before.
+//!   ignores a final read that keeps failing, and in `lin-kv` a read of a missing key and a failed
+//!   `cas`. It passes an element that no client added, and a node that stops serving. We report the
+//!   latter only if the nodes have served side by side before.
 //! - Maelstrom's latency also holds up client requests that are queued behind a delayed message, so
 //!   adds are acknowledged later.
 //! - Maelstrom refuses further fields in a reply. We ignore them.

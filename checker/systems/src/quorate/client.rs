@@ -2,14 +2,13 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_client::client::{Client as Connection, Cluster, Failure, Outcome, Secret};
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Refusal;
 
 use crate::clients::Client;
-use crate::workloads::{Completion, Operation, counter, register};
+use crate::workloads::{Completion, Found, Operation, counter, register};
 
 /// A client of Quorate. Its library finds the leader.
 pub(crate) struct QuorateClient {
@@ -20,7 +19,7 @@ pub(crate) struct QuorateClient {
     connection: Connection,
     /// The only node that the client can reach, if it is pinned.
     only: Option<NodeId>,
-    refusal: Option<Refusal>,
+    was_redirected: bool,
 }
 
 impl QuorateClient {
@@ -32,7 +31,7 @@ impl QuorateClient {
         only: Option<NodeId>,
     ) -> io::Result<QuorateClient> {
         let connection = Connection::connect(&cluster, secret.as_ref(), timeout)?;
-        Ok(QuorateClient { cluster, secret, timeout, connection, only, refusal: None })
+        Ok(QuorateClient { cluster, secret, timeout, connection, only, was_redirected: false })
     }
 
     /// Returns the value of a key, or else the completion.
@@ -42,7 +41,7 @@ impl QuorateClient {
             None => Some(self.connection.get(key)),
         };
         let Some(outcome) = outcome else {
-            self.refusal = Some(Refusal::NotLeader);
+            self.was_redirected = true;
             return Err(Completion::NotExecuted(String::from("the node is not the leader")));
         };
         match outcome {
@@ -55,6 +54,19 @@ impl QuorateClient {
     fn cas(&mut self, key: &[u8], old: Option<&str>, new: &str) -> Completion {
         let swapped = self.connection.cas(key, old.map(str::as_bytes), new.as_bytes());
         completion(swapped, |now| (*now != *new.as_bytes()).then(|| text(&now)))
+    }
+
+    /// A mismatch here is a race with another client, and not a result of the `add`.
+    fn increment(&mut self, key: &[u8]) -> Result<Completion, Completion> {
+        let deadline = Instant::now() + self.timeout;
+        while Instant::now() < deadline {
+            let old = self.get(key)?;
+            match self.cas(key, old.as_deref(), &counter::incremented(old.as_deref())?) {
+                Completion::Mismatch(_) => {}
+                completion => return Ok(completion),
+            }
+        }
+        Err(Completion::NotExecuted(String::from("the counter changed after each read")))
     }
 
     fn try_perform(&mut self, operation: &Operation) -> Result<Completion, Completion> {
@@ -70,10 +82,7 @@ impl QuorateClient {
             }
             ("register", "delete") => completion(self.connection.delete(key), |()| None),
             ("counter", "read") => counter::sum(self.get(key)?.as_deref()),
-            ("counter", "add") => {
-                let old = self.get(key)?;
-                self.cas(key, old.as_deref(), &counter::incremented(old.as_deref())?)
-            }
+            ("counter", "add") => self.increment(key)?,
             _ => Completion::NotExecuted(String::from("Quorate has only registers")),
         })
     }
@@ -81,7 +90,7 @@ impl QuorateClient {
 
 impl Client for QuorateClient {
     fn perform(&mut self, _process: u64, operation: &Operation) -> Completion {
-        self.refusal = None;
+        self.was_redirected = false;
         self.try_perform(operation).unwrap_or_else(|failed| failed)
     }
 
@@ -94,8 +103,8 @@ impl Client for QuorateClient {
         self.only
     }
 
-    fn refusal(&self) -> Option<Refusal> {
-        self.refusal
+    fn was_redirected(&self) -> bool {
+        self.was_redirected
     }
 
     fn served_by(&self) -> Option<NodeId> {
@@ -107,8 +116,9 @@ impl Client for QuorateClient {
 fn completion<T>(outcome: Outcome<T>, ok: impl FnOnce(T) -> Option<String>) -> Completion {
     match outcome {
         Outcome::Ok(value) => Completion::ok(ok(value)),
-        Outcome::Fail(Failure::Mismatch(value)) => Completion::Mismatch(Some(text(&value))),
-        Outcome::Fail(Failure::Missing) => Completion::Mismatch(None),
+        Outcome::Fail(Failure::Mismatch(value)) => Completion::Mismatch(Found::Value(text(&value))),
+        Outcome::Fail(Failure::Missing) => Completion::Mismatch(Found::Missing),
+        Outcome::Fail(Failure::Unswapped) => Completion::Mismatch(Found::Unknown),
         Outcome::Fail(failure) => Completion::NotExecuted(failure.to_string()),
         Outcome::Indeterminate(why) => Completion::Indeterminate(why.to_string()),
     }

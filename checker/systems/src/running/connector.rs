@@ -81,7 +81,7 @@ pub(crate) fn delete_each(
     for &key in keys {
         let delete = register::delete(key).with_key_prefix(prefix);
         retry(|| match client.perform(0, &delete) {
-            Completion::Ok(_) | Completion::Mismatch(None) => Ok(()),
+            Completion::Ok(_) => Ok(()),
             failure => {
                 client.reconnect().map_err(|error| error.to_string())?;
                 Err(NotReady::Yet(printable(format!("delete {}: {failure}", delete.key_name()))))

@@ -108,7 +108,7 @@ fn keep_reading(
     loop {
         lock(reads).pending = Some(Instant::now());
         let completion = client.perform(0, read);
-        let is_answered = completion.is_ok() || client.refusal().is_some();
+        let is_answered = completion.is_ok() || client.was_redirected();
         lock(reads).end_read(is_answered, Instant::now());
         ready.take();
 

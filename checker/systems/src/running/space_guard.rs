@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Refusal;
 
 use super::risks::{FreeSpace, RESERVE_BYTES};
 use super::{Connector, RunningCluster};
@@ -224,8 +223,8 @@ impl Client for GuardedClient {
         self.client.served_by()
     }
 
-    fn refusal(&self) -> Option<Refusal> {
-        self.client.refusal()
+    fn was_redirected(&self) -> bool {
+        self.client.was_redirected()
     }
 }
 

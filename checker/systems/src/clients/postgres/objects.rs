@@ -4,7 +4,8 @@ use std::io;
 
 use super::{Postgres, Rejection, Rows};
 use crate::clients::{SEPARATOR, account, elements};
-use crate::workloads::{Completion, Operation, Step, bank, counter, number, register};
+use crate::workloads::lock::LOST;
+use crate::workloads::{Completion, Found, Operation, Step, bank, counter, number, register};
 
 /// The end of an `INSERT` into `kv` of the value 1, which adds 1 if the row exists.
 const OR_INCREMENT: &str = "ON CONFLICT (k) DO UPDATE SET v = kv.v::bigint + 1";
@@ -54,19 +55,24 @@ impl Postgres {
     pub(super) fn lock(&mut self, operation: &Operation) -> io::Result<Completion> {
         let key = format!("{}{}", self.lock_space, operation.key);
         let name = operation.key_name();
-        let (query, why) = match operation.function.name {
-            "acquire" => (
-                format!(
-                    "INSERT INTO kv SELECT '{name}', 1 WHERE pg_try_advisory_lock({key}) \
-                     {OR_INCREMENT} RETURNING v"
-                ),
-                "the lock is taken",
-            ),
-            _ => (format!("SELECT NULL WHERE pg_advisory_unlock({key})"), "the lock is not held"),
+        let is_acquire = operation.function.name == "acquire";
+        let query = if is_acquire {
+            format!(
+                "INSERT INTO kv SELECT '{name}', 1 WHERE pg_try_advisory_lock({key}) \
+                 {OR_INCREMENT} RETURNING v"
+            )
+        } else if std::mem::take(&mut self.holds_lock) {
+            format!("SELECT NULL WHERE pg_advisory_unlock({key})")
+        } else {
+            return Ok(Completion::NotExecuted(String::from("the lock is not held")));
         };
         Ok(match self.query(&query)? {
-            Ok(rows) if rows.is_empty() => Completion::NotExecuted(String::from(why)),
+            Ok(rows) if rows.is_empty() && is_acquire => {
+                Completion::NotExecuted(String::from("the lock is taken"))
+            }
+            Ok(rows) if rows.is_empty() => Completion::ok(LOST),
             Ok(rows) => {
+                self.holds_lock = is_acquire;
                 Completion::ok(first(rows).filter(|_| self.has_fencing).as_deref().map(number))
             }
             // A rollback does not free the lock; the end of this connection does.
@@ -118,9 +124,8 @@ pub(super) fn completion(operation: &Operation, reply: Result<Rows, Rejection>) 
         (("register", "read") | (_, "dequeue"), Ok(rows)) => Completion::ok(first(rows)),
         (("counter", "read"), Ok(rows)) => counter::sum(first(rows).as_deref()),
         ((_, "read" | "drain"), Ok(rows)) => Completion::Ok(rows.into_iter().flatten().collect()),
-        ((_, "cas"), Ok(rows)) if rows.is_empty() => {
-            Completion::NotExecuted(String::from("the key has another value"))
-        }
+        // The statement waits for a concurrent write, and then compares again or fails with an error.
+        ((_, "cas"), Ok(rows)) if rows.is_empty() => Completion::Mismatch(Found::Unknown),
         (_, Ok(_)) => Completion::DONE,
     }
 }

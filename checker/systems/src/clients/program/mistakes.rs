@@ -1,7 +1,7 @@
 //! Counts the mistakes of the client programs of a run.
 //!
 //! `results.json` lists them under `client_mistakes`. Some *spoil the history*: the recorded
-//! replies cannot be trusted, so the run is vacuous.
+//! replies cannot be trusted, or a result cannot be checked, so the run is vacuous.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Mutex;
@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 
 use crate::lock::lock;
 use crate::nodes::ClientMistakes;
-use crate::workloads::{Completion, Operation};
+use crate::workloads::{Completion, Found, Operation};
 
 /// Kinds of mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -25,8 +25,7 @@ pub(super) enum Kind {
     WrongReply,
     /// The program replied before it had read a request. Spoils the history.
     SurplusReply,
-    /// The reply had no result, or one of the wrong type. The outcome is `info`. Spoils the history
-    /// if the reply has neither `id` nor `value`.
+    /// The reply had an unknown `type`, no result, or one of the wrong form. Spoils the history.
     MalformedReply,
     /// The program ended unexpectedly. The outcome is `info`.
     Crash,
@@ -34,7 +33,7 @@ pub(super) enum Kind {
     Traceback,
     /// The program did not read a request for 10 s. The outcome is `info`.
     UnreadRequest,
-    /// A line exceeded the budget `line`. The outcome is `info`.
+    /// A line exceeded the budget `line`, and may have had a result. Spoils the history.
     HugeLine,
     /// Two replies had the same `id`. The second is skipped.
     RepeatedReply,
@@ -43,6 +42,11 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    fn spoils_history(self) -> bool {
+        use Kind::{HugeLine, MalformedReply, SurplusReply, WrongFail, WrongReply};
+        matches!(self, WrongFail | WrongReply | SurplusReply | MalformedReply | HugeLine)
+    }
+
     /// The name of the kind, and its remedy.
     fn texts(self) -> (&'static str, &'static str) {
         const ONE_REPLY: &str = "print exactly one reply for each request";
@@ -55,12 +59,14 @@ impl Kind {
             Kind::SurplusReply => ("surplus-reply", ONE_REPLY),
             Kind::MalformedReply => (
                 "malformed-reply",
-                "return the value of the request with the result in place of null; values are strings",
+                "reply as docs/reference/workloads.md shows: the value of the request, with the result in place of null; values are strings",
             ),
             Kind::Crash => ("crash", "catch the error and reply `info`; see nodes/clients.log"),
             Kind::Traceback => ("traceback", "see nodes/clients.log"),
             Kind::UnreadRequest => ("unread-request", "read requests from standard input"),
-            Kind::HugeLine => ("huge-line", "end each reply with a line break"),
+            Kind::HugeLine => {
+                ("huge-line", "end each reply with a line break, or raise the budget `line`")
+            }
             Kind::RepeatedReply => ("repeated-reply", ONE_REPLY),
             Kind::StrayOutput => {
                 ("stray-output", "print replies as JSON, and all else to standard error")
@@ -102,20 +108,19 @@ impl Mistakes {
     }
 
     /// Counts a mistake. `why`: describes it.
-    pub(super) fn count(&self, kind: Kind, why: impl FnOnce() -> String, spoils_history: bool) {
+    pub(super) fn count(&self, kind: Kind, why: impl FnOnce() -> String) {
         let mut found = lock(&self.found);
         let mistake = found.entry(kind).or_insert_with(|| {
-            let (kind, remedy) = kind.texts();
+            let (name, remedy) = kind.texts();
             Mistake {
-                kind: kind.into(),
+                kind: name.into(),
                 count: 0,
                 first: why(),
                 remedy: remedy.into(),
-                spoils_history,
+                spoils_history: kind.spoils_history(),
             }
         });
         mistake.count += 1;
-        mistake.spoils_history |= spoils_history;
     }
 
     /// Finds writes that took effect although the client reported a timeout, or the like, as `fail`.
@@ -129,15 +134,17 @@ impl Mistakes {
                      value {value:?} of that operation"
                 )
             };
-            self.count(Kind::WrongFail, why, true);
+            self.count(Kind::WrongFail, why);
         };
         let Values { doubtful, read } = &mut *lock(&self.values);
-        match completion {
-            Completion::Ok(result) => {
-                for value in texts(result).into_iter().filter(|it| read.insert(it.to_string())) {
-                    doubtful.remove(value).inspect(|why| wrong_fail(value, why));
-                }
+        let mut note_read = |value: &str| {
+            if read.insert(value.to_string()) {
+                doubtful.remove(value).inspect(|why| wrong_fail(value, why));
             }
+        };
+        match completion {
+            Completion::Ok(result) => texts(result).into_iter().for_each(note_read),
+            Completion::Mismatch(Found::Value(value)) => note_read(start(value)),
             Completion::NotExecuted(why) if is_doubtful(why) => {
                 for value in operation.new_values().into_iter().map(start) {
                     match read.contains(value) {

@@ -39,7 +39,7 @@ pub(crate) use pool::Pool;
 pub(crate) use process::Launch;
 use process::{Output, Process};
 pub(crate) use remote::Remote;
-pub(crate) use reply::Reply;
+pub(crate) use reply::{MISMATCH, Reply};
 pub(crate) use startup::Startup;
 
 /// How long a program may take to read a request, which includes its start.
@@ -223,7 +223,7 @@ impl Program {
                 read = None;
             } else {
                 let why = format!("the client did not read a request within {} s", START.as_secs());
-                return Err(self.broken(Kind::UnreadRequest, why, false));
+                return Err(self.broken(Kind::UnreadRequest, why));
             }
         }
     }
@@ -247,11 +247,11 @@ impl Program {
             Output::Line(line) => line,
             Output::HugeLine(limit) => {
                 let why = format!("the client printed a line of more than {limit}");
-                return Err(self.broken(Kind::HugeLine, why, false));
+                return Err(self.broken(Kind::HugeLine, why));
             }
             Output::End => {
                 let why = format!("the client ended without a reply{}", self.process.last_words());
-                return Err(self.broken(Kind::Crash, why, false));
+                return Err(self.broken(Kind::Crash, why));
             }
         };
         let line = line.trim_ascii();
@@ -259,7 +259,7 @@ impl Program {
             // With its `id`, the copy cannot be the reply to another request.
             Some(reply) if self.last_reply.as_ref() == Some(&reply) => {
                 let why = || format!("the client printed {reply} twice");
-                self.mistakes.count(Kind::RepeatedReply, why, false);
+                self.mistakes.count(Kind::RepeatedReply, why);
                 Line::Skipped
             }
             Some(reply) => Line::Reply(reply),
@@ -267,7 +267,7 @@ impl Program {
             None => {
                 let line = printable(line);
                 let why = || format!("the client printed \"{line}\"");
-                self.mistakes.count(Kind::StrayOutput, why, false);
+                self.mistakes.count(Kind::StrayOutput, why);
                 Line::Stray(line)
             }
         })
@@ -284,14 +284,12 @@ impl Program {
             let request = printable(request.to_string());
             let why = format!("the client replied {reply} to {request}, with another {part}");
             // Other replies may be misplaced, too, without a sign of it.
-            return Err(self.broken(Kind::WrongReply, why, true));
+            return Err(self.broken(Kind::WrongReply, why));
         }
-        reply.completion(operation).ok_or_else(|| {
+        reply.completion(operation).map_err(|wrong_field| {
             let request = printable(request.to_string());
-            let why = format!("the client replied {reply} to {request}, without a valid result");
-            // Without an `id`, it may be the reply to an earlier write.
-            let is_misplaced = !self.repeats_ids && reply.lacks_result();
-            self.broken(Kind::MalformedReply, why, is_misplaced)
+            let why = format!("the client replied {reply} to {request}, but {wrong_field}");
+            self.broken(Kind::MalformedReply, why)
         })
     }
 
@@ -299,13 +297,13 @@ impl Program {
     /// that earlier replies were matched with the wrong requests.
     fn unrequested(&mut self, reply: &Reply) -> String {
         let why = format!("the client printed {reply} before it had read the next request");
-        self.broken(Kind::SurplusReply, why, true)
+        self.broken(Kind::SurplusReply, why)
     }
 
     /// Counts a mistake after which the program cannot continue, and returns `why`.
-    fn broken(&mut self, kind: Kind, why: String, spoils_history: bool) -> String {
+    fn broken(&mut self, kind: Kind, why: String) -> String {
         self.state = State::Broken;
-        self.mistakes.count(kind, || why.clone(), spoils_history);
+        self.mistakes.count(kind, || why.clone());
         self.mistakes.lose_operation();
         why
     }
@@ -313,7 +311,7 @@ impl Program {
     fn count_traceback(&mut self) {
         if let Some(line) = self.process.traceback() {
             let why = || format!("the client printed a traceback: {line}");
-            self.mistakes.count(Kind::Traceback, why, false);
+            self.mistakes.count(Kind::Traceback, why);
         }
     }
 }

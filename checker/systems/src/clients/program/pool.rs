@@ -36,7 +36,7 @@ struct Programs {
 
 struct Member {
     program: Program,
-    /// The time of the first of the unsuccessful operations since the latest successful one.
+    /// The time of the first of the failures since the latest operation that a node served.
     failing_since: Option<Instant>,
 }
 
@@ -100,7 +100,8 @@ impl Connection for Lease {
         lock(&self.pool.programs).update();
         let Member { program, failing_since } = self.member.as_mut().expect("it is not dropped");
         let completion = program.perform(process, operation);
-        *failing_since = (!completion.is_ok()).then(|| failing_since.unwrap_or_else(Instant::now));
+        *failing_since =
+            (!completion.is_served()).then(|| failing_since.unwrap_or_else(Instant::now));
         let is_unknown = matches!(completion, Completion::Indeterminate(_));
         let is_hopeless = failing_since.is_some_and(|since| since.elapsed() >= HOPELESS);
         self.is_reusable = program.state() == State::Ready

@@ -49,7 +49,7 @@ impl Remote {
                 None if line.trim_ascii().is_empty() => {}
                 None => {
                     let why = || format!("the store printed \"{}\"", printable(line.trim_ascii()));
-                    self.mistakes.count(Kind::StrayOutput, why, false);
+                    self.mistakes.count(Kind::StrayOutput, why);
                 }
             }
         }
@@ -57,7 +57,7 @@ impl Remote {
 
     /// Counts a reply that does not fit its request.
     fn wrong(&self, kind: Kind, why: String) -> Completion {
-        self.mistakes.count(kind, || why.clone(), kind == Kind::WrongReply);
+        self.mistakes.count(kind, || why.clone());
         self.mistakes.lose_operation();
         Completion::Indeterminate(why)
     }
@@ -78,8 +78,8 @@ impl Connection for Remote {
         if let Some(part) = reply.difference(&request, false) {
             return self.wrong(Kind::WrongReply, format!("{}, with another {part}", replied()));
         }
-        let malformed =
-            || self.wrong(Kind::MalformedReply, format!("{}, without a valid result", replied()));
-        reply.completion(operation).unwrap_or_else(malformed)
+        reply.completion(operation).unwrap_or_else(|wrong_field| {
+            self.wrong(Kind::MalformedReply, format!("{}, but {wrong_field}", replied()))
+        })
     }
 }

@@ -83,7 +83,7 @@ pub(super) fn completion(operation: &Operation, reply: Reply) -> Completion {
         (("bank", "read"), Reply::Array(all)) => {
             Completion::Ok(bank::balances(all.into_iter().map(Reply::text)))
         }
-        ((_, "cas"), reply @ (Reply::Bulk(_) | Reply::Nil)) => Completion::Mismatch(reply.text()),
+        ((_, "cas"), reply @ (Reply::Bulk(_) | Reply::Nil)) => Completion::mismatch(reply.text()),
         ((_, "transfer"), Reply::Integer(0)) => Completion::NotExecuted(format!(
             "account {} has too little",
             operation.argument["from"]

@@ -24,10 +24,17 @@ class NotExecuted(Exception):
     """The operation definitely did not happen, and the connection can still be used."""
 
 
+class Mismatch(Exception):
+    """A `cas` did not find the expected value. The checker treats that like a read, so a lost race is not one.
+
+    The argument is the value that it found, or None for a missing key. Leave it out if it is unknown.
+    """
+
+
 class Connection:
     """A connection to the system. It implements the operations that its description lists.
 
-    Any exception but `NotExecuted` leaves the outcome unknown, and ends the connection.
+    Any exception but `NotExecuted` and `Mismatch` leaves the outcome unknown, and ends the connection.
     """
 
     def read(self, key: str) -> str | None:
@@ -36,8 +43,8 @@ class Connection:
     def write(self, key: str, value: str) -> None:
         raise NotImplementedError
 
-    def cas(self, key: str, old: str | None, new: str) -> bool:
-        """Returns false only if nothing was changed."""
+    def cas(self, key: str, old: str | None, new: str) -> None:
+        """Raises `Mismatch` if the key does not have the value `old`."""
         raise NotImplementedError
 
     def add(self, key: str, element: str) -> None:
@@ -63,6 +70,8 @@ def serve(connect: Callable[[], Connection]) -> None:
             connection = connection or connect()
             may_have_effect = operation["f"] != "read"
             operation.update(type="ok", value=perform(connection, operation["f"], operation["value"]))
+        except Mismatch as found:
+            operation.update(type="fail", error=["mismatch", *found.args])
         except NotExecuted as error:
             operation.update(type="fail", error=str(error))
         except Exception as error:  # noqa: BLE001 - each library has its own, and none is definite.
@@ -86,11 +95,33 @@ def perform(connection: Connection, f: str, value: Any) -> Any:
         connection.write(key, argument)
     elif f == "add":
         connection.add(key, argument)
-    elif f != "cas":
+    elif f == "cas":
+        connection.cas(key, *argument)
+    else:
         raise NotExecuted(f"the client has no operation {f}")
-    elif not connection.cas(key, *argument):
-        raise NotExecuted("the key has another value")
     return value
+
+
+def cas_by_version(old: str | None, get: Callable[[], tuple[str | None, Any]], put: Callable[[Any], bool]) -> None:
+    """Performs a `cas` in a store that compares versions instead of values.
+
+    `get` returns the value and its version, and must see each version that has made `put` fail.
+    `put` writes the new value if the key has the given version, and returns whether it had.
+    """
+    value, version = get()
+    if value == old:
+        if put(version):
+            return
+        value, latest = get()
+        # With the same version, the store has refused the write for no reason, which the check then finds.
+        if value == old and latest != version:
+            raise NotExecuted("the key has another version")
+    raise Mismatch(value)
+
+
+def text(value: bytes | None) -> str:
+    """Bytes that are not UTF-8 become a text that no client wrote. An exception would hide them from the check."""
+    return (value or b"").decode(errors="replace")
 
 
 def check_port(port: int) -> None:

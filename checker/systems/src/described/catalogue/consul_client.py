@@ -1,7 +1,16 @@
 """The client of consul.toml. A register is a key, and each element of a set is a key below it."""
 
 import consul
-from checker_protocol import NODE, SETTINGS, TIMEOUT_S, Connection, check_port, serve
+from checker_protocol import (
+    NODE,
+    SETTINGS,
+    TIMEOUT_S,
+    Connection,
+    cas_by_version,
+    check_port,
+    serve,
+    text,
+)
 
 PORT = 8500
 
@@ -12,15 +21,15 @@ class Consul(Connection):
         self.agent = consul.Consul(host=NODE, port=PORT, connections_timeout=TIMEOUT_S)
 
     def read(self, key: str) -> str | None:
-        return self.get(key)[0]
+        return self.get(key, SETTINGS["reads"])[0]
 
     def write(self, key: str, value: str) -> None:
         if not self.agent.kv.put(key, value):
             raise OSError("Consul did not confirm the write")
 
-    def cas(self, key: str, old: str | None, new: str) -> bool:
-        value, index = self.get(key)
-        return value == old and bool(self.agent.kv.put(key, new, cas=index))
+    def cas(self, key: str, old: str | None, new: str) -> None:
+        # Writes are linearizable in every mode of reads, and so must be their failures.
+        cas_by_version(old, lambda: self.get(key, "consistent"), lambda index: self.agent.kv.put(key, new, cas=index))
 
     def add(self, key: str, element: str) -> None:
         self.write(f"{key}/{element}", "")
@@ -32,10 +41,10 @@ class Consul(Connection):
     def close(self) -> None:
         self.agent.http.session.close()
 
-    def get(self, key: str) -> tuple[str | None, int]:
+    def get(self, key: str, consistency: str) -> tuple[str | None, int]:
         """Returns the value and the index of its last change, which is 0 for a missing key."""
-        _, entry = self.agent.kv.get(key, consistency=SETTINGS["reads"])
-        return (entry["Value"].decode(), entry["ModifyIndex"]) if entry else (None, 0)
+        _, entry = self.agent.kv.get(key, consistency=consistency)
+        return (text(entry["Value"]), entry["ModifyIndex"]) if entry else (None, 0)
 
 
 if __name__ == "__main__":

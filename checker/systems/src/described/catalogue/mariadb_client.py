@@ -9,6 +9,7 @@ from checker_protocol import (
     SETTINGS,
     TIMEOUT_S,
     Connection,
+    Mismatch,
     NotExecuted,
     Step,
     serve,
@@ -43,10 +44,13 @@ class MariaDB(Connection):
     def write(self, key: str, value: str) -> None:
         self.execute("INSERT INTO kv VALUES (%s, %s) ON DUPLICATE KEY UPDATE v = %s", key, value, value)
 
-    def cas(self, key: str, old: str | None, new: str) -> bool:
+    def cas(self, key: str, old: str | None, new: str) -> None:
         if old is None:
-            return self.execute("INSERT IGNORE INTO kv VALUES (%s, %s)", key, new) == 1
-        return self.execute("UPDATE kv SET v = %s WHERE k = %s AND v = %s", new, key, old) == 1
+            changed_rows = self.execute("INSERT IGNORE INTO kv VALUES (%s, %s)", key, new)
+        else:
+            changed_rows = self.execute("UPDATE kv SET v = %s WHERE k = %s AND v = %s", new, key, old)
+        if changed_rows == 0:
+            raise Mismatch
 
     def add(self, key: str, element: str) -> None:
         append = "INSERT INTO kv VALUES (%s, %s) ON DUPLICATE KEY UPDATE v = CONCAT(v, ' ', %s)"

@@ -6,7 +6,15 @@ With the arguments `init NODE...`, it creates the replica set instead.
 import sys
 from typing import Any
 
-from checker_protocol import NODES, SETTINGS, TIMEOUT_S, Connection, NotExecuted, serve
+from checker_protocol import (
+    NODES,
+    SETTINGS,
+    TIMEOUT_S,
+    Connection,
+    Mismatch,
+    NotExecuted,
+    serve,
+)
 from pymongo import MongoClient
 from pymongo.errors import DuplicateKeyError, ServerSelectionTimeoutError
 
@@ -36,14 +44,18 @@ class MongoDB(Connection):
         return value
 
     def write(self, key: str, value: str) -> None:
-        self.update({"_id": key}, {"$set": {"value": value}}, may_insert=True)
+        self.update(key, {"$set": {"value": value}})
 
-    def cas(self, key: str, old: str | None, new: str) -> bool:
-        # No document has the value null, so then the update is an insert.
-        return self.update({"_id": key, "value": old}, {"$set": {"value": new}}, may_insert=old is None)
+    def cas(self, key: str, old: str | None, new: str) -> None:
+        # A former primary acknowledges an update that changes nothing. So each attempt writes another field,
+        # and a mismatch is as current as a write.
+        matches = {"$eq": [{"$ifNull": ["$value", None]}, old]}
+        found = self.update(key, [{"$set": {"value": {"$cond": [matches, new, "$value"]}, "attempt": new}}])
+        if found != old:
+            raise Mismatch(found)
 
     def add(self, key: str, element: str) -> None:
-        self.update({"_id": key}, {"$push": {"elements": element}}, may_insert=True)
+        self.update(key, {"$push": {"elements": element}})
 
     def elements(self, key: str) -> list[str]:
         return list(self.find(key).get("elements", []))
@@ -57,14 +69,15 @@ class MongoDB(Connection):
         except ServerSelectionTimeoutError as error:
             raise NotExecuted("no node is available for reads") from error
 
-    def update(self, condition: Document, change: Document, may_insert: bool) -> bool:
+    def update(self, key: str, change: Document | list[Document]) -> Any:
+        """Returns the field `value` before the change."""
         try:
-            result = self.documents.update_one(condition, change, upsert=may_insert)
+            before = self.documents.find_one_and_update({"_id": key}, change, ["value"], upsert=True)
         except ServerSelectionTimeoutError as error:
             raise NotExecuted("there is no primary") from error
         except DuplicateKeyError as error:
             raise NotExecuted("the key exists") from error
-        return bool(result.matched_count) or result.upserted_id is not None
+        return (before or {}).get("value")
 
 
 def create_replica_set(nodes: list[str]) -> None:

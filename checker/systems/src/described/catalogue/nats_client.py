@@ -10,7 +10,16 @@ import sys
 import time
 
 import nats
-from checker_protocol import NODE, SETTINGS, TIMEOUT_S, Connection, NotExecuted, serve
+from checker_protocol import (
+    NODE,
+    SETTINGS,
+    TIMEOUT_S,
+    Connection,
+    Mismatch,
+    NotExecuted,
+    serve,
+    text,
+)
 from nats.errors import Error
 from nats.js.errors import APIError, NotFoundError
 
@@ -38,18 +47,18 @@ class JetStream(Connection):
     def write(self, key: str, value: str) -> None:
         wait(self.streams.publish(f"{STREAM}.{key}", value.encode()))
 
-    def cas(self, key: str, old: str | None, new: str) -> bool:
+    def cas(self, key: str, old: str | None, new: str) -> None:
         value, sequence = self.last(key, is_direct=False)
         if value != old:
-            return False
+            raise Mismatch(value)
         condition = {"Nats-Expected-Last-Subject-Sequence": str(sequence)}
         try:
             wait(self.streams.publish(f"{STREAM}.{key}", new.encode(), headers=condition))
         except APIError as error:
+            # This shows no value: the message that was read may be stale, or another may be in flight.
             if error.err_code == WRONG_LAST_SEQUENCE:
-                return False
+                raise NotExecuted("the subject has another sequence number") from error
             raise
-        return True
 
     def add(self, key: str, element: str) -> None:
         self.write(f"{key}.{element}", element)
@@ -79,7 +88,7 @@ class JetStream(Connection):
             if is_direct or error.err_code == NO_MESSAGE:
                 return None, 0
             raise
-        return (message.data or b"").decode(), message.seq or 0
+        return text(message.data), message.seq or 0
 
 
 async def ignore(_error: Exception) -> None:

@@ -26,7 +26,7 @@ class Queues:
         if delivery is None:
             return None
         self.channel.basic_ack(delivery.delivery_tag)
-        return str(body, "utf-8")
+        return str(body, "utf-8", "replace")
 
     def perform(self, f: str, queue: str, element: Any) -> Any:
         if f == "enqueue":

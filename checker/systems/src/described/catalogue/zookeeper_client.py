@@ -4,7 +4,16 @@ import logging
 import threading
 from typing import Any
 
-from checker_protocol import NODE, SETTINGS, TIMEOUT_S, Connection, check_port, serve
+from checker_protocol import (
+    NODE,
+    SETTINGS,
+    TIMEOUT_S,
+    Connection,
+    cas_by_version,
+    check_port,
+    serve,
+    text,
+)
 from kazoo.client import KazooClient
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
 
@@ -21,7 +30,6 @@ class ZooKeeper(Connection):
             raise TimeoutError("the node opens no session")
 
     def read(self, key: str) -> str | None:
-        self.catch_up()
         return self.get(key)[0]
 
     def write(self, key: str, value: str) -> None:
@@ -31,9 +39,8 @@ class ZooKeeper(Connection):
                 return
         raise OSError("the znode exists, but cannot be set")
 
-    def cas(self, key: str, old: str | None, new: str) -> bool:
-        value, version = self.get(key)
-        return value == old and self.put(key, new, version)
+    def cas(self, key: str, old: str | None, new: str) -> None:
+        cas_by_version(old, lambda: self.get(key), lambda version: self.put(key, new, version))
 
     def add(self, key: str, element: str) -> None:
         wait(self.session.create_async(f"/{key}/{element}", makepath=True))
@@ -58,11 +65,12 @@ class ZooKeeper(Connection):
 
     def get(self, key: str) -> tuple[str | None, int | None]:
         """Returns the value and the version, if the znode exists."""
+        self.catch_up()
         try:
             value, stat = wait(self.session.get_async(f"/{key}"))
         except NoNodeError:
             return None, None
-        return value.decode(), stat.version
+        return text(value), stat.version
 
     def put(self, key: str, value: str, version: int | None) -> bool:
         """Sets the znode if it has this version; without a version, creates it if it is missing."""

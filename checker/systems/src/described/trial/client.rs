@@ -8,12 +8,13 @@ use quorate_harness::internal::client::{Client, Retried, Retries};
 use serde_json::Value as Json;
 
 use super::{Trial, report};
+use crate::clients::program::MISMATCH;
 use crate::described::{LOCAL_READS_ADVICE, Source};
 use crate::nodes::ClientMistakes;
 use crate::nodes::subject::Subject;
 use crate::text::printable;
 use crate::workloads::register::REGISTER;
-use crate::workloads::{self, Completion, Operation, Workload};
+use crate::workloads::{self, Completion, Found, Operation, Workload};
 
 pub(super) struct TrialClient<'a> {
     trial: &'a Trial,
@@ -80,6 +81,30 @@ impl<'a> TrialClient<'a> {
         Err(format!("{}; check that the client sends what the system expects", self.failure))
     }
 
+    /// Performs a `cas` whose expected value was never written, and prints that. `current`: the value of the key.
+    pub fn check_mismatch(&mut self, cas: &Operation, current: &str) -> Result<(), String> {
+        if self.has_indeterminate_write {
+            return Ok(());
+        }
+        self.expected = Some(Completion::mismatch(Some(current.to_string())));
+        let completion = self.try_once(cas);
+        let name = name_of(cas);
+        match &completion {
+            Completion::Mismatch(found)
+                if *found == Found::Unknown || self.may_lag || self.is_expected(&completion) =>
+            {
+                report(&format!("{name}: {completion}, as expected"))
+            }
+            // A program need not report mismatches.
+            Completion::NotExecuted(_) => report(&printable(format!(
+                "{name}: {completion}; so that runs can check such a failure, reply with the error \
+                 [\"mismatch\", VALUE] or \"{MISMATCH}\""
+            ))),
+            Completion::Indeterminate(_) => report(&self.failure),
+            _ => Err(format!("{}; check that the client compares the old value", self.failure)),
+        }
+    }
+
     pub fn perform(&mut self, operation: &Operation) -> Result<Completion, String> {
         let nodes = self.trial.config.serving();
         Retries { nodes, node: self.node, is_pinned: false, may_fail: true, timeout: self.timeout }
@@ -140,7 +165,9 @@ fn name_of(operation: &Operation) -> String {
     match operation.names() {
         ("register", name @ ("read" | "delete")) => format!("{name} {key}"),
         ("register", "write") => format!("write {key} {}", operation.argument),
-        ("register", _) => format!("cas {key} to {}", operation.argument[1]),
+        ("register", _) => {
+            format!("cas {key} from {} to {}", operation.argument[0], operation.argument[1])
+        }
         (_, function) => format!("{function} {}", operation.invoked()),
     }
 }
