@@ -36,7 +36,6 @@ use quorate_consistency::transactions::Level;
 use quorate_harness::internal::faults::{Kind, Pace};
 use quorate_harness::internal::workloads::Workload;
 use quorate_harness::internal::workloads::bank::BANK;
-use quorate_harness::internal::workloads::lock::LOCK;
 use quorate_harness::internal::workloads::transactions::APPEND;
 use quorate_systems::described::Source;
 
@@ -299,15 +298,7 @@ impl SearchPlanner<'_> {
         };
         let of_default = documented(self.base.load.workload);
         let mut entries = documented(workload).into_iter();
-        if let Some(entry) = entries.find(|entry| !entry.accept && !of_default.contains(entry)) {
-            return Some(entry.to_string());
-        }
-
-        let has_faults = !self.base.faults.kinds.is_empty();
-        (*workload == LOCK && has_faults && system.has_implied_unfenced_lock()).then(|| {
-            String::from(
-                "no lock without fencing tokens passes under faults; to test it, add `set.fencing = \"on\"`, or name it in `workloads`",
-            )
-        })
+        let entry = entries.find(|entry| !entry.accept && !of_default.contains(entry))?;
+        Some(entry.to_string())
     }
 }

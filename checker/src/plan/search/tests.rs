@@ -89,7 +89,7 @@ fn seeds_differ_in_all_that_no_option_fixes() {
     assert_eq!(distinct(&varied, |seed| seed.target.nodes), [3, 5].into());
     let workloads = distinct(&varied, |seed| seed.load.workload.name);
     assert!(workloads.is_superset(&["register", "set"].into()));
-    assert!(!workloads.contains("lock"));
+    assert!(workloads.contains("lock"));
     assert!(distinct(&varied, |seed| seed.faults.kinds.clone()).len() > 20);
     assert!(distinct(&varied, |seed| (seed.load.keys, seed.load.concurrency)).len() > 10);
     assert!(distinct(&varied, |seed| seed.load.value_bytes.is_some()).len() > 1);
@@ -242,7 +242,8 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         "spaced faults",
     ];
     assert_eq!(Vec::from_iter(distinct(&seeds, style)), styles);
-    let names = ["append", "bank", "counter", "queue", "register", "rw-register", "set", "watch"];
+    let names =
+        ["append", "bank", "counter", "lock", "queue", "register", "rw-register", "set", "watch"];
     assert_eq!(distinct(&seeds, |seed| seed.load.workload.name), names.into());
     let setting =
         |seed: &Plan| seed.target.description().map(|it| it.set["snapshot_count"].clone());
@@ -264,8 +265,8 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
     let kinds = kind_names(&seeds);
     assert!(kinds.is_superset(&["compact", "defragment", "rejoin"].into()), "{kinds:?}");
 
-    let with_fencing = rotation("etcd --set fencing=on", None);
-    assert!(with_fencing.iter().any(|seed| seed.load.workload.name == "lock"));
+    let without_tokens = rotation("etcd --set fencing=off", None);
+    assert!(without_tokens.iter().all(|seed| seed.load.workload.name != "lock"));
 }
 
 #[test]
@@ -359,21 +360,11 @@ fn bank_is_drawn_only_if_the_system_promises_snapshot_isolation() {
 }
 
 #[test]
-fn built_in_client_brings_the_lock_only_if_a_system_can_pass_it() {
+fn built_in_client_brings_the_lock() {
     for client in ["redis", "etcd", "postgres"] {
-        for (field, options, has_lock) in [
-            ("", "", false),
-            ("", "--workload lock", true),
-            ("", "--nemesis none", true),
-            ("set.fencing = 'on'", "", true),
-            ("workloads = ['register', 'lock']", "", true),
-        ] {
-            let file =
-                description(&format!("run = 'true'\nclient = '{client}'\nnodes = 1\n{field}"));
-            let seeds = plans(&format!("{} {options}", file.display()), None, 1, 14);
-            let is_drawn = seeds.iter().any(|seed| seed.load.workload.name == "lock");
-            assert_eq!(is_drawn, has_lock, "{client} {field} {options}");
-        }
+        let file = description(&format!("run = 'true'\nclient = '{client}'\nnodes = 1"));
+        let seeds = plans(&file.to_string_lossy(), None, 1, 14);
+        assert!(seeds.iter().any(|seed| seed.load.workload.name == "lock"), "{client}");
     }
 }
 

@@ -82,9 +82,10 @@ fn needs_password(reply: &str) -> NotReady {
 /// The settings of a description, by name.
 type Settings = BTreeMap<String, String>;
 
-/// Whether locks are to return fencing tokens.
+/// Whether locks are to return fencing tokens. They do unless a setting turns that off, because no lock with a
+/// lease passes without tokens under faults.
 pub(crate) fn has_fencing(set: &Settings) -> bool {
-    set.get("fencing").is_some_and(|fencing| fencing == "on")
+    set.get("fencing").is_none_or(|fencing| fencing == "on")
 }
 
 /// The name of an account in a store of keys and values.

@@ -6,7 +6,6 @@ use toml::Spanned;
 
 use super::description::{ClientName, Description};
 use super::{Source, template};
-use crate::clients::has_fencing;
 use crate::transactions::Level;
 use crate::workloads::{ALL, Origin, Workload, maelstrom};
 
@@ -87,14 +86,6 @@ impl Source {
             )),
             _ => Ok(()),
         }
-    }
-
-    /// Whether the workload `lock` comes only from a built-in client, and has no fencing tokens. No system passes that
-    /// under faults.
-    #[doc(hidden)]
-    pub fn has_implied_unfenced_lock(&self) -> bool {
-        let description = self.description();
-        description.workloads.is_none() && !has_fencing(&description.set)
     }
 
     /// The workloads that the client supports; at least one. The first is the default.
