@@ -6,12 +6,12 @@
 #   encrypt   the same, and then requires encryption and changes the secret
 #   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
 #             the upgrade, nor disturb the others
-#   minor     upgrades clusters of 7925483, 6e8fbaa, 07bcf0e, 2fa2947, 100dbf3 and b8027e3 at levels 1 and 2 node
-#             by node under load, with old and new clients; and takes the last back again. No write may fail, and
-#             the history must be valid
+#   minor     upgrades clusters of 7925483, 6e8fbaa, 07bcf0e, 2fa2947, 100dbf3, b8027e3 and 8fe2077 at levels 1
+#             and 2 node by node under load, with old and new clients; and takes the last back again. No write may
+#             fail, and the history must be valid
 #   etcd      grows a cluster of quorate-etcd of 6e8fbaa by host names, upgrades it member by member under load,
 #             and moves it to new addresses, with deployment.sh
-#   last      the same from the last release, b8027e3, and back to it; CI runs this case
+#   last      the same from the last release, 8fe2077, and back to it; CI runs this case
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
@@ -28,7 +28,8 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 releases=$(realpath -m "${RELEASES:-$target/releases}")
 first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483 fourth=$releases/6e8fbaa
-fifth=$releases/07bcf0e sixth=$releases/2fa2947 seventh=$releases/100dbf3 last=$releases/b8027e3
+fifth=$releases/07bcf0e sixth=$releases/2fa2947 seventh=$releases/100dbf3 eighth=$releases/b8027e3
+last=$releases/8fe2077
 # shellcheck source=scripts/gate/dependencies.sh
 source "$root/scripts/gate/dependencies.sh"
 
@@ -64,8 +65,9 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 [[ $* != *minor* ]] || build 2fa2947 quorate-node
 [[ $* != *minor* ]] || build 100dbf3 quorate-node
 [[ $* != *minor* ]] || build b8027e3 quorate-node
+[[ $* != *minor* ]] || build 8fe2077 quorate-node
 [[ $* != *etcd* ]] || build 6e8fbaa quorate-etcd
-[[ $* != *last* ]] || build b8027e3 quorate-etcd
+[[ $* != *last* ]] || build 8fe2077 quorate-etcd
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
     --bin quorate-node --bin quorate-etcd --bin kv --bin checker
 new=$(realpath "${BIN:-$target/debug}")
@@ -283,6 +285,8 @@ case_minor() {
     roll "$sixth" 1 2
     roll "$seventh" 4 1
     roll "$seventh" 1 2
+    roll "$eighth" 4 1
+    roll "$eighth" 1 2
     roll "$last" 4 1
     roll "$last" 1 2
 }

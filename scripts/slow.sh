@@ -79,10 +79,10 @@ check_store() {
         scripts/large-stores.py "$programs" --jobs 1 --seed 1 4 5 195 3046904
     enqueue step "clusters serve through the steps of a deployment" \
         env BIN="$programs" JOBS=2 scripts/deployment.sh 1 2 3 5
-    if git cat-file -e 'b8027e3^{commit}' 2>/dev/null; then
-        enqueue step "a cluster of b8027e3 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
+    if git cat-file -e '8fe2077^{commit}' 2>/dev/null; then
+        enqueue step "a cluster of 8fe2077 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
     else
-        skip "the upgrade from b8027e3 (git fetch --unshallow)"
+        skip "the upgrade from 8fe2077 (git fetch --unshallow)"
     fi
 }
 

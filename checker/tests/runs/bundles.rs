@@ -105,6 +105,7 @@ fn assert_replayed(release: &str) {
 }
 
 tests! {
+    slow bundle_of_8fe2077_is_replayed: assert_replayed("8fe2077"),
     slow bundle_of_b8027e3_is_replayed: assert_replayed("b8027e3"),
     slow bundle_of_100dbf3_is_replayed: assert_replayed("100dbf3"),
     slow bundle_of_2fa2947_is_replayed: assert_replayed("2fa2947"),

@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+// The manual promises that this crate exports the modules of `quorate-consistency`.
+#[expect(unused_imports, reason = "they only have to exist")]
+use checker::{check, explain, history, linearizability, object, objects, transactions};
 use quorate_systems::running::RunningCluster;
 use serde_json::Value as Json;
 
@@ -14,7 +17,7 @@ use crate::shared::{self, Project, Run, Text, cases, node, tests};
 /// The releases with pins of their command lines.
 const RELEASES: [&str; 7] =
     ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3", "b8027e3"];
-const RUNS: [&str; 16] = [
+const RUNS: [&str; 19] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -31,6 +34,9 @@ const RUNS: [&str; 16] = [
     "100dbf3/run",
     "100dbf3/early-heal",
     "b8027e3/run",
+    "8fe2077/run",
+    "8fe2077/not-executed",
+    "8fe2077/bank",
 ];
 
 pub fn pinned(release: &str, name: &str) -> PathBuf {
@@ -207,6 +213,8 @@ tests! {
     slow run_of_2fa2947_is_replayed_with_the_same_json_keys: assert_same_keys("2fa2947/run", &[]),
     slow run_of_100dbf3_is_replayed_with_the_same_json_keys: assert_same_keys("100dbf3/run", &[]),
     slow run_of_b8027e3_is_replayed_with_the_same_json_keys: assert_same_keys("b8027e3/run", &[]),
+    slow run_of_8fe2077_is_replayed_with_the_same_json_keys:
+        assert_same_keys("8fe2077/run", &[Feature::Scheduler]),
 }
 
 #[test]
@@ -228,6 +236,7 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("b8027e3/failed-expectation", 1, "expect writes within 1s"),
         // Only `service_outages` has the outages of reads.
         ("0.8/expectations", 1, "<td>all reads</td>"),
+        ("8fe2077/lock", 1, "held the lock at the same time"),
     ] {
         println!("{sample}");
         let project = copy_of(sample);
@@ -235,6 +244,13 @@ fn runs_keep_their_verdicts_and_get_reports() {
         project.expect("report run", 0, &[]);
         project.read("run/report.html").has(&[words]);
     }
+}
+
+/// In that release, the description of etcd had no fencing tokens by default.
+#[test]
+fn lock_of_8fe2077_still_has_two_holders() {
+    let project = copy_of("8fe2077/lock");
+    project.expect("verify run/history.jsonl", 1, &["held the lock at the same time"]);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The samples that have a backup beside their directories.
-const WITH_BACKUPS: [&str; 8] = [
+const WITH_BACKUPS: [&str; 9] = [
     "e7f1d74",
     "7925483",
     "7925483/level-2",
@@ -23,6 +23,7 @@ const WITH_BACKUPS: [&str; 8] = [
     "2fa2947",
     "100dbf3",
     "b8027e3",
+    "8fe2077",
 ];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.

@@ -81,9 +81,10 @@ fn copy_of_a_directory_of_d4d5065_is_refused_once_the_original_has_served() {
 #[test]
 #[ignore = "slow"]
 fn salvage_reads_each_release_and_changes_nothing() {
-    for release in
-        ["d4d5065", "e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3", "b8027e3"]
-    {
+    for release in [
+        "d4d5065", "e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3", "b8027e3",
+        "8fe2077",
+    ] {
         let sample = Sample::of(release);
         fs::write(sample.path("n1/identity.new"), "unfinished").expect("it is ours");
         // One copy comes from a node that has run this release.

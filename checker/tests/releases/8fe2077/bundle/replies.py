@@ -1,0 +1,2 @@
+def to(request):
+    return {"id": request["id"], "type": "ok", "value": [request["value"][0], None]}
