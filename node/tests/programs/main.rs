@@ -4,6 +4,7 @@
 mod addresses;
 mod cli;
 mod descriptors;
+mod examples;
 mod init;
 mod kv;
 mod metrics;
