@@ -54,6 +54,12 @@ pub trait Spec {
         vec![Rank::NEVER; operations.len()]
     }
 
+    /// Returns an action that stands for `action` after [`Spec::prepare`]. It is the same for all
+    /// actions that no operation can distinguish. `action` itself is always correct.
+    fn representative(&self, action: &Self::Action) -> Self::Action {
+        action.clone()
+    }
+
     /// Returns a state that stands for `state`. It is the same for all states that no operation can
     /// distinguish any more: neither one that completes at `now` or later, nor an indeterminate one
     /// that can still matter. `state` itself is always correct.
@@ -97,14 +103,12 @@ impl Register {
     }
 
     /// Adds the observations of the indeterminate compare-and-sets in `operations`: as long as
-    /// their new value matters, their old value does, too. `not_old`: the last rank at which any
-    /// change of the value can matter.
-    fn observe_indeterminate(&mut self, operations: &[Operation], not_old: Rank) {
+    /// their new value matters, their old value does, too.
+    fn observe_indeterminate(&mut self, operations: &[Operation]) {
         let mut needs: Vec<(Value, Value)> = Vec::new();
         for operation in operations.iter().filter(|operation| operation.is_indeterminate()) {
             if let Action::Cas { old, new, .. } = operation.action {
                 needs.push((new, old));
-                self.observe(old, not_old);
             }
         }
         needs.sort_unstable();
@@ -126,6 +130,18 @@ impl Register {
             }
         }
     }
+}
+
+/// The values that only one operation writes, and that a completed one has observed. So that write has
+/// taken effect before the last observation.
+fn certainly_written(operations: &[Operation], initial: Value) -> HashSet<Value> {
+    let mut writes: HashMap<Value, u32> = HashMap::new();
+    for value in operations.iter().filter_map(|operation| written(&operation.action)) {
+        *writes.entry(value).or_default() += 1;
+    }
+    let completed = operations.iter().filter(|operation| !operation.is_indeterminate());
+    let seen = completed.filter_map(|operation| observed(&operation.action));
+    seen.filter(|value| *value != initial && writes.get(value) == Some(&1)).collect()
 }
 
 /// Returns the value to which `action` sets the key. `None` if it changes nothing, and for appends.
@@ -178,24 +194,45 @@ impl Spec for Register {
     }
 
     fn prepare(&mut self, operations: &[Operation]) -> Vec<Rank> {
-        // A compare-and-set that only excludes `old` is satisfied by any other value.
-        let mut not_old = Rank(0);
+        // For each value, the last completion of a compare-and-set that found another one.
+        let mut excluded: HashMap<Value, Rank> = HashMap::new();
         for operation in operations.iter().filter(|operation| !operation.is_indeterminate()) {
             if let Action::Cas { old, seen: Seen::NotOld, .. } = operation.action {
                 self.observe(old, operation.complete);
-                not_old = not_old.max(operation.complete);
+                let last = excluded.entry(old).or_insert(operation.complete);
+                *last = operation.complete.max(*last);
             }
             if let Some(value) = observed(&operation.action) {
                 self.observe(value, operation.complete);
             }
         }
-        self.observe_indeterminate(operations, not_old);
-        self.not_old = not_old;
-        let until = |operation: &Operation| match written(&operation.action) {
-            Some(value) => not_old.max(self.observed.get(&value).copied().unwrap_or(Rank(0))),
-            None => Rank(0),
+        self.observe_indeterminate(operations);
+        self.not_old = excluded.values().copied().max().unwrap_or(Rank(0));
+        let mut certain = HashSet::new();
+        if !excluded.is_empty() {
+            certain = certainly_written(operations, self.initial);
+        }
+
+        // A write can explain any mismatch, but a compare-and-set only one that expected its old value.
+        let until = |operation: &Operation| {
+            let Some(value) = written(&operation.action) else { return Rank(0) };
+            let mismatch = match operation.action {
+                _ if certain.contains(&value) => None,
+                Action::Cas { old, .. } => excluded.get(&old).copied(),
+                _ => Some(self.not_old),
+            };
+            mismatch.max(self.observed.get(&value).copied()).unwrap_or(Rank(0))
         };
         operations.iter().map(until).collect()
+    }
+
+    fn representative(&self, action: &Action) -> Action {
+        match *action {
+            Action::Write(value) if !self.observed.contains_key(&value) => {
+                Action::Write(Value(FORGOTTEN.0))
+            }
+            action => action,
+        }
     }
 
     fn canonical(&self, state: State, now: Rank) -> State {

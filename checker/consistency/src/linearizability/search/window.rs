@@ -174,13 +174,13 @@ fn kinds<A: Clone + Eq + Hash>(
 ) -> (Vec<Kind>, Vec<u32>) {
     let mut kinds: Vec<Kind> = Vec::new();
     let mut kind_of = vec![NO_KIND; operations.len()];
-    let mut numbers: HashMap<&A, u32> = HashMap::new();
+    let mut numbers: HashMap<A, u32> = HashMap::new();
     for (index, operation) in operations.iter().enumerate() {
         let until = until[index];
         if !operation.is_indeterminate() || until < operation.invoke {
             continue;
         }
-        let kind = *numbers.entry(&operation.action).or_insert_with(|| {
+        let kind = *numbers.entry(spec.representative(&operation.action)).or_insert_with(|| {
             let is_overwrite = spec.effect(&operation.action) == Effect::Overwrite;
             kinds.push(Kind { members: Vec::new(), until, is_overwrite });
             (kinds.len() - 1) as u32
