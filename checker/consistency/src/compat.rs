@@ -43,7 +43,7 @@ pub mod history {
         format: Option<Format>,
         pairing: &Pairing,
     ) -> Result<History, ReadError> {
-        read_any(input, format.map(Syntax::from), pairing, None, false)
+        read_any(input, format.map(Syntax::from), pairing, None, None)
     }
 }
 

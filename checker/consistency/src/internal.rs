@@ -9,7 +9,7 @@ pub use crate::explain::lost::LostCommits;
 pub use crate::explain::proof_of_data::last_proof;
 pub use crate::explain::serial::explain_impasse;
 pub use crate::explain::timeline::{cells, prefix, row_ranks, shown, timeline};
-pub use crate::history::calls::RecordedCall;
+pub use crate::history::calls::{Doubt, RecordedCall};
 pub use crate::history::intake::Notes;
 pub use crate::history::nemesis::{NemesisEvent, Role};
 pub use crate::history::order::ranks;

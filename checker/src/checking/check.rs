@@ -7,8 +7,8 @@ use quorate_consistency::history::{History, ReadError};
 
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{
-    Settings, counting, input, interpretations, models, objects, program, register_levels,
-    registers, transactions,
+    Settings, counting, input, interpretations, models, notes, objects, program, register_levels,
+    registers, transactions, writes,
 };
 use crate::exit_code::Verdict;
 
@@ -18,6 +18,10 @@ pub struct CheckedFile<'a> {
     pub history: History,
     pub verdicts: Box<dyn Verdicts>,
     pub verdict: Verdict,
+    /// The reason for the verdict *unknown*, if the history has results that no model has checked.
+    pub unchecked: Option<Undecided>,
+    /// Whether the verdict is *vacuous* because the history has tried writes, but has no successful one.
+    pub lacks_writes: bool,
     /// The verdict under `--nil any`, if this one is *invalid* and that one is not.
     pub with_nil_any: Option<Verdict>,
     /// Another reading of an invalid history that may be the right one, in one sentence.
@@ -27,10 +31,35 @@ pub struct CheckedFile<'a> {
 }
 
 impl<'a> CheckedFile<'a> {
-    fn new(name: &'a str, history: History, verdicts: Box<dyn Verdicts>) -> Self {
+    fn new(
+        settings: &Settings,
+        name: &'a str,
+        history: History,
+        verdicts: Box<dyn Verdicts>,
+    ) -> Self {
         let verdict = verdicts.verdict(&history);
-        let (with_nil_any, other_reading, took) = Default::default();
-        CheckedFile { name, history, verdicts, verdict, with_nil_any, other_reading, took }
+        // A run names no files, and has its own rule for writes.
+        let lacks_writes = verdict == Verdict::Valid
+            && !settings.files.is_empty()
+            && (verdicts.have_all_writes_failed()
+                || writes::have_all_failed(&history, |changed| is_legal(settings, changed)));
+        let unchecked = notes::unchecked(settings, &history.events);
+        let verdict = match &unchecked {
+            Some(_) => verdict.max(Verdict::Unknown),
+            None if lacks_writes => Verdict::Vacuous,
+            None => verdict,
+        };
+        CheckedFile {
+            name,
+            history,
+            verdicts,
+            verdict,
+            unchecked,
+            lacks_writes,
+            with_nil_any: None,
+            other_reading: None,
+            took: Duration::ZERO,
+        }
     }
 
     pub fn keys(&self) -> usize {
@@ -59,7 +88,7 @@ impl<'a> CheckedFile<'a> {
     }
 
     pub fn undecided(&self) -> Vec<Undecided> {
-        self.verdicts.undecided(&self.history)
+        self.unchecked.iter().cloned().chain(self.verdicts.undecided(&self.history)).collect()
     }
 
     /// The time at which the earliest violation becomes apparent, in nanoseconds on the clock of
@@ -86,7 +115,7 @@ pub fn check_file<'a>(
     let settings = timed.as_ref().unwrap_or(settings);
     let checked = match input::read(settings, file)? {
         Some(history) => check_history(settings, history, name)?,
-        None => CheckedFile::new(name, History::default(), Box::new(input::Unread)),
+        None => CheckedFile::new(settings, name, History::default(), Box::new(input::Unread)),
     };
     let with_nil_any = interpretations::with_nil_any(settings, &checked, started.elapsed());
     let other_reading = interpretations::other(settings, &checked, started.elapsed());
@@ -99,7 +128,11 @@ pub fn check_history<'a>(
     name: &'a str,
 ) -> Result<CheckedFile<'a>, ReadError> {
     let verdicts = verdicts(settings, &mut history)?;
-    Ok(CheckedFile::new(name, history, verdicts))
+    Ok(CheckedFile::new(settings, name, history, verdicts))
+}
+
+fn is_legal(settings: &Settings, mut history: History) -> bool {
+    verdicts(settings, &mut history).is_ok_and(|found| found.verdict(&history) <= Verdict::Vacuous)
 }
 
 /// Checks `history` as transactions, as objects or as registers.

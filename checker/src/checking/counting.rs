@@ -56,6 +56,7 @@ pub(super) fn check(
         initial,
         summary,
         latencies,
+        ..Remarks::default()
     };
     Ok(Keys { model: Model::Object(kind), initial: Value::MISSING, verdicts, omitted, remarks })
 }

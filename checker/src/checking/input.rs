@@ -79,7 +79,7 @@ fn read_file(
             settings.format,
             &settings.pairing,
             skew,
-            settings.initial.is_some(),
+            settings.initial.as_ref().map(Option::as_deref),
         )
     };
     if file == Path::new("-") {

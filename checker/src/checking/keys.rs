@@ -70,6 +70,8 @@ pub(super) struct Remarks {
     pub weak: Option<(Weak, Tally)>,
     /// Replaces [`KeyType::is_vacuous`].
     pub is_vacuous: Option<bool>,
+    /// See [`Verdicts::have_all_writes_failed`].
+    pub have_all_writes_failed: bool,
     /// The first value of a counter or the total of a bank, if it was given.
     pub initial: Option<i128>,
     /// See [`Verdicts::summary`].
@@ -119,6 +121,10 @@ impl<K: KeyType> Verdicts for Keys<K> {
                 None => String::from("have a legal order that respects real time"),
             },
         }
+    }
+
+    fn have_all_writes_failed(&self) -> bool {
+        self.remarks.have_all_writes_failed
     }
 
     fn summary(&self) -> Option<&str> {

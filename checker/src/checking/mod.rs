@@ -24,6 +24,7 @@ mod settings;
 pub mod source;
 mod transactions;
 mod verdicts;
+mod writes;
 
 pub use check::{CheckedFile, check_file, check_history};
 pub use faults::{faults_of, last_sign_of_data};

@@ -4,7 +4,11 @@ use quorate_consistency::history::{Events, Shown};
 use quorate_terminal::counted;
 use serde_json::{Value as Json, json};
 
+use super::Settings;
 use super::check::CheckedFile;
+use super::verdicts::Undecided;
+use crate::exit_code::Verdict;
+use crate::terminal::typed;
 
 /// Maximum number of ignored fields to name in the text.
 const FIELDS_MAX: usize = 5;
@@ -19,26 +23,53 @@ pub fn of_reading(events: &Events) -> Vec<String> {
         let operations = counted(notes.overlapping, "op");
         parts.push(format!("{operations} too close to others to keep the order of the client"));
     }
+    let results = unchecked_results(events);
+    if !results.is_empty() {
+        parts.push(format!("results not checked: {} (see --model PROGRAM)", listed(&results)));
+    }
     if !notes.ignored.is_empty() {
         parts.push(format!("fields ignored: {}", listed(&notes.ignored)));
     }
-    if !notes.unchecked_results.is_empty() {
-        let names = listed(&notes.unchecked_results);
-        parts.push(format!("results not checked: {names} (see --model PROGRAM)"));
-    }
     parts
+}
+
+/// The reason for the verdict *unknown*, if no model has checked some results, and neither the user nor the
+/// format has declared their fields as ignorable.
+pub fn unchecked(settings: &Settings, events: &Events) -> Option<Undecided> {
+    let mut results = events.notes().unchecked_results.clone();
+    results.retain(|name, _| !settings.ignored_fields.contains(name));
+    let line = results.values().min()?;
+    let names = Vec::from_iter(results.keys().cloned());
+    let fields = if names.len() == 1 { "field" } else { "fields" };
+    let sentence =
+        format!("no model has checked the {fields} {}, first in line {line}", listed(&names));
+    let remedy = match settings.program {
+        Some(_) => r#"let the model answer key with {"key": KEY, "outcome": "ok"} for such a call"#,
+        None => "write a model for --model PROGRAM",
+    };
+    let option = typed(&names.join(","));
+    let advice = format!("; {remedy}, or declare the {fields} ignorable: --ignore-field {option}");
+    Some(Undecided { verdict: Verdict::Unknown, sentence, advice })
+}
+
+/// The names of all results that were not checked, whether or not they are ignorable.
+fn unchecked_results(events: &Events) -> Vec<String> {
+    let declared = events.notes().ignored_by_format.iter().map(|name| name.to_string());
+    declared.chain(events.notes().unchecked_results.keys().cloned()).collect()
 }
 
 /// Adds the notes that apply to `line`, the JSON object of the file, and names its clients.
 pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
     let (events, notes) = (&checked.history.events, checked.history.events.notes());
     name_clients(events, line);
-    let results = &notes.unchecked_results;
+    let results = unchecked_results(events);
+    let unchecked = checked.unchecked.as_ref().filter(|_| checked.verdict == Verdict::Unknown);
     let fields = [
         ("ordered_by_time", notes.is_ordered_by_time.then_some(json!(true))),
         ("overlapping", (notes.overlapping > 0).then_some(json!(notes.overlapping))),
         ("ignored_fields", (!notes.ignored.is_empty()).then_some(json!(notes.ignored))),
         ("unchecked_results", (!results.is_empty()).then_some(json!(results))),
+        ("why", unchecked.map(|why| json!(why.sentence.clone() + &why.advice))),
         ("with_nil_any", checked.with_nil_any.map(|verdict| json!(verdict.name()))),
     ];
     for (name, value) in fields {

@@ -31,6 +31,9 @@ pub fn write(
     }
     match checked.verdict {
         Verdict::Valid => {}
+        Verdict::Vacuous if checked.lacks_writes => {
+            writeln!(out, "  nothing is proven: no write has succeeded")?;
+        }
         Verdict::Vacuous => {
             writeln!(out, "  nothing is proven: these results are possible for any system")?;
         }

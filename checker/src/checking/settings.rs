@@ -29,6 +29,8 @@ pub struct Settings {
     pub consistency: Option<Level>,
     /// What is known about the final reads of the test.
     pub final_phase: FinalPhase,
+    /// The fields of the histories that need no check, although they may be results.
+    pub ignored_fields: Vec<String>,
     /// How events are interpreted.
     pub pairing: Pairing,
     /// Limits for each key, or for all transactions.

@@ -44,6 +44,11 @@ pub trait Verdicts {
         None
     }
 
+    /// Whether a model of the user has shown that writes were tried, and that none has succeeded.
+    fn have_all_writes_failed(&self) -> bool {
+        false
+    }
+
     /// A line that follows the verdict.
     fn summary(&self) -> Option<&str> {
         None
@@ -119,6 +124,7 @@ pub struct Violation {
 }
 
 /// A part of a history without a verdict.
+#[derive(Clone)]
 pub struct Undecided {
     /// [`Verdict::Unknown`] or [`Verdict::Unproven`].
     pub verdict: Verdict,

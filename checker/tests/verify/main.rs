@@ -12,6 +12,7 @@ use std::io;
 use crate::fixtures::{check, edn, histories, verify, verify_input};
 use crate::shared::{Project, Text, cases, json_lines};
 
+mod changed_results;
 mod combinations;
 mod costs;
 mod first_value;
@@ -21,6 +22,7 @@ mod logs;
 mod losses;
 mod maelstrom;
 mod models;
+mod outcomes;
 mod programs;
 mod records;
 mod report;

@@ -120,7 +120,7 @@ fn random_tables_get_the_verdicts_of_brute_force() {
 #[test]
 fn model_gets_the_recorded_fields_of_every_format() {
     let Some(project) = Project::with_python(&[]) else { return };
-    write_model(&project, r#"[{"state": 0}] if open("steps", "a").write(line) else []"#);
+    write_model(&project, r#"[{"state": 1}] if open("steps", "a").write(line) else []"#);
     let add = json!({ "call": { "f": "add", "value": [1, "a"] }, "output": 7 });
     for (history, expected) in [
         ("0 :invoke :add [1 :a]\n0 :ok :add 7\n1 :invoke :add 2\n1 :fail :add 2\n", add.clone()),

@@ -177,9 +177,9 @@ fn read_that_found_no_key_returned_nil() {
         [("status", "ok", "NOT_FOUND"), ("err", "OK", "ErrNoKey"), ("found", "true", "false")]
     {
         let columns = format!("value,{column}");
-        let rows = format!("get,k,0,{missing};put,k,1,{fine};get,k,1,{fine}");
+        let rows = format!("get,k,0,{missing};put,k,1,;get,k,1,{fine}");
         check("", &table(&columns, &rows), 0, &[]);
-        let rows = format!("put,k,1,{fine};get,k,0,{missing}");
+        let rows = format!("put,k,1,;get,k,0,{missing}");
         check("", &table(&columns, &rows), 1, &["stale read"]);
     }
 }
@@ -197,7 +197,8 @@ fn outcome_in_place_of_a_result_is_no_value() {
 #[test]
 fn every_status_of_a_record_counts() {
     let rows = "put,k,1,ok,false;cas,k,[5 6],ok,false;get,k,1,ok,false";
-    check("", &table("value,status,swapped", rows), 0, &["1 failed"]);
+    check("", &table("value,status,swapped", rows), 0, &["3 ops"]);
+    check("", &table("value,status,swapped", &rows.replace("[5", "[1")), 1, &[]);
     let rows = "put,k,1,ok,1;put,k,2,ok,0;get,k,1,ok,1";
     check("", &table("value,status,success", rows), 0, &["1 indeterminate"]);
 }
@@ -243,7 +244,7 @@ fn times_of_go_and_java_are_read() {
         check("", &history(time, time), 1, &["stale read"]);
     }
     for never in ["-1", "9223372036854775807", "0001-01-01T00:00:00Z", "NaT", "inf"] {
-        check("", &history("2031-05-01T08:00:00Z", never), 0, &["1 indeterminate"]);
+        check("", &history("2031-05-01T08:00:00Z", never), 3, &["1 indeterminate"]);
     }
 }
 
@@ -266,7 +267,7 @@ fn completion_need_not_repeat_its_operation() {
 }
 
 #[test]
-fn result_that_is_not_checked_is_named() {
+fn result_that_is_not_checked_is_named_and_unknown() {
     let start = r#"{"op":"put","key":"k","value":"a","call":1,"return":2}
         {"op":"get","key":"k","value":"a","found":true,"call":3,"return":4}"#;
     verify_input(["-"], start.as_bytes()).out.lacks(&["ignored"]);
@@ -280,11 +281,11 @@ fn result_that_is_not_checked_is_named() {
         (r#""op":"get","key":"other","found":true"#, "found"),
     ] {
         let history = format!("{start}\n{{{fields},\"call\":5,\"return\":6}}\n");
-        check("", &history, 0, &[&format!("fields ignored: {name}")]);
+        check("", &history, 2, &[&format!("fields ignored: {name}")]);
     }
     let history = events("0 invoke write 1 1; 0 ok write 1 2; 0 invoke read null 3; 0 ok read 1 4");
     for name in ["found", "success"] {
         let history = history.replace(":4}", &format!(":4,\"{name}\":false}}"));
-        check("", &history, 0, &[&format!("fields ignored: {name}")]);
+        check("", &history, 2, &[&format!("fields ignored: {name}")]);
     }
 }

@@ -1,17 +1,20 @@
-//! The verdict line names the results that no built-in model checks, and no other fields.
+//! A result that no model checks makes the verdict unknown, and no other field does.
 
 use serde_json::{Value as Json, json};
 
 use crate::fixtures::check;
 use crate::shared::{Text, json_lines};
 
-const READ: &str = r#"{"op":"get","key":"other","value":null,"call":8,"return":9}"#;
+const READ: &str = r#"{"op":"put","key":"other","value":1,"call":6,"return":7}
+                     {"op":"get","key":"other","value":1,"call":8,"return":9}"#;
 
-/// Asserts that `history` is valid, and has exactly these unchecked results.
+/// Asserts that `history` has exactly these unchecked results, and is valid only if they are ignorable.
 #[track_caller]
 fn assert_unchecked(history: &str, names: &[&str]) {
-    let text = check("", history, 0, &[]).out;
-    let listed = json_lines(&check("--json", history, 0, &[]).out)[0]["unchecked_results"].clone();
+    let code = if names.is_empty() { 0 } else { 2 };
+    let text = check("", history, code, &[]).out;
+    let listed =
+        json_lines(&check("--json", history, code, &[]).out)[0]["unchecked_results"].clone();
     if names.is_empty() {
         text.lacks(&["results not checked"]);
         assert_eq!(listed, Json::Null);
@@ -19,6 +22,10 @@ fn assert_unchecked(history: &str, names: &[&str]) {
         let part = format!(" · results not checked: {} (see --model PROGRAM)", names.join(", "));
         assert!(text.lines().next().is_some_and(|line| line.contains(&part)), "{text}");
         assert_eq!(listed, json!(names));
+        let option = format!("--ignore-field {}", names.join(","));
+        text.has(&["write a model", &option]);
+        check(&option, history, 0, &[&part]);
+        check("--ignore-field other", history, 2, &[]);
     }
 }
 
@@ -33,8 +40,9 @@ fn fields_of_an_output_are_results_and_those_of_an_input_are_not() {
     assert_unchecked(&history(version, ""), &[]);
     assert_unchecked(&history("", r#","Value":"","Exists":false"#), &[]);
     assert_unchecked(&history("", version), &["Version"]);
+    assert_unchecked(&history("", r#","Index":7"#), &["Index"]);
     assert_unchecked(&history(version, version), &["Version"]);
-    check("", &history(version, version), 0, &["fields ignored: Version"]);
+    check("", &history(version, version), 2, &["fields ignored: Version"]);
 }
 
 #[test]
@@ -44,7 +52,12 @@ fn flat_fields_of_a_record_are_results_unless_they_describe_the_call() {
         (r#""op":"put","value":1,"output":2"#, &["output"]),
         (r#""op":"cas","old":1,"new":2,"swapped":false,"actual":3"#, &["actual"]),
         (r#""op":"delete","found":false"#, &["found"]),
+        (r#""op":"delete","output":false"#, &["output"]),
+        (r#""op":"delete","status":"not_found""#, &["status"]),
+        (r#""op":"cas","old":1,"new":2,"swapped":false,"output":3"#, &["output"]),
+        (r#""op":"get","ok":false,"output":3"#, &["output"]),
         (r#""op":"put","value":1,"output":1"#, &[]),
+        (r#""op":"put","value":1,"node_id":2,"rttMicros":40,"server_name":"a""#, &[]),
         (r#""op":"put","value":1,"host":"a","trace_id":3,"start":1,"latency_ms":1"#, &[]),
         (r#""op":"put","value":1,"status":"timeout","details":"slow""#, &[]),
     ] {
@@ -64,7 +77,7 @@ fn output_of_an_add_is_a_result_even_if_it_equals_the_input() {
 }
 
 #[test]
-fn field_of_a_completion_is_a_result_unless_its_invocation_has_it() {
+fn field_of_a_completion_is_a_result_unless_it_repeats_its_invocation() {
     let history = |write: &str, read: &str| {
         format!(
             "{{:process 0 :type :invoke :f :write :value 1 {write}}}
@@ -78,13 +91,16 @@ fn field_of_a_completion_is_a_result_unless_its_invocation_has_it() {
     };
     assert_unchecked(&history(":version 0", ""), &[]);
     assert_unchecked(&history(":version 0", ":version 1"), &["version"]);
+    assert_unchecked(
+        &history(":version 0", "").replacen(":version 0", ":version 1", 1),
+        &["version"],
+    );
 }
 
 #[test]
-fn revisions_of_etcd_are_results() {
-    let history = r#"{"ClientId":1,"Input":{"Type":"range","Range":{"Start":"k"}},"Call":1,"Output":{"Revision":1},"Return":2}"#;
-    assert_unchecked(history, &["Revision"]);
-    check("", history, 0, &[]).out.lacks(&["fields ignored"]);
+fn format_of_etcd_declares_the_results_that_it_ignores() {
+    let history = r#"{"ClientId":1,"Input":{"Type":"range","Range":{"Start":"k"}},"Call":1,"Output":{"Range":{"Count":0},"Revision":1},"Return":2}"#;
+    check("", history, 0, &["results not checked: Revision", "fields ignored: Count"]);
 }
 
 #[test]

@@ -1,10 +1,16 @@
 //! Operations that only a model of the user understands. They keep their recorded fields, as JSON.
 
-use super::event::{Arena, Datum, Event, Kind};
+use std::ops::Range;
+
+use hashbrown::HashMap;
+
+use super::event::{Arena, Datum, Event, Fields, Kind, Process};
 use super::maps::fields_of;
+use super::outcome::Answer;
 use super::processes::{At, Processes};
 use super::roles::{self, Role};
-use super::{Counts, Events, Operation, Rank, Value, Values, edn};
+use super::speller::{Speller, json};
+use super::{Counts, Events, Operation, Rank, Value, Values};
 
 /// An operation with its result. Each part is a JSON text in [`History::values`](super::History::values),
 /// or [`Value::MISSING`].
@@ -16,36 +22,71 @@ pub struct RecordedCall {
     pub output: Value,
     /// An object with the other fields of the completion that differ from the invocation, if there are any.
     pub completion: Value,
+    /// Present if the call counts as a success only after the model has classified it as one.
+    pub doubt: Option<Doubt<Value>>,
 }
 
-/// The names of the fields of a map, and their values as JSON.
-type Spelled = Vec<(String, String)>;
+/// The reason why only a model can know the outcome of a call. Contains the name of a field.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Doubt<Name> {
+    /// The call has failed, but the field has a result, such as a mismatch.
+    Answer(Name),
+    /// The field has a word such as `failed`, which may be an outcome or a value.
+    Status(Name),
+}
+
+impl<'a> Doubt<&'a str> {
+    /// The doubt about a failure with this `error` in the field `name`.
+    pub(super) fn of_failure(error: Datum<'_>, name: &'a str) -> Option<Doubt<&'a str>> {
+        Answer::of(error).map(|_| Doubt::Answer(name))
+    }
+}
 
 /// Pairs events that [`event`] has made.
 #[derive(Default)]
 pub(super) struct Builder {
-    processes: Processes<(Rank, Spelled)>,
+    processes: Processes<Invoked>,
     calls: Vec<Operation<RecordedCall>>,
+    /// The first of each different call that has failed.
+    failed: HashMap<Value, Operation<RecordedCall>>,
+    speller: Speller,
 }
 
-/// Returns `event` with `fields` and `output` in the places where [`Builder`] expects them.
+struct Invoked {
+    rank: Rank,
+    call: Value,
+    /// The place of each field in the JSON of `call`.
+    fields: Vec<Range<usize>>,
+}
+
+/// Returns an event with `fields`, `output` and `doubt` in the places where [`Builder`] expects them.
 pub(super) fn event<'a>(
-    arena: &'a Arena,
-    event: Event<'a>,
-    fields: impl Iterator<Item = [Datum<'a>; 2]>,
+    process: Process,
+    kind: Kind,
+    fields: Fields<'a>,
     output: Datum<'a>,
+    doubt: Option<Doubt<&'a str>>,
 ) -> Event<'a> {
-    let fields = arena.alloc_slice_copy(&Vec::from_iter(fields.flatten()));
-    Event { function: "", key: Datum::List(fields), value: output, ..event }
+    let error = match doubt {
+        None => Datum::Nil,
+        Some(Doubt::Answer(name)) => Datum::String(name),
+        Some(Doubt::Status(name)) => Datum::Symbol(name),
+    };
+    let key = Datum::List(fields.as_flattened());
+    let node = Datum::Nil;
+    Event { process, kind, function: "", key, value: output, error, time: None, index: None, node }
 }
 
 /// As [`event`], for an event that has only the fields of Jepsen.
 pub(super) fn of_jepsen<'a>(arena: &'a Arena, recorded: &Event<'a>) -> Event<'a> {
-    let Event { function, key, value, error, .. } = *recorded;
+    let Event { process, kind, function, key, value, error, time, index, node } = *recorded;
     let given = [("f", Datum::String(function)), ("key", key), ("error", error)];
     let given = given.into_iter().filter(|(_, datum)| *datum != Datum::Nil);
-    let fields = given.chain((recorded.kind == Kind::Invoke).then_some(("value", value)));
-    event(arena, *recorded, fields.map(|(name, datum)| [Datum::String(name), datum]), value)
+    let fields = given.chain((kind == Kind::Invoke).then_some(("value", value)));
+    let fields = fields.map(|(name, datum)| [Datum::String(name), datum]);
+    let fields = bumpalo::collections::Vec::from_iter_in(fields, arena).into_bump_slice();
+    let doubt = if kind == Kind::Fail { Doubt::of_failure(error, "error") } else { None };
+    Event { time, index, node, ..event(process, kind, fields, value, doubt) }
 }
 
 impl Builder {
@@ -57,65 +98,73 @@ impl Builder {
         (values, events, counts): (&mut Values, &Events, &mut Counts),
     ) -> Result<(), String> {
         let Datum::List(fields) = event.key else { unreachable!("the intake lists the fields") };
-        let mut fields = spelled(fields.as_chunks().0);
+        let fields = fields.as_chunks().0;
         if event.kind == Kind::Invoke {
             counts.operations += 1;
-            return self.processes.invoke(at, (at.rank, fields), events);
+            let fields = self.speller.object(fields, |_| true);
+            let call = self.speller.intern(values);
+            return self.processes.invoke(at, Invoked { rank: at.rank, call, fields }, events);
         }
 
-        let (invoke, invoked) = self.processes.complete(at, ("", events), |_| Ok(true))?;
-        match event.kind {
-            Kind::Fail => counts.failed += 1,
-            Kind::Ok => {
-                fields.retain(|field| !invoked.contains(field));
-                let mut intern = |json: String| values.intern(json.as_bytes());
-                let action = RecordedCall {
-                    call: intern(object(&invoked)),
-                    output: intern(json(event.value)),
-                    completion: if fields.is_empty() {
-                        Value::MISSING
-                    } else {
-                        intern(object(&fields))
-                    },
-                };
-                self.calls.push(Operation {
-                    process: at.process,
-                    invoke,
-                    complete: at.rank,
-                    action,
-                });
+        let invoked = self.processes.complete(at, ("", events), |_| Ok(true))?;
+        let doubt = match event.error {
+            Datum::String(name) => Some(Doubt::Answer(values.intern(name.as_bytes()))),
+            Datum::Symbol(name) => Some(Doubt::Status(values.intern(name.as_bytes()))),
+            _ => None,
+        };
+        let mut operation = invoked.without_result(at.process);
+        if event.kind == Kind::Info {
+            counts.indeterminate += 1;
+        } else if event.kind == Kind::Fail && doubt.is_none() {
+            counts.failed += 1;
+            self.failed.entry(invoked.call).or_insert(operation);
+            return Ok(());
+        } else {
+            let call = values.bytes(invoked.call).expect("it was interned");
+            let is_new = |field: &str| {
+                !invoked.fields.iter().any(|place| call[place.clone()] == *field.as_bytes())
+            };
+            let has_new_fields = !self.speller.object(fields, is_new).is_empty();
+            if has_new_fields {
+                operation.action.completion = self.speller.intern(values);
             }
-            Kind::Info | Kind::Invoke => {
-                self.keep_indeterminate(at.process, (invoke, invoked), values, counts);
-            }
+            self.speller.text.clear();
+            self.speller.write(event.value);
+            operation.action.output = self.speller.intern(values);
+            operation.action.doubt = doubt;
+            operation.complete = at.rank;
         }
+        self.calls.push(operation);
         Ok(())
     }
 
-    /// Returns the operations that may have happened, ordered by invocation.
-    pub fn finish(
-        mut self,
-        values: &mut Values,
-        counts: &mut Counts,
-    ) -> Vec<Operation<RecordedCall>> {
-        for (process, invoked) in self.processes.take_open() {
-            self.keep_indeterminate(process, invoked, values, counts);
+    /// Lets each status that may be an outcome count as a value.
+    pub fn take_statuses_as_values(&mut self) {
+        for call in &mut self.calls {
+            call.action.doubt.take_if(|doubt| matches!(doubt, Doubt::Status(_)));
         }
-        self.calls.sort_unstable_by_key(|call| call.invoke);
-        self.calls
     }
 
-    fn keep_indeterminate(
-        &mut self,
-        process: u64,
-        (invoke, fields): (Rank, Spelled),
-        values: &mut Values,
-        counts: &mut Counts,
-    ) {
-        counts.indeterminate += 1;
-        let call = values.intern(object(&fields).as_bytes());
-        let action = RecordedCall { call, output: Value::MISSING, completion: Value::MISSING };
-        self.calls.push(Operation { process, invoke, complete: Rank::NEVER, action });
+    /// Moves the calls to `events`, ordered by invocation.
+    pub fn finish(mut self, events: &mut Events, counts: &mut Counts) {
+        for (process, invoked) in self.processes.take_open() {
+            counts.indeterminate += 1;
+            self.calls.push(invoked.without_result(process));
+        }
+        events.calls = self.calls;
+        events.failed_calls = self.failed.into_values().collect();
+        for calls in [&mut events.calls, &mut events.failed_calls] {
+            calls.sort_unstable_by_key(|call| call.invoke);
+        }
+    }
+}
+
+impl Invoked {
+    fn without_result(&self, process: u64) -> Operation<RecordedCall> {
+        let missing = Value::MISSING;
+        let action =
+            RecordedCall { call: self.call, output: missing, completion: missing, doubt: None };
+        Operation { process, invoke: self.rank, complete: Rank::NEVER, action }
     }
 }
 
@@ -148,68 +197,5 @@ fn add_words<'a>(arena: &'a Arena, fields: &[[Datum<'a>; 2]], words: &mut Vec<St
             }
             _ => words.push(format!("{name}={}", json(datum))),
         }
-    }
-}
-
-fn spelled(fields: &[[Datum<'_>; 2]]) -> Spelled {
-    let name = |name: Datum<'_>| name.name().map_or_else(|| name.to_string(), String::from);
-    let mut fields: Spelled = fields.iter().map(|&[key, datum]| (name(key), json(datum))).collect();
-    fields.sort_unstable();
-    fields
-}
-
-fn object(fields: &Spelled) -> String {
-    let fields = fields.iter().map(|(name, json)| format!("{}:{json}", quoted(name)));
-    format!("{{{}}}", Vec::from_iter(fields).join(","))
-}
-
-/// Sets become lists. Keywords, and other values that JSON lacks, become strings.
-fn json(datum: Datum<'_>) -> String {
-    let list = |parts: &[Datum<'_>]| {
-        format!("[{}]", Vec::from_iter(parts.iter().map(|&part| json(part))).join(","))
-    };
-    let arena = &Arena::new();
-    match datum {
-        Datum::Nil => String::from("null"),
-        Datum::Int(number) => number.to_string(),
-        Datum::String(text) => quoted(text),
-        Datum::Symbol(name) => quoted(name.strip_prefix(':').unwrap_or(name)),
-        Datum::List(parts) => list(parts),
-        Datum::Numbers(numbers) => format!("[{}]", numbers.replace(' ', ",")),
-        Datum::Other(_) if let Some(fields) = fields_of(arena, datum) => object(&spelled(fields)),
-        Datum::Other(text)
-            if let Some(set) = text.strip_prefix("#{").and_then(|set| set.strip_suffix('}'))
-                && let Ok(Datum::List(parts)) =
-                    edn::value(arena, arena.alloc_str(&format!("[{set}]"))) =>
-        {
-            // The spelling of a set is sorted as text, with 10 before 9.
-            let mut parts = parts.to_vec();
-            parts.sort_by_key(
-                |part| if let Datum::Int(number) = part { Some(*number) } else { None },
-            );
-            list(&parts)
-        }
-        Datum::Other(text) if serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() => {
-            text.into()
-        }
-        Datum::Other(text) => quoted(text),
-    }
-}
-
-fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_value_of_edn_has_a_form_in_json() {
-        let arena = Arena::new();
-        let text =
-            r#"{:b #{10 9} "a" [:x nil true 1.5 [[1 2]] "\"" 1/2], 3 {:c 18446744073709551617}}"#;
-        let expected = r#"{"3":{"c":18446744073709551617},"a":["x",null,true,1.5,[[1,2]],"\"","1/2"],"b":[9,10]}"#;
-        assert_eq!(json(edn::value(&arena, text).expect("it is EDN")), expected);
     }
 }

@@ -16,7 +16,7 @@ use memchr::{memchr, memchr_iter};
 use super::error::{ReadError, start};
 use super::event::{Arena, Datum, Event, Fields};
 use super::plain;
-use super::window::Window;
+use super::window::{Window, valid_text};
 
 mod reader;
 
@@ -33,7 +33,7 @@ pub(super) fn read(
     loop {
         arena.reset();
         let line = window.line();
-        let text = valid(window.unread(), line)?;
+        let text = valid_text(window.unread(), line)?;
         let mut forms = Forms { rest: text, line, is_end, arena: &arena };
         loop {
             if !matches!(outermost, Outermost::Closed) {
@@ -59,19 +59,6 @@ pub(super) fn read(
         }
         Outermost::None | Outermost::Closed => Ok(()),
     }
-}
-
-/// Returns the start of `bytes` as text, without an incomplete character at the end.
-fn valid(bytes: &[u8], line: u64) -> Result<&str, ReadError> {
-    std::str::from_utf8(bytes).or_else(|error| {
-        let (valid, rest) = bytes.split_at(error.valid_up_to());
-        if error.error_len().is_some() {
-            let line = line + memchr_iter(b'\n', valid).count() as u64;
-            return Err(ReadError::malformed(line, "invalid UTF-8"));
-        }
-        debug_assert!(rest.len() < 4);
-        Ok(std::str::from_utf8(valid).expect("it is valid up to here"))
-    })
 }
 
 /// The collection that contains all events, if there is one.

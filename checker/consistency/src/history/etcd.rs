@@ -5,7 +5,8 @@
 //! never accused: revisions, reads of old revisions, and the atomicity of requests with several keys.
 //!
 //! A write that depends on a successful comparison of a revision becomes a compare-and-set, if some
-//! read shows the value at that revision. Revoking a lease is an indeterminate deletion of its
+//! read shows the value at that revision. A failed comparison becomes a mismatch, if that value was
+//! also put only once. Revoking a lease is an indeterminate deletion of its
 //! keys. The input is refused if its revisions show that the writes of a client are missing.
 //!
 //! A request that returned an error is indeterminate. In a directory, line numbers continue from
@@ -17,12 +18,13 @@ use std::io::Read;
 use hashbrown::HashMap;
 use serde::Deserialize;
 
-use super::ReadError;
-use super::event::{Datum, Event, Kind, Process};
+use super::event::{Arena, Datum, Event, Kind, Process};
 use super::intake::Intake;
 use super::order::Own;
+use super::sequence::{Place, Sequence};
 use super::time::Time;
-use super::window::Window;
+use super::window::{Window, valid_text};
+use super::{ReadError, jsonl};
 
 /// Defines structures of Go, which omits empty fields or writes null for them.
 macro_rules! structures {
@@ -79,45 +81,86 @@ struct Known<'a> {
     keys: BTreeSet<&'a str>,
     /// The value of a key at a revision that changed it. `None` if reads disagree.
     values: HashMap<(&'a str, i64), Option<String>>,
+    /// Number of requests that put each value into each key.
+    puts: HashMap<(&'a str, String), usize>,
     /// The time at which each lease was first asked to be revoked.
     revoked: HashMap<i64, i64>,
 }
 
-/// Whether `text`, the start of a file, is in this format.
-pub(super) fn is_start(text: &[u8]) -> bool {
-    let bytes = text.iter().filter(|byte| !byte.is_ascii_whitespace()).take(300);
-    let text = String::from_utf8_lossy(&bytes.copied().collect::<Vec<u8>>()).into_owned();
-    let kinds = ["range\",", "txn\",", "lease", "defragment", "compact"];
-    text.starts_with('{')
-        && kinds.iter().any(|kind| text.contains(&format!("\"Input\":{{\"Type\":\"{kind}")))
+/// The types of requests.
+const KINDS: [&str; 6] = ["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"];
+
+/// The results that the operations on single keys lack, beside `Revision`.
+const IGNORED: [&str; 4] = ["Count", "Deleted", "ModRevision", "Version"];
+
+/// Whether the file starts with a record of this format. Consumes nothing.
+pub(super) fn is_start(window: &mut Window<impl Read>) -> Result<bool, ReadError> {
+    loop {
+        let Ok(rest) = valid_text(window.unread(), 1) else { return Ok(false) };
+        let mut sequence = Sequence { rest, line: 1, place: Place::Outside };
+        match sequence.advance().and_then(|_| sequence.parse::<Record>()) {
+            Ok(Some(Record { input, .. })) => return Ok(KINDS.contains(&input.kind.as_str())),
+            Ok(None) if window.fill()? => {}
+            _ => return Ok(false),
+        }
+    }
 }
 
-/// Passes the operations on single keys to `intake`.
+/// Passes the operations on single keys to `intake`, or whole records if it is for a model of the user.
 pub(super) fn read(
     window: &mut Window<impl Read>,
     intake: &mut Intake<'_>,
 ) -> Result<(), ReadError> {
-    let records = records(window.line(), &window.rest()?)?;
-    let known = Known::of(&records);
+    let first = window.line();
+    let text = window.rest()?;
+    let sequence =
+        || Ok(Sequence { rest: valid_text(&text, first)?, line: first, place: Place::Outside });
+    let records = records(sequence()?)?;
     check_whole(&records)?;
-    if records.iter().any(|(_, record)| record.output.revision > 0) {
-        intake.maps.results.names.insert(String::from("Revision"));
+    if intake.keeps_calls() {
+        let mut records = records.iter();
+        return jsonl::take_events(&mut sequence()?, &Arena::new(), |line, event| {
+            let (_, record) = records.next().expect("the text was read before");
+            let Datum::List(fields) = event.value else { return intake.take(line, &event) };
+            intake.take_map(line, fields.as_chunks().0, record.is_indeterminate())
+        });
     }
+
+    let known = Known::of(&records);
+    if records.iter().any(|(_, record)| record.output.revision > 0) {
+        intake.ignored_by_format.push("Revision");
+    }
+    let is_recorded =
+        |name: &&str| memchr::memmem::find(&text, format!("\"{name}\"").as_bytes()).is_some();
+    intake.maps.ignored.extend(IGNORED.into_iter().filter(is_recorded).map(String::from));
     for (line, record) in &records {
         let mut take = |key: &str, function: &str, value: Datum<'_>, call, end: Option<i64>| {
-            let (process, key) = (Process::Client(record.client_id), Datum::String(key));
-            let (kind, error, node) = (Kind::Invoke, Datum::Nil, Datum::Nil);
+            let (function, kind, error) = match function {
+                "mismatch" => ("cas", Kind::Fail, Datum::String(function)),
+                _ if end.is_some() => (function, Kind::Ok, Datum::Nil),
+                _ => (function, Kind::Info, Datum::Nil),
+            };
+            let process = Process::Client(record.client_id);
+            let key = Datum::String(key);
+            let node = Datum::Nil;
             let event =
                 Event { process, kind, function, key, value, error, time: None, index: None, node };
-            let kind = if end.is_some() { Kind::Ok } else { Kind::Info };
             let time = |whole| Some(Time { whole, fraction: 0, unit_ns: Some(1) });
-            let events =
-                [(event, time(call)), (Event { kind, ..event }, time(end.unwrap_or(call)))];
-            intake.take_record(*line, Own::Overlapping, events)
+            let invocation = (Event { kind: Kind::Invoke, ..event }, time(call));
+            let completion = (event, time(end.unwrap_or(call)));
+            intake.take_record(*line, Own::Overlapping, [invocation, completion])
         };
         let end = (!record.is_indeterminate()).then_some(record.end);
         if end.is_some_and(|end| end < record.call) {
             return Err(ReadError::malformed(*line, "this operation returns before its call"));
+        }
+        if let Some((key, old)) = known.mismatch(record) {
+            let old = old.as_deref().map_or(Datum::Nil, Datum::String);
+            let put =
+                record.input.txn.operations_on_success.iter().find(|step| step.put.key == key);
+            let new = put.map(|step| step.put.value.text());
+            let new = new.as_deref().map_or(Datum::Nil, Datum::String);
+            take(key, "mismatch", Datum::List(&[old, new]), record.call, end)?;
         }
         let accesses = known.accesses(record).map_err(|why| ReadError::malformed(*line, why))?;
         let pairs: Vec<_> =
@@ -143,23 +186,22 @@ fn datum(value: &Option<Option<String>>) -> Datum<'_> {
     value.as_ref().and_then(Option::as_deref).map_or(Datum::Nil, Datum::String)
 }
 
-/// Parses `text`, which starts in line `first`. Returns each record with its line.
-fn records(first: u64, text: &[u8]) -> Result<Vec<(u64, Record)>, ReadError> {
-    let mut stream = serde_json::Deserializer::from_slice(text).into_iter::<Record>();
-    let (mut records, mut line, mut counted) = (Vec::new(), first, 0);
-    loop {
-        let at = text.len() - text[stream.byte_offset()..].trim_ascii_start().len();
-        line += memchr::memchr_iter(b'\n', &text[counted..at]).count() as u64;
-        counted = at;
-        match stream.next() {
-            None => return Ok(records),
-            Some(Ok(record)) => records.push((line, record)),
-            Some(Err(error)) => {
-                let why = super::error::start(&error.to_string());
-                return Err(ReadError::malformed(line, format!("not an operation of etcd: {why}")));
+/// Returns each record of `sequence` with its line.
+fn records(mut sequence: Sequence<'_>) -> Result<Vec<(u64, Record)>, ReadError> {
+    let mut records = Vec::new();
+    while sequence.advance()? {
+        let line = sequence.line;
+        let record = sequence.parse().map_err(|error| match error {
+            ReadError::Malformed { why, .. } => {
+                ReadError::malformed(line, format!("not an operation of etcd: {why}"))
             }
-        }
+            other => other,
+        });
+        let Some(record) = record? else { break };
+        records.push((line, record));
     }
+    sequence.finish()?;
+    Ok(records)
 }
 
 /// Fails if the records are only those of some clients: then reads would seem to invent values.
@@ -222,7 +264,10 @@ impl<'a> Known<'a> {
         let mut known = Known::default();
         for (_, record) in records {
             let puts = record.steps().filter(|step| step.kind == "put-operation");
-            known.keys.extend(puts.map(|step| step.put.key.as_str()));
+            for Step { put, .. } in puts {
+                known.keys.insert(&put.key);
+                *known.puts.entry((&put.key, put.value.text())).or_default() += 1;
+            }
             for entry in record.entries() {
                 let value = Some(entry.value.text());
                 let place = known.values.entry((&entry.key, entry.mod_revision));
@@ -285,6 +330,24 @@ impl<'a> Known<'a> {
             other => return Err(format!("unknown request {:?}", super::error::start(other))),
         }
         Ok(accesses.into_iter().collect())
+    }
+
+    /// If the only comparison of a request has failed: its key, and the value that the key did not have.
+    fn mismatch(&self, record: &'a Record) -> Option<(&'a str, Option<String>)> {
+        let [condition] = &record.input.txn.conditions[..] else { return None };
+        if !record.output.txn.failure
+            || record.is_indeterminate()
+            || condition.expected_version != 0
+        {
+            return None;
+        }
+        let key = condition.key.as_str();
+        if condition.expected_revision == 0 {
+            return Some((key, None));
+        }
+        // A value that was put twice may be there with another revision.
+        let value = self.values.get(&(key, condition.expected_revision))?.clone()?;
+        (self.puts.get(&(key, value.clone())) == Some(&1)).then_some((key, Some(value)))
     }
 
     fn add_reads(

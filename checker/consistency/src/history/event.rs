@@ -1,5 +1,6 @@
 //! One recorded event: an invocation, a completion, or a fault.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::io::Write;
 
@@ -191,6 +192,12 @@ impl<'a> Datum<'a> {
         }
     }
 
+    /// This key of a map as JSON spells it, which has only strings as keys. So the keys `0` and `"0"`
+    /// are the same, and so are `:a` and `"a"`.
+    pub fn map_key(self) -> Cow<'a, str> {
+        self.name().map_or_else(|| self.to_string().into(), Cow::Borrowed)
+    }
+
     /// The function of a step, in its short form: Knossos writes `read` and `write`.
     #[inline(always)]
     pub fn step(self) -> Option<&'a str> {
@@ -277,14 +284,23 @@ impl<'a> Datum<'a> {
     }
 }
 
+/// Writes a string with the escapes of JSON, which are also those of EDN.
+pub(super) fn write_quoted(out: &mut impl fmt::Write, text: &str) -> fmt::Result {
+    if text.bytes().any(|byte| byte < b' ' || byte == b'"' || byte == b'\\') {
+        return write!(out, "{}", serde_json::Value::from(text));
+    }
+    out.write_char('"')?;
+    out.write_str(text)?;
+    out.write_char('"')
+}
+
 /// A canonical spelling: equal for equal data, and different for different data.
 impl fmt::Display for Datum<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Datum::Nil => f.write_str("nil"),
             Datum::Int(number) => write!(f, "{number}"),
-            // Escapes are those of JSON, which are also those of EDN.
-            Datum::String(text) => write!(f, "{}", serde_json::Value::from(*text)),
+            Datum::String(text) => write_quoted(f, text),
             Datum::Symbol(spelling) | Datum::Other(spelling) => f.write_str(spelling),
             Datum::List(parts) => {
                 f.write_str("[")?;

@@ -5,6 +5,8 @@
 //!           └─► other maps ────┘
 //! ```
 
+use std::collections::BTreeMap;
+
 use super::event::{Arena, Datum, Event, Fields, Process};
 use super::maps::{Converted, Maps, Timed};
 use super::objects::{Data, Function};
@@ -18,6 +20,8 @@ pub(super) struct Intake<'o> {
     pairs: Pairs<'o>,
     pub order: Order,
     pub maps: Maps,
+    /// See [`Notes::ignored_by_format`].
+    pub ignored_by_format: Vec<&'static str>,
     arena: Arena,
     /// Number of events of clients, and number of faults.
     counts: [usize; 2],
@@ -31,7 +35,14 @@ impl Intake<'_> {
         let mut order = Order::default();
         order.skew = skew;
         let (maps, arena) = (Maps::default(), Arena::new());
-        Intake { pairs: Pairs::new(pairing), order, maps, arena, counts: [0; 2] }
+        Intake {
+            pairs: Pairs::new(pairing),
+            order,
+            maps,
+            ignored_by_format: Vec::new(),
+            arena,
+            counts: [0; 2],
+        }
     }
 
     /// Keeps all operations as they are recorded, for a model of the user.
@@ -47,25 +58,37 @@ impl Intake<'_> {
     #[inline]
     pub fn take(&mut self, line: u64, event: &Event<'_>) -> Result<(), ReadError> {
         match (event.process, event.value) {
-            (Process::Unconverted, Datum::List(parts)) => self.take_map(line, parts.as_chunks().0),
+            (Process::Unconverted, Datum::List(parts)) => {
+                self.take_map(line, parts.as_chunks().0, false)
+            }
             (Process::Client(_) | Process::Only, _) if self.order.own != Own::Lines => {
                 let why = "an event, but the lines before it have whole operations";
                 Err(ReadError::malformed(line, why))
             }
             _ if event.function == RUN_COMMAND => Ok(()),
             (Process::Client(_) | Process::Only, _) if self.keeps_calls() => {
-                self.pair(line, &calls::of_jepsen(&Arena::new(), event))
+                let mut arena = std::mem::take(&mut self.arena);
+                self.pair(line, &calls::of_jepsen(&arena, event))?;
+                arena.reset();
+                self.arena = arena;
+                Ok(())
             }
             _ => self.pair(line, event),
         }
     }
 
-    /// Adds an event or a record in any spelling.
-    pub fn take_map(&mut self, line: u64, fields: Fields<'_>) -> Result<(), ReadError> {
+    /// Adds an event or a record in any spelling. `is_indeterminate`: whether the format has shown that a
+    /// record for a model of the user has an unknown outcome.
+    pub fn take_map(
+        &mut self,
+        line: u64,
+        fields: Fields<'_>,
+        is_indeterminate: bool,
+    ) -> Result<(), ReadError> {
         let mut arena = std::mem::take(&mut self.arena);
         let are_records = (self.counts[0] > 0).then_some(self.order.own != Own::Lines);
         let converted = if self.keeps_calls() {
-            self.maps.convert_for_model(&arena, line, fields, are_records)
+            self.maps.convert_for_model(&arena, line, fields, are_records, is_indeterminate)
         } else {
             self.maps.convert(&arena, line, fields, are_records)
         };
@@ -96,8 +119,13 @@ impl Intake<'_> {
 
     /// Returns the history. `taken`: the result of adding all events.
     pub fn finish(self, taken: Result<(), ReadError>) -> Result<History, ReadError> {
-        let Intake { pairs, order, maps, .. } = self;
+        let Intake { mut pairs, order, maps, ignored_by_format, .. } = self;
         taken?;
+        if let Some(calls) = &mut pairs.calls
+            && maps.statuses.are_values()
+        {
+            calls.take_statuses_as_values();
+        }
         let mut history = pairs.into_history()?;
         history.events.clients = maps.clients.clone();
         history.values.clients = maps.clients.clone();
@@ -108,7 +136,8 @@ impl Intake<'_> {
         order.finish(&mut history)?;
         history.events.notes.finals = maps.finals;
         history.events.notes.ignored = maps.ignored.into_iter().collect();
-        history.events.notes.unchecked_results = maps.results.names.into_iter().collect();
+        history.events.notes.unchecked_results = maps.results.lines;
+        history.events.notes.ignored_by_format = ignored_by_format;
         Ok(history)
     }
 
@@ -158,8 +187,10 @@ pub struct Notes {
     pub overlapping: u64,
     /// The names of the fields that had no effect.
     pub ignored: Vec<String>,
-    /// The names of the fields that may be results, but that no built-in model checks.
-    pub unchecked_results: Vec<String>,
+    /// The fields that may be results, but that no model checks, each with the first line of a result.
+    pub unchecked_results: BTreeMap<String, u64>,
+    /// The results that the format declares as not checked.
+    pub ignored_by_format: Vec<&'static str>,
     /// The lines and the processes of the invocations that are marked as final, in order.
     pub(crate) finals: Vec<(u64, u64)>,
 }

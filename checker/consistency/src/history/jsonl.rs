@@ -1,4 +1,4 @@
-//! Histories as JSON: one event per line, or one array of events.
+//! Histories as JSON: any [sequence](super::sequence) of events, or of arrays of events.
 //!
 //! ```text
 //! {"index":0,"time":82150,"process":3,"type":"invoke","f":"cas","value":["k7",["old","new"]]}
@@ -9,88 +9,68 @@ use std::borrow::Cow;
 use std::fmt;
 use std::io::Read;
 
-use memchr::memchr_iter;
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::event::{Arena, Datum, Event, Fields};
 use super::number::{number, numbers};
-use super::window::Window;
+use super::sequence::{Place, Sequence};
+use super::window::{Window, valid_text};
 use super::{ReadError, lines, plain};
 
 /// Passes every event and its line number to `take`.
 pub(super) fn read(
     window: &mut Window<impl Read>,
-    take: impl FnMut(u64, &Event<'_>) -> Result<(), ReadError>,
-) -> Result<(), ReadError> {
-    match window.next_byte()? {
-        Some(b'[') => read_array(window, take),
-        _ => lines::read(window, |arena, line| any(arena, line).map(Some), take),
-    }
-}
-
-fn event<'a>(arena: &'a Arena, text: &'a str) -> Result<Event<'a>, String> {
-    plain::json(arena, text).map_or_else(|| any(arena, text), Ok)
-}
-
-/// Like [`read`], for an array, whose events may extend over several lines.
-fn read_array(
-    window: &mut Window<impl Read>,
     mut take: impl FnMut(u64, &Event<'_>) -> Result<(), ReadError>,
 ) -> Result<(), ReadError> {
-    window.consume(1, 0);
-    let mut is_first = true;
+    if window.next_byte()? != Some(b'[') {
+        return lines::read_json(window, take);
+    }
+
+    // Only a parser can find the end of an element of an array, so threads cannot share the file.
+    let mut place = Place::Outside;
     let mut arena = Arena::new();
     loop {
-        match window.next_byte()? {
-            Some(b']') => break window.consume(1, 0),
-            Some(b',') if !is_first => window.consume(1, 0),
-            Some(_) if is_first => {}
-            None => {
-                return Err(ReadError::malformed(window.line(), "the file ends within an array"));
-            }
-            Some(_) => {
-                let why = "expected a comma or the end of the array after an event";
-                return Err(ReadError::malformed(window.line(), why));
-            }
-        }
-        is_first = false;
-        window.next_byte()?;
+        let is_end = !window.fill()?;
         let line = window.line();
-        let length = loop {
-            let parser = serde_json::Deserializer::from_slice(window.unread());
-            let mut values = parser.into_iter::<&RawValue>();
-            match values.next() {
-                Some(Ok(value)) => {
-                    arena.reset();
-                    let event = event(&arena, value.get());
-                    take(line, &event.map_err(|why| ReadError::malformed(line, why))?)?;
-                    break values.byte_offset();
-                }
-                Some(Err(error)) if !error.is_eof() => {
-                    let (line, why) = (line + error.line() as u64 - 1, error.to_string());
-                    let why = why.split(" at line").next().unwrap_or_default();
-                    return Err(ReadError::malformed(line, why));
-                }
-                _ => {}
-            }
-            if !window.fill()? {
-                return Err(ReadError::malformed(line, "the file ends within an array"));
-            }
-        };
-        let lines = memchr_iter(b'\n', &window.unread()[..length]).count();
-        window.consume(length, lines as u64);
+        let text = valid_text(window.unread(), line)?;
+        let mut sequence = Sequence { rest: text, line, place };
+        arena.reset();
+        take_events(&mut sequence, &arena, |line, event| take(line, &event))?;
+        if is_end {
+            return sequence.finish();
+        }
+        place = sequence.place;
+        window.consume(text.len() - sequence.rest.len(), sequence.line - line);
     }
-    match window.next_byte()? {
-        None => Ok(()),
-        Some(_) => Err(ReadError::malformed(window.line(), "expected nothing after the array")),
+}
+
+/// Passes each whole event of `sequence` and its line number to `take`.
+#[inline(always)]
+pub(super) fn take_events<'a>(
+    sequence: &mut Sequence<'a>,
+    arena: &'a Arena,
+    mut take: impl FnMut(u64, Event<'a>) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    while sequence.advance()? {
+        let line = sequence.line;
+        if let Some((event, length)) = plain::json(arena, sequence.rest) {
+            sequence.pass(length);
+            take(line, event)?;
+            continue;
+        }
+        let Some(object) = sequence.parse()? else { break };
+        let event = fields(arena, object, NESTED_MAX).and_then(Event::of);
+        take(line, event.map_err(|why| ReadError::malformed(line, why))?)?;
     }
+    Ok(())
 }
 
 /// Parses an event in any valid spelling.
+#[cfg(test)]
 pub(super) fn any<'a>(arena: &'a Arena, text: &'a str) -> Result<Event<'a>, String> {
-    Event::of(fields(arena, text, NESTED_MAX)?)
+    Event::of(fields(arena, parse(text)?, NESTED_MAX)?)
 }
 
 /// Parses text that consists of one value.
@@ -140,8 +120,11 @@ impl<'de> Visitor<'de> for ObjectVisitor {
 /// Maximum nesting, so that a file cannot exhaust the stack.
 const NESTED_MAX: usize = 64;
 
-fn fields<'a>(arena: &'a Arena, text: &'a str, nested_max: usize) -> Result<Fields<'a>, String> {
-    let Object(fields) = parse(text)?;
+fn fields<'a>(
+    arena: &'a Arena,
+    Object(fields): Object<'a>,
+    nested_max: usize,
+) -> Result<Fields<'a>, String> {
     let field = |(name, value)| Ok([string(arena, name), datum(arena, value, nested_max)?]);
     let fields = fields.into_iter().map(field).collect::<Result<Vec<_>, String>>()?;
     Ok(arena.alloc_slice_copy(&fields))
@@ -172,7 +155,7 @@ fn datum<'a>(arena: &'a Arena, json: &'a RawValue, nested_max: usize) -> Result<
             let parts = parts.collect::<Result<Vec<_>, _>>()?;
             Ok(Datum::List(arena.alloc_slice_copy(&parts)))
         }
-        b'{' => Datum::map(arena, fields(arena, text, nested_max)?),
+        b'{' => Datum::map(arena, fields(arena, parse(text)?, nested_max)?),
         _ => number(arena, text).ok_or_else(|| format!("{text} is out of range")),
     }
 }

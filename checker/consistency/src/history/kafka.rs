@@ -54,19 +54,25 @@ impl Call {
             [step] => list(arena, step),
             _ => None,
         };
+        let has_steps = |value| {
+            let steps = list(arena, spelled::datum(arena, values, value)).unwrap_or_default();
+            steps.into_iter().any(|step| list(arena, step).is_some())
+        };
+        let is_poll = has_steps(argument) || result.is_some_and(has_steps);
         let reported = || committed(arena, spelled::datum(arena, values, result?));
         let (argument, result) = (step(argument).unwrap_or_default(), result.map(step));
         if done.function == Function::Add {
             return send(arena, &argument, result).ok_or(
-                "expected [[send KEY MESSAGE]], and [[send KEY [OFFSET MESSAGE]]] as its result",
+                "expected [[send KEY MESSAGE]] as the value of send, and [[send KEY [OFFSET MESSAGE]]] \
+                 with the same key and message as its result",
             );
         }
-        match (argument.first().and_then(|name| name.name()), result) {
-            (Some("poll"), None) => Ok(Call::Poll(Vec::new())),
-            (Some("poll"), Some(result)) => result
+        match result {
+            _ if !is_poll => Ok(Call::Assign(reported().unwrap_or_default())),
+            None => Ok(Call::Poll(Vec::new())),
+            Some(result) => result
                 .and_then(|result| poll(arena, &result))
-                .ok_or("expected [[poll {KEY [[OFFSET MESSAGE] …]}]] as the result of poll"),
-            _ => Ok(Call::Assign(reported().unwrap_or_default())),
+                .ok_or("expected [[poll {KEY [[OFFSET MESSAGE] …]}]] as the value of poll"),
         }
     }
 
@@ -93,10 +99,17 @@ fn send<'a>(
 ) -> Option<Call> {
     let [_, key, message] = *argument else { return None };
     let offset = match result {
-        Some(result) => Some(entry(arena, *result?.get(2)?)?.0),
+        Some(result) => {
+            let [_, same_key, sent] = result?[..] else { return None };
+            let (offset, same_message) = entry(arena, sent)?;
+            if name(same_key) != name(key) || same_message != shown(message) {
+                return None;
+            }
+            Some(offset)
+        }
         None => None,
     };
-    Some(Call::Send { key: shown(key), message: shown(message), offset })
+    Some(Call::Send { key: name(key), message: shown(message), offset })
 }
 
 fn poll<'a>(arena: &'a Arena, result: &[Datum<'a>]) -> Option<Call> {
@@ -106,7 +119,7 @@ fn poll<'a>(arena: &'a Arena, result: &[Datum<'a>]) -> Option<Call> {
     };
     let log = |[key, entries]: &[Datum<'a>; 2]| {
         let entries = list(arena, *entries)?.into_iter().map(|pair| entry(arena, pair));
-        Some((shown(*key), entries.collect::<Option<_>>()?))
+        Some((name(*key), entries.collect::<Option<_>>()?))
     };
     logs.iter().map(log).collect::<Option<_>>().map(Call::Poll)
 }
@@ -117,7 +130,7 @@ fn committed<'a>(arena: &'a Arena, result: Datum<'a>) -> Option<Vec<Committed>> 
     let offsets = |field: &str| {
         let [_, map] = fields.iter().find(|[name, _]| name.name() == Some(field))?;
         let offsets = fields_of(arena, *map)?.iter().map(|pair| match *pair {
-            [key, Datum::Int(offset)] => Some((shown(key), offset)),
+            [key, Datum::Int(offset)] => Some((name(key), offset)),
             _ => None,
         });
         offsets.collect::<Option<BTreeMap<String, Offset>>>()
@@ -142,6 +155,11 @@ fn list<'a>(arena: &'a Arena, datum: Datum<'a>) -> Option<Vec<Datum<'a>>> {
         }
         datum => spelled::parts(datum),
     }
+}
+
+/// The name of a log, which is a key of a map in the result of a poll.
+fn name(key: Datum<'_>) -> String {
+    shown(Datum::String(&key.map_key()))
 }
 
 fn shown(datum: Datum<'_>) -> String {

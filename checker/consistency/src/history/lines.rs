@@ -1,4 +1,4 @@
-//! Reads formats with one event per line, on several threads.
+//! Reads formats whose events end with a line, on several threads.
 //!
 //! ```text
 //!   file ──► blocks of lines ─┬─► thread 1: events ─┬─► operations, in the order of the file
@@ -9,10 +9,10 @@ use std::io::Read;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, Scope};
 
-use super::ReadError;
 use super::event::{Arena, Event};
-use super::plain;
-use super::window::{Block, Line, Window};
+use super::sequence::{Place, Sequence, whole_values};
+use super::window::{Block, Line, Window, valid_text, whole_lines};
+use super::{ReadError, jsonl};
 
 /// Maximum number of threads. More would wait for the thread that takes the events.
 const THREADS_MAX: usize = 3;
@@ -48,14 +48,12 @@ pub(super) enum Found<'a, 'e> {
     Other(Line<'a>),
 }
 
-/// Passes every event of JSON lines and its line number to `take`, in the order of the file. `parse` gets
-/// only the lines that are not [`plain`].
-pub(super) fn read(
+/// Passes every event in JSON and its line number to `take`, in the order of the file.
+pub(super) fn read_json(
     window: &mut Window<impl Read>,
-    parse: Parse,
     mut take: impl FnMut(u64, &Event<'_>) -> Result<(), ReadError>,
 ) -> Result<(), ReadError> {
-    read_blocks(window, Parser { parse, is_mixed: false }, |_, events, _| {
+    read_blocks(window, Parser::Json, |_, events, _| {
         events.iter().try_for_each(|(line, event)| take(*line, event))
     })
 }
@@ -66,7 +64,7 @@ pub(super) fn read_mixed(
     parse: Parse,
     mut take: impl FnMut(Found<'_, '_>) -> Result<(), ReadError>,
 ) -> Result<(), ReadError> {
-    read_blocks(window, Parser { parse, is_mixed: true }, |block, events, end| {
+    read_blocks(window, Parser::Lines(parse), |block, events, end| {
         if events.len() == block.line_breaks && block.bytes().ends_with(b"\n") {
             return events.iter().try_for_each(|(line, event)| take(Found::Event(*line, event)));
         }
@@ -81,10 +79,10 @@ pub(super) fn read_mixed(
 }
 
 #[derive(Clone, Copy)]
-struct Parser {
-    parse: Parse,
-    /// Whether a line that is not UTF-8 is left to the caller, instead of being an error.
-    is_mixed: bool,
+enum Parser {
+    Json,
+    /// Parses each line that is UTF-8.
+    Lines(Parse),
 }
 
 /// Passes each block to `take`, with its events and the number of the first line that was not
@@ -107,6 +105,10 @@ fn read_blocks(
         arena.reset();
         Ok((block.memory, arena))
     };
+    let whole = match parse {
+        Parser::Json => whole_values,
+        Parser::Lines(_) => whole_lines,
+    };
     let threads = thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
     thread::scope(|scope| {
         let mut workers: Vec<Worker> = Vec::new();
@@ -117,7 +119,7 @@ fn read_blocks(
         loop {
             while end.is_none() && sent - taken < threads * BLOCKS_AHEAD {
                 let (bytes, arena) = free.pop().unwrap_or_default();
-                match window.next_block(bytes) {
+                match window.next_block(bytes, whole) {
                     // Starting a thread takes longer than parsing a short file.
                     Ok(Some(block)) if block.is_last && sent == 0 => {
                         return take_all(parsed(block, arena, parse)).map(|_| ());
@@ -165,41 +167,57 @@ impl Worker {
     }
 }
 
-fn parsed(block: Block, arena: Arena, Parser { parse, is_mixed }: Parser) -> Parsed {
+fn parsed(block: Block, arena: Arena, parser: Parser) -> Parsed {
     Parsed::new((block, arena), |(block, arena)| {
         // A block of empty lines needs no room for events.
         let capacity = block.line_breaks.min(block.bytes().len() / 16) + 1;
         let mut events = bumpalo::collections::Vec::with_capacity_in(capacity, arena);
-        for line in block.lines() {
-            // Apart from `parse`, because copies of the event would take as long as to read it.
-            if !is_mixed
-                && let Ok(text) = line.text()
-                && let Some(event) = plain::json(arena, text)
-            {
-                events.push((line.number, event));
-                continue;
-            }
-            let text = line.text().or_else(|error| if is_mixed { Ok("") } else { Err(error) });
-            // Files that were joined have a byte order mark at the start of each.
-            let text = text.map(|text| text.trim_start_matches('\u{feff}'));
-            let event = text.and_then(|text| match text.trim_ascii() {
-                "" => Ok(None),
-                text => parse(arena, text).map_err(|why| ReadError::malformed(line.number, why)),
-            });
-            match event {
-                Ok(event) => events.extend(event.map(|event| (line.number, event))),
-                Err(error) => return (events.into_bump_slice(), Some(error)),
-            }
-        }
-        (events.into_bump_slice(), None)
+        let push = |line, event| {
+            events.push((line, event));
+            Ok(())
+        };
+        let result = match parser {
+            Parser::Json => parse_json(block, arena, push),
+            Parser::Lines(parse) => parse_lines(block, arena, parse, push),
+        };
+        (events.into_bump_slice(), result.err())
     })
+}
+
+fn parse_json<'a>(
+    block: &'a Block,
+    arena: &'a Arena,
+    take: impl FnMut(u64, Event<'a>) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    let rest = valid_text(block.bytes(), block.line)?;
+    let mut sequence = Sequence { rest, line: block.line, place: Place::Outside };
+    jsonl::take_events(&mut sequence, arena, take)?;
+    sequence.finish()
+}
+
+fn parse_lines<'a>(
+    block: &'a Block,
+    arena: &'a Arena,
+    parse: Parse,
+    mut take: impl FnMut(u64, Event<'a>) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    for line in block.lines() {
+        // Files that were joined have a byte order mark at the start of each.
+        let text = line.text().unwrap_or_default().trim_start_matches('\u{feff}').trim_ascii();
+        if !text.is_empty()
+            && let Some(event) =
+                parse(arena, text).map_err(|why| ReadError::malformed(line.number, why))?
+        {
+            take(line.number, event)?;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::history::event::Process;
-    use crate::history::jsonl;
 
     /// Reads `lines` events, of which the one in line `wrong` is invalid. Returns the number of
     /// events that were passed on, and the error.

@@ -8,7 +8,7 @@
 //!
 //! The verdict line lists unknown fields as `fields ignored`, except common harmless ones such as
 //! `id` and `latency`. A known field is listed, too, if it holds a result that is not checked, such
-//! as `found` of a `delete`, or `old` of a `put`. If the reads have an unknown field and no known
+//! as `found` of a `delete`, or `old` of a `put`; [`results`] finds the results among all these. If the reads have an unknown field and no known
 //! field for their result, the file is refused, because the unknown field probably holds the
 //! result.
 
@@ -16,14 +16,18 @@ use std::collections::BTreeSet;
 
 use hashbrown::HashMap;
 
+use self::found::Found;
 use super::error::start;
-use super::event::{Arena, Datum, Event, Fields, Kind, Process, function_of};
-use super::outcome::{self, Rivals, StandIns};
+use super::event::{Arena, Datum, Event, Fields, Kind, Process};
+use super::outcome::{Answer, Rivals, StandIns};
 use super::roles::{self, Meaning, Role};
 use super::time::Time;
 use super::{Clients, ReadError, edn};
 
+mod built_in;
 mod for_model;
+mod found;
+mod reported;
 mod results;
 mod unchecked;
 
@@ -45,6 +49,7 @@ pub(super) struct Maps {
     /// The names of the fields that had no effect.
     pub ignored: BTreeSet<String>,
     pub results: results::Results,
+    pub statuses: for_model::Statuses,
     /// The lines and the processes of the invocations that are marked as final.
     pub finals: Vec<(u64, u64)>,
     /// Unknown fields of reads without a result: the name, the first line, and whether the read
@@ -64,7 +69,7 @@ pub(super) struct Maps {
     pub has_initial: bool,
     /// Whether results may be stand-ins. Those of Jepsen's `ok` are not.
     has_stand_ins: bool,
-    stand_ins: StandIns,
+    pub stand_ins: StandIns,
     rivals: Rivals,
     /// The spellings of the name and the key of the open operation of each client.
     open: HashMap<u64, [String; 2]>,
@@ -79,18 +84,6 @@ const NO_EVENT: &str = "expected an event with the type invoke, ok, fail or info
 
 /// Maximum number of unknown names to remember.
 const NAMES_MAX: usize = 1_000;
-
-/// The fields of a map, by role.
-#[derive(Default)]
-struct Found<'a> {
-    known: [Option<(&'a str, Meaning, Datum<'a>)>; Role::COUNT],
-    /// The names of the other fields that are not nil.
-    unknown: Vec<&'a str>,
-    /// Those of them that are fields of the input.
-    inputs: Vec<&'a str>,
-    /// One of these that has the steps of a transaction.
-    steps: Option<&'a str>,
-}
 
 impl Maps {
     /// Converts the map in `line`. `are_records`: whether the maps before it are records; `None` if
@@ -116,9 +109,9 @@ impl Maps {
         };
         if !is_fault {
             let (Converted::Event((last, _)) | Converted::Record([_, (last, _)])) = &converted;
-            found.unknown.retain(|name| *name != FINAL);
+            found.unknown.retain(|(name, _)| *name != FINAL);
             self.note_unknown(line, &found, last);
-            self.results.note(&found, last);
+            self.results.note(line, &found, last);
             let is_mark = |[name, mark]: &[Datum<'_>; 2]| {
                 name.name() == Some(FINAL) && mark.to_string() == "true"
             };
@@ -173,6 +166,8 @@ impl Maps {
                 let place = &mut found.known[role as usize];
                 match *place {
                     _ if role == Role::Remark => continue,
+                    // In an output, this is the position in a log, and not that in the history.
+                    _ if role == Role::Index && value == Role::Output => {}
                     Some((other, ..)) if other == name && value == Role::Value => {
                         return Err(format!("the field {} appears twice", start(name)));
                     }
@@ -182,7 +177,7 @@ impl Maps {
             }
             found.steps =
                 found.steps.or(unused.filter(|one| has_read_results(one.1)).map(|one| one.0));
-            found.unknown.extend(unused.filter(|one| one.1 != Datum::Nil).map(|one| one.0));
+            found.unknown.extend(unused.filter(|one| one.1 != Datum::Nil));
         }
         Ok(())
     }
@@ -247,9 +242,11 @@ impl Maps {
         let mut event = found.event(arena, process, kind)?;
         match kind {
             Kind::Invoke => self.note_written(&event)?,
-            Kind::Ok if is_final => event = found.completion(arena, event),
+            Kind::Ok if is_final => event = found.completion(arena, event)?,
             Kind::Ok => event = self.returned(arena, found, event)?,
-            Kind::Fail | Kind::Info => {}
+            Kind::Fail if Answer::of(word).is_some() => event.error = word,
+            Kind::Fail => event = found.failure(event)?,
+            Kind::Info => {}
         }
         self.has_calls |= kind == Kind::Invoke && found.has(Role::Call);
         if !self.has_calls && kind == Kind::Ok && returns_value(event.function) && is_empty(&event)
@@ -257,7 +254,8 @@ impl Maps {
             // Without a time of the call, `returned` is more likely the result.
             let field = found.known[Role::Return as usize]
                 .take_if(|field| matches!(field.0, "return" | "returned" | "received"));
-            found.unknown.extend(field.filter(|field| field.2 != Datum::Nil).map(|field| field.0));
+            let field = field.map(|(name, _, datum)| (name, datum));
+            found.unknown.extend(field.filter(|(_, datum)| *datum != Datum::Nil));
         }
         let time = if is_fault && !found.has(Role::Time) { Role::Call } else { Role::Time };
         let own = if kind == Kind::Invoke { Role::Call } else { Role::Return };
@@ -277,18 +275,23 @@ impl Maps {
             Some(_) => Role::Status,
             None => Role::Function,
         };
-        match found.has(role) {
-            true => found.unknown.extend(word.map(|word| word.0)),
-            false => found.known[role as usize] = word,
+        if found.has(role) {
+            found.leave_unchecked(Role::Type);
+        } else {
+            found.known[role as usize] = word;
         }
         let (call, returned) = self.record_times(found)?;
         let mut invocation = found.event(arena, process, Kind::Invoke)?;
         self.note_written(&invocation)?;
         let mut completion = self.returned(arena, found, invocation)?;
-        if is_read(invocation.function) {
+        if returns_value(invocation.function) {
             invocation = found.event(arena, process, Kind::Invoke)?;
         }
-        if returned.is_none() && found.outcome(invocation.function)? == Kind::Ok {
+        // Without a return, only a status can rule out an effect.
+        let has_failed = completion.kind == Kind::Fail && found.is_stated();
+        if returned.is_none() && has_failed {
+            completion.error = Datum::Nil;
+        } else if returned.is_none() {
             completion = Event { kind: Kind::Info, ..invocation };
         }
         let returned = found.end(call, returned, completion.kind)?;
@@ -339,68 +342,10 @@ impl Maps {
     }
 
     fn note_written(&mut self, invocation: &Event<'_>) -> Result<(), String> {
-        match invocation.function {
-            "write" | "put" | "cas" | "append" => self.stand_ins.note_written(invocation.value),
-            _ => Ok(()),
+        if returns_value(invocation.function) {
+            return Ok(());
         }
-    }
-
-    /// Returns the completion of `event`, an operation that returned with any outcome.
-    fn returned<'a>(
-        &mut self,
-        arena: &'a Arena,
-        found: &mut Found<'a>,
-        mut event: Event<'a>,
-    ) -> Result<Event<'a>, String> {
-        self.has_stand_ins = true;
-        let mut kind = found.outcome(event.function)?;
-        let output = found.get(Role::Output);
-        if kind == Kind::Ok && is_read(event.function) {
-            kind = self.settle_read(found);
-            event = found.event(arena, event.process, kind)?;
-        } else if kind == Kind::Ok && !returns_value(event.function) && output != event.value {
-            let is_stated = found.has(Role::Status) || found.has(Role::Success);
-            kind = outcome::kind(output).filter(|_| !is_stated).unwrap_or(kind);
-        }
-        let event = Event { kind, ..event };
-        Ok(if kind == Kind::Ok { found.completion(arena, event) } else { event })
-    }
-
-    /// Removes from a read what only looks like its result. Returns its outcome.
-    fn settle_read(&mut self, found: &mut Found<'_>) -> Kind {
-        let (value, output) = (found.get(Role::Value), found.get(Role::Output));
-        let is_stated = found.has(Role::Status) || found.has(Role::Success);
-        let mut admit =
-            |word: Datum<'_>| word.name().is_some_and(|word| self.stand_ins.admit(self.line, word));
-        let mut is_missing = found.says_missing()
-            || matches!(found.get(Role::Found), Datum::Other("false") | Datum::Int(0))
-            || outcome::is_missing(output) && admit(output);
-        match outcome::kind(output).filter(|_| !is_stated) {
-            Some(Kind::Ok) if found.has(Role::Value) && admit(output) => found.clear(Role::Output),
-            Some(kind) if kind != Kind::Ok && admit(output) => return kind,
-            _ => {}
-        }
-        let output = found.get(Role::Output);
-        let has_output = output != Datum::Nil && matches!(value, Datum::Nil | Datum::String(""));
-        let result = if has_output { output } else { value };
-        let may_be_missing = !self.has_initial && !found.has(Role::Found);
-        is_missing |= result == Datum::String("") && may_be_missing && admit(result);
-        if is_missing {
-            found.clear(Role::Output);
-            if !matches!(value, Datum::List(_)) {
-                found.clear(Role::Value);
-            }
-        } else if value != output && matches!(output, Datum::Int(_)) {
-            match value {
-                Datum::Int(0) => {
-                    self.rivals.zero.get_or_insert(self.line);
-                    found.clear(Role::Value);
-                }
-                Datum::Int(_) => _ = self.rivals.other.get_or_insert(self.line),
-                _ => {}
-            }
-        }
-        Kind::Ok
+        self.stand_ins.note_written(invocation.value)
     }
 
     fn process(&mut self, found: &Found<'_>) -> Result<Option<Process>, String> {
@@ -418,12 +363,12 @@ impl Maps {
         let is_read = event.kind == Kind::Ok && returns_value(event.function);
         let lacks_steps =
             event.kind == Kind::Ok && event.is_transaction() && !has_read_results(event.value);
-        for name in found.unknown.iter().copied().chain(found.unchecked(event)) {
+        for (name, _) in found.unknown.iter().copied().chain(found.unchecked(event)) {
             if self.ignored.len() < NAMES_MAX && !self.ignored.contains(name) {
                 self.ignored.insert(name.to_string());
             }
         }
-        for &name in &found.unknown {
+        for &(name, _) in &found.unknown {
             let has_steps = lacks_steps && found.steps == Some(name);
             if has_steps || is_read && is_empty(event) {
                 if self.suspects.len() < NAMES_MAX && self.suspects.iter().all(|one| one.0 != name)
@@ -436,196 +381,6 @@ impl Maps {
                 self.cleared.insert(name.to_string());
             }
         }
-    }
-}
-
-impl<'a> Found<'a> {
-    fn has(&self, role: Role) -> bool {
-        self.known[role as usize].is_some()
-    }
-
-    fn get(&self, role: Role) -> Datum<'a> {
-        self.known[role as usize].map_or(Datum::Nil, |(_, _, datum)| datum)
-    }
-
-    fn is_fault(&self) -> bool {
-        self.get(Role::Process).name() == Some("nemesis")
-    }
-
-    fn looks_like_record(&self) -> bool {
-        match roles::kind(self.get(Role::Type)) {
-            Some(Kind::Invoke) => false,
-            Some(_) => self.has(Role::Call) && !self.has(Role::Time),
-            None => self.has(Role::Call) || self.has(Role::Return),
-        }
-    }
-
-    fn index(&self) -> Result<Option<i64>, String> {
-        match self.get(Role::Index) {
-            Datum::Nil => Ok(None),
-            Datum::Int(index) => Ok(Some(index).filter(|index| *index >= 0)),
-            other => Err(format!("index is {}; expected a number", shown(other))),
-        }
-    }
-
-    /// The time of the completion of a record with the outcome `kind`.
-    fn end(&self, call: Time, returned: Option<Time>, kind: Kind) -> Result<Time, String> {
-        let returned = returned.filter(|_| kind != Kind::Info).unwrap_or(call);
-        if returned.unit_ns == call.unit_ns && returned < call {
-            let [returned, call] = [Role::Return, Role::Call].map(|role| shown(self.get(role)));
-            return Err(format!(
-                "this operation returns at {returned}, before its call at {call}; if it never \
-                 returned, leave the time out"
-            ));
-        }
-        Ok(returned)
-    }
-
-    fn time(&self, role: Role) -> Result<Option<Time>, String> {
-        match self.known[role as usize] {
-            None | Some((_, _, Datum::Nil | Datum::String(""))) => Ok(None),
-            Some((name, meaning, datum)) => {
-                Time::of(datum, meaning.unit_ns).map(Some).ok_or_else(|| {
-                    format!(
-                        "{} is {}; expected a number, or a date such as 2030-01-31T10:00:00.5Z",
-                        start(name),
-                        shown(datum)
-                    )
-                })
-            }
-        }
-    }
-
-    /// Returns the event with the argument of the operation, and without time and index.
-    fn event(&self, arena: &'a Arena, process: Process, kind: Kind) -> Result<Event<'a>, String> {
-        let key = self.get(Role::Key);
-        let is_input = self.get(Role::Value) == Datum::Nil && self.has(Role::Input);
-        let value = self.get(if is_input { Role::Input } else { Role::Value });
-        let function = match self.get(Role::Function) {
-            Datum::Nil if value.is_steps() => "txn",
-            name => roles::function(function_of(name, process)?),
-        };
-        let pair = |first, second| Datum::List(arena.alloc_slice_copy(&[first, second]));
-        let takes_only_key = matches!(function, "read" | "get" | "delete");
-        let value = match value {
-            _ if function == "cas" && self.has(Role::Old) && !matches!(value, Datum::List(_)) => {
-                pair(
-                    self.get(Role::Old),
-                    if self.has(Role::New) { self.get(Role::New) } else { value },
-                )
-            }
-            // Structures have all their fields, whatever the operation.
-            _ if takes_only_key && is_input && key != Datum::Nil => Datum::Nil,
-            Datum::List(&[key]) if takes_only_key && is_input => pair(key, Datum::Nil),
-            Datum::Int(_) | Datum::String(_) | Datum::Symbol(_) if takes_only_key && is_input => {
-                pair(value, Datum::Nil)
-            }
-            value => value,
-        };
-        let has_value = self.has(Role::Value) || self.has(Role::Input);
-        if !has_value && kind == Kind::Invoke && matches!(function, "write" | "put") {
-            let other = self.unknown.first().map(|name| format!(", only {:?}", start(name)));
-            let other = other.unwrap_or_default();
-            return Err(format!(
-                "f is {function}, but there is no value{other}; nil must be explicit"
-            ));
-        }
-        let error = match self.get(Role::Error) {
-            Datum::String("") | Datum::Other("false") => Datum::Nil,
-            error => error,
-        };
-        let node = self.get(Role::Node);
-        Ok(Event { process, kind, function, key, value, error, time: None, index: None, node })
-    }
-
-    /// The outcome of an operation that returned.
-    fn outcome(&self, function: &str) -> Result<Kind, String> {
-        if self.get(Role::Unknown) == Datum::Other("true") {
-            return Ok(Kind::Info);
-        }
-        if self.says_missing() && (is_read(function) || function == "cas") {
-            return Ok(if function == "cas" { Kind::Fail } else { Kind::Ok });
-        }
-        let has_error = outcome::is_error(self.get(Role::Error));
-        let mut stated = None;
-        for role in [Role::Status, Role::Success, Role::Swapped] {
-            let kind = match self.get(role) {
-                _ if role == Role::Swapped && function != "cas" => continue,
-                Datum::Nil | Datum::String("") => continue,
-                Datum::Other("true") | Datum::Int(1) => Kind::Ok,
-                // As a status, 0 means success in some programs and failure in others.
-                no @ (Datum::Other("false") | Datum::Int(0))
-                    if role != Role::Status || no != Datum::Int(0) =>
-                {
-                    if function == "cas" && !has_error { Kind::Fail } else { Kind::Info }
-                }
-                status if outcome::is_missing(status) => Kind::Info,
-                status => outcome::kind(status).ok_or_else(|| {
-                    format!("the status is {}; expected ok, fail or unknown", shown(status))
-                })?,
-            };
-            if kind != Kind::Ok {
-                return Ok(kind);
-            }
-            stated = Some(kind);
-        }
-        Ok(stated.unwrap_or(if has_error { Kind::Info } else { Kind::Ok }))
-    }
-
-    /// Whether a field says that the key does not exist.
-    fn says_missing(&self) -> bool {
-        [Role::Status, Role::Error].iter().any(|role| outcome::is_missing(self.get(*role)))
-    }
-
-    /// Removes the value of a field.
-    fn clear(&mut self, role: Role) {
-        if let Some((_, _, datum)) = &mut self.known[role as usize] {
-            *datum = Datum::Nil;
-        }
-    }
-
-    /// Adds the result to `event`, a completion with the argument of its operation.
-    fn completion(&mut self, arena: &'a Arena, event: Event<'a>) -> Event<'a> {
-        let output = match self.get(Role::Found) {
-            Datum::Other("false") => Datum::Nil,
-            _ => self.get(Role::Output),
-        };
-        if event.kind != Kind::Ok || output == Datum::Nil {
-            return event;
-        }
-        // Jepsen's clients may keep the whole response of a server beside the value.
-        if self.has(Role::Value) && self.has(Role::Index) && fields_of(arena, output).is_some() {
-            self.unknown.extend(self.known[Role::Output as usize].map(|field| field.0));
-            return event;
-        }
-        if !returns_value(event.function) && !event.is_transaction() {
-            let kind = match (output, roles::kind(output)) {
-                (Datum::Other("false") | Datum::Int(0), _) if event.function == "cas" => Kind::Fail,
-                (Datum::Other("false"), _) if event.function == "acquire" => Kind::Fail,
-                (_, Some(kind @ (Kind::Fail | Kind::Info))) => kind,
-                (Datum::Other("false"), _) => Kind::Info,
-                (Datum::Other("true"), _) | (_, Some(_)) => Kind::Ok,
-                _ => {
-                    self.unknown.extend(self.known[Role::Output as usize].map(|field| field.0));
-                    Kind::Ok
-                }
-            };
-            return Event { kind, ..event };
-        }
-        let value = match (event.value, output) {
-            (_, Datum::List(_)) if event.is_transaction() && output.is_steps() => output,
-            (Datum::List([key, Datum::Nil]), Datum::List([same, _])) if key == same => output,
-            (Datum::List(&[key, Datum::Nil]), _) if event.key == Datum::Nil => {
-                Datum::List(arena.alloc_slice_copy(&[key, output]))
-            }
-            (Datum::Nil | Datum::String(""), _) => output,
-            (value, _) => {
-                let field = self.known[Role::Output as usize].filter(|_| value != output);
-                self.unknown.extend(field.map(|field| field.0));
-                value
-            }
-        };
-        Event { value, ..event }
     }
 }
 
@@ -655,8 +410,4 @@ pub(super) fn fields_of<'a>(arena: &'a Arena, datum: Datum<'a>) -> Option<Fields
         return None;
     };
     Some(parts.as_chunks().0)
-}
-
-fn shown(datum: Datum<'_>) -> String {
-    start(&datum.to_string())
 }

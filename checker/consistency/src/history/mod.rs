@@ -37,8 +37,10 @@ mod processes;
 pub(crate) mod read;
 mod recent;
 mod roles;
+mod sequence;
 mod sessions;
 pub(crate) mod spelled;
+mod speller;
 mod table;
 mod text;
 pub(crate) mod time;
@@ -100,8 +102,10 @@ pub struct Events {
     /// The role of each event in [`History::faults`].
     nemesis_roles: Vec<nemesis::Role>,
     pub(crate) failures: failures::Failures,
-    /// See [`Events::calls`]. [`History`] is released, and cannot get a field for them.
+    /// See [`Events::calls`].
     calls: Vec<Operation<calls::RecordedCall>>,
+    /// See [`Events::failed_calls`].
+    failed_calls: Vec<Operation<calls::RecordedCall>>,
 }
 
 /// An event that is not an operation of a client: usually the start or the end of a fault.
@@ -125,6 +129,8 @@ pub struct Counts {
     pub indeterminate: u64,
     /// Operations that definitely did not happen. They are not in the history of their key.
     pub failed: u64,
+    /// Operations on registers that tried to change their key, and definitely did not.
+    pub failed_writes: u64,
     /// The line number of the first append to a key. `None` if there is none.
     pub first_append: Option<u64>,
     /// Number of events with an earlier time than the event recorded before them. 0 if the events
@@ -297,9 +303,19 @@ impl Events {
         &self.calls
     }
 
+    /// The first of each different call that definitely did not happen, for a model of the user.
+    pub fn failed_calls(&self) -> &[Operation<calls::RecordedCall>] {
+        &self.failed_calls
+    }
+
     /// The decisions of the reader.
     pub fn notes(&self) -> &Notes {
         &self.notes
+    }
+
+    /// Adds fields with results that no model has checked, each with its first line.
+    pub fn add_unchecked_results(&mut self, results: impl IntoIterator<Item = (String, u64)>) {
+        self.notes.unchecked_results.extend(results);
     }
 }
 

@@ -22,6 +22,7 @@ use hashbrown::HashMap;
 
 use super::event::{Arena, Datum, Event, Kind, OWN_MODEL};
 use super::keys::{self, KeysAre, key_and_value};
+use super::outcome::Answer;
 use super::processes::{At, Processes};
 use super::{Counts, Events, Keyed, Nil, Operation, Pairing, Rank, Value, Values, Workload, edn};
 
@@ -235,6 +236,11 @@ impl Builder {
                     return Err(format!("completed with another value, {value}"));
                 }
             }
+            Kind::Ok if self.workload == Some(Workload::UniqueIds) => {
+                return Err(String::from(
+                    "the value of generate is nil; record its id, or a failure",
+                ));
+            }
             Kind::Ok if is_ignored && open.action.data == Data::Nil => return Ok(()),
             Kind::Ok => {}
             Kind::Info | Kind::Invoke => {
@@ -283,8 +289,7 @@ fn name(key: &Datum<'_>) -> Result<Vec<u8>, String> {
 
 /// Whether a `dequeue` failed because the queue was empty. Such a failure is a result, too.
 fn is_empty(error: &Datum<'_>, value: &Datum<'_>) -> bool {
-    let reason = |datum: &Datum<'_>| matches!(datum.name(), Some("empty" | "exhausted"));
-    reason(error) || reason(value)
+    [error, value].iter().any(|datum| Answer::of(**datum) == Some(Answer::Empty))
 }
 
 /// The error for an unknown function.

@@ -388,6 +388,7 @@ fn rerank(history: &mut History, order: &[u32]) {
         rerank!(operations);
         operations.sort_unstable_by_key(|operation| operation.invoke);
     }
+    rerank!(events.failed_calls);
     rerank!(events.calls);
     events.calls.sort_unstable_by_key(|call| call.invoke);
     if let Some(transactions) = transactions {

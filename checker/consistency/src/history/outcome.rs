@@ -23,24 +23,82 @@ pub(super) fn is_error(error: Datum<'_>) -> bool {
     }
 }
 
-/// Whether a status or an error says that the key does not exist.
-pub(super) fn is_missing(word: Datum<'_>) -> bool {
-    const WORDS: [&str; 6] =
-        ["notfound", "keynotfound", "nokey", "nosuchkey", "missing", "keydoesnotexist"];
-    word.name().map(plain).is_some_and(|word| WORDS.contains(&word.trim_start_matches("err")))
+/// A result that harnesses record as a status or an error.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Answer {
+    /// The key has another value than a `cas` expected.
+    Mismatch,
+    /// The key does not exist.
+    Missing,
+    /// The queue is empty.
+    Empty,
+}
+
+impl Answer {
+    /// The answer that a word spells, or a list that starts with that word.
+    pub fn of(datum: Datum<'_>) -> Option<Answer> {
+        let word = if let Datum::List([first, ..]) = datum { *first } else { datum };
+        match plain(word.name()?).trim_start_matches("err") {
+            "mismatch"
+            | "casmismatch"
+            | "valuemismatch"
+            | "comparefailed"
+            | "preconditionfailed"
+            | "thekeyhasanothervalue" => Some(Answer::Mismatch),
+            "notfound" | "keynotfound" | "nokey" | "nosuchkey" | "missing" | "keydoesnotexist" => {
+                Some(Answer::Missing)
+            }
+            "empty" | "exhausted" => Some(Answer::Empty),
+            _ => None,
+        }
+    }
+
+    /// Whether a built-in model checks this answer to `function`.
+    pub fn is_result_of(self, function: &str) -> bool {
+        match self {
+            Answer::Mismatch => function == "cas",
+            Answer::Missing => matches!(function, "cas" | "read" | "get"),
+            Answer::Empty => function == "dequeue",
+        }
+    }
+}
+
+/// Whether the manual lists `status` as the spelling of an outcome.
+pub(super) fn is_documented(status: Datum<'_>) -> bool {
+    let is_listed = |word: &str| matches!(word, "ok" | "fail" | "info" | "unknown" | "error");
+    is_timeout(status) || status.name().is_some_and(|word| is_listed(&plain(word)))
+}
+
+pub(super) fn is_timeout(word: Datum<'_>) -> bool {
+    word.name().is_some_and(|word| matches!(&*plain(word), "timeout" | "timedout"))
+}
+
+/// Whether the text of an `error` names a failure of the transport, after which no result is known.
+pub(super) fn is_lost_reply(error: Datum<'_>) -> bool {
+    const WORDS: &str = "timeout timed deadline connection pipe eof unavailable canceled cancelled \
+                         leader maybe";
+    let is_listed = |word: &String| WORDS.split_whitespace().any(|listed| listed == word);
+    error.name().is_some_and(|text| roles::words(text).iter().any(is_listed))
 }
 
 /// As [`roles::kind`] for outcomes, and also for the text of an error, such as `ERR timeout`.
 pub(super) fn kind(text: Datum<'_>) -> Option<Kind> {
-    const ENDS: [&str; 7] =
-        ["error", "exception", "timeout", "timedout", "exceeded", "unavailable", "refused"];
+    const WORDS: [&str; 8] =
+        ["err", "error", "exception", "timeout", "timed", "exceeded", "unavailable", "refused"];
     if let Some(kind) = roles::kind(text) {
         return Some(kind).filter(|kind| *kind != Kind::Invoke);
     }
-    let text = text.name()?;
-    let mut words = text.split([' ', ':', '(']).chain([text]).map(plain);
-    let is_error = words.any(|word| word == "err" || ENDS.iter().any(|end| word.ends_with(end)));
-    is_error.then_some(Kind::Info)
+    let name = text.name()?;
+    // Each value that a history writes passes here, and few have words.
+    if !name.contains(['e', 'E']) {
+        return None;
+    }
+    let mut words = roles::words(name);
+    // `ErrVersion` names an answer of the system.
+    if name.strip_prefix("Err").is_some_and(|rest| rest.starts_with(char::is_uppercase)) {
+        words.remove(0);
+    }
+    words.iter().any(|word| WORDS.contains(&&**word)).then_some(Kind::Info)
 }
 
 /// Lets each compare-and-set that expects `""` expect a missing key.
@@ -78,10 +136,13 @@ impl StandIns {
         let word = match value {
             Datum::List([.., last]) => return self.note_written(*last),
             Datum::String("") => "",
-            _ => match value.name().filter(|_| kind(value).is_some() || is_missing(value)) {
-                Some(word) => word,
-                None => return Ok(()),
-            },
+            _ => {
+                match value.name().filter(|_| kind(value).is_some() || Answer::of(value).is_some())
+                {
+                    Some(word) => word,
+                    None => return Ok(()),
+                }
+            }
         };
         let Some(line) = self.uses.insert(word.to_string(), None).flatten() else { return Ok(()) };
         let field = if word.is_empty() { "found" } else { "status" };

@@ -2,8 +2,8 @@
 //!
 //! An invocation and its completion form one operation; a process has at most one at a time. An
 //! `ok` repeats the argument of its invocation, or has none. After a `fail`, the operation did not
-//! happen, so its value is kept as aborted. But a compare-and-set that fails with the error
-//! `["mismatch", CURRENT]` or `["missing"]` is kept, because it observed the value. An operation
+//! happen, so its value is kept as aborted. But a compare-and-set or a read whose error is
+//! an [`Answer`] is kept, because it observed the key. An operation
 //! that completes with `info`, or not at all, is indeterminate, and its process must not continue.
 //!
 //! The recorded order ranks the events; [`super::order`] may rank them again by their times.
@@ -15,6 +15,7 @@ use super::error::ReadError;
 use super::event::{Datum, Event, Kind, Process};
 use super::keys::{KeysAre, key_and_value};
 use super::options::{FailedCas, Nil, Pairing};
+use super::outcome::Answer;
 use super::processes::{At, Processes};
 use super::recent::Recent;
 use super::transactions::Builder;
@@ -208,8 +209,8 @@ impl Pairs<'_> {
     /// Returns the history. Operations without a completion are indeterminate.
     pub fn into_history(mut self) -> Result<History, ReadError> {
         if let Some(calls) = self.calls.take() {
-            let History { values, events, counts, .. } = &mut self.history;
-            events.calls = calls.finish(values, counts);
+            let History { events, counts, .. } = &mut self.history;
+            calls.finish(events, counts);
             return Ok(self.history);
         }
         if let Some(transactions) = self.transactions.take() {
@@ -334,7 +335,14 @@ impl Pairs<'_> {
             Some(Action::Cas { new, .. }) => new,
             Some(Action::Read(_)) | None => Value::MISSING,
         };
-        let seen = self.observed(invoked, event);
+        let answer = Answer::of(event.error);
+        // Some systems cannot compare with a missing key, and then only report that it is missing.
+        let reads_only = match invoked.action {
+            Some(Action::Cas { old, .. }) => old == Value::MISSING && !is_own_missing(event.error),
+            action => action.is_none(),
+        };
+        let is_read_of_nil = reads_only && answer == Some(Answer::Missing);
+        let seen = self.observed(invoked, event, answer);
         if aborted != Value::MISSING
             && let Some(action) = invoked.action
         {
@@ -349,7 +357,12 @@ impl Pairs<'_> {
                 failures.add_error(rank, &event.error);
             }
         }
+        self.history.counts.failed_writes += u64::from(invoked.action.is_some());
         match (invoked.action, seen) {
+            _ if is_read_of_nil && self.options.nil == Nil::Missing => {
+                self.keep(process, invoked, rank, Action::Read(Value::MISSING));
+            }
+            _ if is_read_of_nil => self.history.counts.failed += 1,
             (Some(Action::Cas { old, new, .. }), Some(seen)) => {
                 self.keep(process, invoked, rank, Action::Cas { old, new, seen });
             }
@@ -359,7 +372,12 @@ impl Pairs<'_> {
 
     /// The result of a failed compare-and-set. `None` if it shows nothing about the value of the
     /// key.
-    fn observed(&mut self, invoked: &Invoked, event: &Event<'_>) -> Option<Seen> {
+    fn observed(
+        &mut self,
+        invoked: &Invoked,
+        event: &Event<'_>,
+        answer: Option<Answer>,
+    ) -> Option<Seen> {
         match event.error {
             Datum::Nil if self.options.failed_cas == FailedCas::Dropped => None,
             Datum::Nil => {
@@ -371,13 +389,14 @@ impl Pairs<'_> {
                         .is_ok_and(|action| action == invoked.action);
                 is_as_invoked.then_some(Seen::NotOld)
             }
-            Datum::List(parts) => match (parts.first()?.name()?, &parts[1..]) {
-                ("mismatch", [current]) => Some(Seen::Current(self.value(current))),
-                ("mismatch", []) => Some(Seen::NotOld),
-                ("missing", []) => Some(Seen::Current(Value::MISSING)),
-                _ => None,
+            Datum::List([word, current]) if word.name() == Some("mismatch") => {
+                Some(Seen::Current(self.value(current)))
+            }
+            _ => match answer? {
+                Answer::Mismatch => Some(Seen::NotOld),
+                Answer::Missing => Some(Seen::Current(Value::MISSING)),
+                Answer::Empty => None,
             },
-            _ => None,
         }
     }
 
@@ -508,6 +527,11 @@ impl Pairs<'_> {
     fn line_of(&self, rank: Rank) -> u32 {
         self.history.events.line_of(rank)
     }
+}
+
+/// Whether `error` is `["missing"]`, the mismatch of a `cas` that found no key.
+fn is_own_missing(error: Datum<'_>) -> bool {
+    matches!(error, Datum::List([word]) if word.name() == Some("missing"))
 }
 
 #[inline(never)]

@@ -10,11 +10,11 @@ use super::number::numbers;
 /// as text.
 pub(super) const NESTED_MAX: usize = 2;
 
-/// Reads the JSON object that `text` consists of.
+/// Reads the JSON object at the start of `text`. Also returns its length.
 #[inline(always)]
-pub(super) fn json<'a>(arena: &'a Arena, text: &'a str) -> Option<Event<'a>> {
+pub(super) fn json<'a>(arena: &'a Arena, text: &'a str) -> Option<(Event<'a>, usize)> {
     let mut scanner = Scanner::<false> { text, at: 0, arena };
-    scanner.event().filter(|_| scanner.at == text.len())
+    scanner.event().map(|event| (event, scanner.at))
 }
 
 /// Reads the EDN map at the start of `text`. Also returns its length.
@@ -339,7 +339,7 @@ mod tests {
     #[test]
     fn usual_lines_need_no_parser() {
         let arena = Arena::new();
-        assert!(JSON.iter().all(|line| json(&arena, line).is_some()));
+        assert!(JSON.iter().all(|line| json(&arena, line).is_some_and(|it| it.1 == line.len())));
         assert!(EDN.iter().all(|line| edn(&arena, line).is_some_and(|it| it.1 == line.len())));
     }
 
@@ -349,9 +349,10 @@ mod tests {
         let mut count = 0;
         for line in changed(JSON) {
             let arena = Arena::new();
-            if let Some(event) = json(&arena, &line) {
+            if let Some((event, length)) = json(&arena, &line) {
                 count += 1;
-                assert_eq!(jsonl::any(&arena, &line), Ok(event), "{line}");
+                assert!(!line[..length].contains('\n'), "{line}");
+                assert_eq!(jsonl::any(&arena, &line[..length]), Ok(event), "{line}");
             }
         }
         assert!(count > 10_000, "only {count} lines were plain");

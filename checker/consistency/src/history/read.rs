@@ -15,7 +15,7 @@ use super::{History, Pairing, Skew, edn, etcd, gzip, jsonl, log, sessions, table
 pub enum Syntax {
     /// One collection of maps, or a sequence of maps
     Edn,
-    /// One JSON object per line, or an array of them
+    /// JSON objects or arrays of them, in any layout
     Jsonl,
     /// A log of Jepsen or Maelstrom
     Log,
@@ -30,17 +30,20 @@ pub enum Syntax {
 }
 
 /// Reads a whole history, which may be compressed with gzip. `format`: detected from the first lines if
-/// `None`. `has_initial`: whether keys start with a value.
+/// `None`. `initial`: the value with which keys start, as [`value`] returns it, if one is given.
 pub fn read_any(
     input: impl Read,
     format: Option<Syntax>,
     pairing: &Pairing,
     skew: Option<Skew>,
-    has_initial: bool,
+    initial: Option<Option<&[u8]>>,
 ) -> Result<History, ReadError> {
     gzip::with_contents(input, |contents| {
         let mut intake = Intake::new(pairing, skew);
-        intake.maps.has_initial = has_initial;
+        intake.maps.has_initial = initial.is_some();
+        if let Some(Some(Ok(word))) = initial.map(|bytes| bytes.map(str::from_utf8)) {
+            intake.maps.stand_ins.note_written(Datum::String(word)).expect("nothing was read yet");
+        }
         read_contents(contents, format, intake)
     })
 }
@@ -76,7 +79,6 @@ fn read_contents(
     let take = |line: u64, event: &Event<'_>| intake.take(line, event);
     let taken = match format {
         Some(Syntax::Csv) => table::read(&mut window, &mut intake),
-        Some(Syntax::Etcd) if keeps_calls => jsonl::read(&mut window, take),
         Some(Syntax::Sessions) if keeps_calls => {
             let why = "this format has no times, which a model needs; omit --model";
             Err(ReadError::malformed(1, why))
@@ -172,13 +174,13 @@ fn detect(
     comment: Option<u64>,
 ) -> Result<Option<Syntax>, ReadError> {
     let first = find_line(window, |_| true)?.map(|(line, _)| line).unwrap_or_default();
-    if etcd::is_start(window.unread()) {
+    if etcd::is_start(window)? {
         return Ok(Some(Syntax::Etcd));
     }
     if table::is_header(&first) && !first.starts_with(';') {
         return Ok(Some(Syntax::Csv));
     }
-    if is_json_array(window)? {
+    if (first.starts_with('[') || first == "{") && has_json_object(window)? {
         return Ok(Some(Syntax::Jsonl));
     }
     let Some((first, number)) = find_line(window, |line| !line.starts_with(';'))? else {
@@ -200,6 +202,10 @@ fn detect(
     // Leiningen and the shell print anything before a log.
     if find_line(window, log::is_log_line)?.is_some() {
         return Ok(Some(Syntax::Log));
+    }
+    // A spreadsheet may have a title above its header.
+    if find_line(window, table::is_header)?.is_some() {
+        return Ok(Some(Syntax::Csv));
     }
     let is_table = comment.is_some() && first.starts_with('[');
     if is_table || is_toml(&first) {
@@ -240,14 +246,11 @@ fn find_line(
     }
 }
 
-/// Whether the file starts with an array of JSON objects, perhaps over several lines.
-fn is_json_array(window: &mut Window<impl Read>) -> Result<bool, ReadError> {
-    if window.next_byte()? != Some(b'[') {
-        return Ok(false);
-    }
+/// Whether the file starts with a JSON object, perhaps in an array and over several lines.
+fn has_json_object(window: &mut Window<impl Read>) -> Result<bool, ReadError> {
     loop {
-        let bytes = window.unread()[1..].iter().copied();
-        let mut bytes = bytes.filter(|byte| !byte.is_ascii_whitespace());
+        let bytes = window.unread().iter().copied().filter(|byte| !byte.is_ascii_whitespace());
+        let mut bytes = bytes.skip_while(|byte| matches!(byte, b'[' | b']'));
         match (bytes.next(), bytes.next()) {
             (Some(b'{'), Some(second)) => return Ok(second == b'"'),
             (Some(b'{') | None, _) if window.fill()? => {}

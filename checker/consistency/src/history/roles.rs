@@ -1,5 +1,7 @@
 //! The meanings of the names that test harnesses give to fields, operations and outcomes.
 
+use std::borrow::Cow;
+
 use super::event::{Datum, Kind};
 use super::time::unit_ns;
 
@@ -121,7 +123,7 @@ pub(super) fn meaning(name: &str) -> Option<Meaning> {
 /// Returns Jepsen's name of an operation, or `name` if there is no other.
 pub(super) fn function(name: &str) -> &str {
     const SAME: &str = "read write get put cas delete append add enqueue dequeue drain acquire release transfer txn";
-    match plain(name).as_str() {
+    match &*plain(name) {
         "r" => "read",
         "w" | "set" => "write",
         "del" => "delete",
@@ -133,7 +135,7 @@ pub(super) fn function(name: &str) -> &str {
 /// Returns the type of event that a word stands for. An error may hide a timeout, so only words
 /// for a definite refusal mean [`Kind::Fail`].
 pub(super) fn kind(word: Datum<'_>) -> Option<Kind> {
-    Some(match plain(word.name()?).as_str() {
+    Some(match &*plain(word.name()?) {
         "invoke" | "invocation" | "call" | "start" | "begin" => Kind::Invoke,
         "ok" | "success" | "succeeded" | "committed" | "return" | "complete" | "completed"
         | "end" => Kind::Ok,
@@ -145,6 +147,15 @@ pub(super) fn kind(word: Datum<'_>) -> Option<Kind> {
 }
 
 /// Returns `name` in lower case and without separators.
-pub(super) fn plain(name: &str) -> String {
+pub(super) fn plain(name: &str) -> Cow<'_, str> {
+    if name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit()) {
+        return Cow::Borrowed(name);
+    }
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Returns the words of a text, or of a name such as `node_id` or `IOError`, in lower case.
+pub(super) fn words(text: &str) -> Vec<String> {
+    let words = heck::ToSnakeCase::to_snake_case(text);
+    words.split_terminator('_').map(String::from).collect()
 }

@@ -15,7 +15,7 @@ use hashbrown::HashMap;
 
 use super::event::Datum;
 use super::transactions::{Builder, Initial, Outcome};
-use super::window::Window;
+use super::window::{Window, whole_lines};
 use super::{Events, ReadError, Transactions};
 
 /// The line number of a step, and the read or write.
@@ -36,7 +36,7 @@ pub(super) fn read(
     // The last transaction of each session.
     let mut latest: HashMap<i64, usize> = HashMap::new();
     let mut transactions: Vec<(usize, i64, i64, Vec<Step>)> = Vec::new();
-    while let Some(block) = window.next_block(Vec::new())? {
+    while let Some(block) = window.next_block(Vec::new(), whole_lines)? {
         for line in block.lines() {
             let text = line.text()?.trim();
             if text.is_empty() {

@@ -6,14 +6,15 @@
 //! ```
 //!
 //! The cell `2.0` is the integer 2, because pandas writes integers that way. For files from Excel,
-//! a first line `sep=;` and timestamps with a decimal comma are accepted.
+//! a first line `sep=;`, a title above the header, and timestamps with a decimal comma are accepted.
 
 use std::io::Read;
 
 use super::event::{Arena, Datum};
 use super::intake::Intake;
 use super::number::number;
-use super::roles::{Role, meaning};
+use super::roles::{Role, kind, meaning};
+use super::time::Time;
 use super::window::Window;
 use super::{ReadError, edn, jsonl};
 
@@ -39,12 +40,15 @@ pub(super) fn read(
     window.next_byte()?;
     let first = window.line();
     let text = window.rest()?;
-    let header = text.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let header = Header::find(&text, intake.keeps_calls())
+        .map_err(|(index, why)| ReadError::malformed(first + index, why))?;
+    let separator = header.separator;
+    let first = first + header.index;
+    let text = &text[header.start..];
+
     let mut reader = csv::ReaderBuilder::new();
-    let stated = stated_separator(header);
-    let separator = stated.unwrap_or_else(|| separator(header));
     reader.delimiter(separator).has_headers(false).flexible(true).trim(csv::Trim::All);
-    let mut reader = reader.from_reader(&text[..]);
+    let mut reader = reader.from_reader(text);
     let (mut row, mut names) = (csv::StringRecord::new(), csv::StringRecord::new());
     let (mut line, mut counted) = (first, 0);
     let (mut arena, mut are_times) = (Arena::new(), Vec::new());
@@ -64,11 +68,12 @@ pub(super) fn read(
         {
             return Err(malformed(String::from("a quote that starts in this row never ends")));
         }
-        if row.iter().all(str::is_empty) || stated.is_some() && at == 0 {
+        // Files that were joined repeat the header.
+        if row.iter().all(str::is_empty) || row == names {
             continue;
         }
         if names.is_empty() {
-            check_columns(&row, intake.keeps_calls()).map_err(malformed)?;
+            check_columns(row.iter(), intake.keeps_calls()).map_err(malformed)?;
             names = row.clone();
             let roles = names.iter().map(|name| meaning(name).map(|meaning| meaning.role));
             are_times.extend(
@@ -90,8 +95,67 @@ pub(super) fn read(
             let text = if has_comma { arena.alloc_str(&text.replace(',', ".")) } else { text };
             [Datum::String(name), cell(&arena, text)]
         });
-        intake.take_map(line, &fields.collect::<Vec<_>>())?;
+        intake.take_map(line, &fields.collect::<Vec<_>>(), false)?;
     }
+}
+
+/// The row with the names of the columns.
+struct Header {
+    /// Number of lines above it, and their length in bytes.
+    index: u64,
+    start: usize,
+    separator: u8,
+}
+
+/// Maximum number of lines above the header.
+const TITLE_LINES_MAX: usize = 1_000;
+
+impl Header {
+    /// Finds the first row that names all necessary columns, or else the first that looks like a
+    /// header. Fails with the index of a line above it that looks like an operation.
+    fn find(text: &[u8], is_for_model: bool) -> Result<Header, (u64, String)> {
+        let lines = Vec::from_iter(text.split(|byte| *byte == b'\n').take(TITLE_LINES_MAX));
+        let stated = stated_separator(lines[0]);
+        let separator_of = |index: usize| stated.unwrap_or_else(|| separator(lines[index]));
+        let line = |index: usize| String::from_utf8_lossy(lines[index]);
+        let first = usize::from(stated.is_some()).min(lines.len() - 1);
+        let candidates = (first..lines.len()).filter(|&index| is_header(line(index).trim()));
+        let is_complete = |&index: &usize| {
+            check_columns(line(index).split(char::from(separator_of(index))), is_for_model).is_ok()
+        };
+        let index = candidates.clone().find(is_complete).or(candidates.clone().next());
+        let index = index.unwrap_or(first);
+
+        let separator = separator_of(index);
+        let mut above = first..index;
+        if let Some(row) = above.find(|&row| is_operation(lines[row], lines[index], separator)) {
+            let why = "this row looks like an operation, but is above the header; move the header \
+                       to the top";
+            return Err((row as u64, String::from(why)));
+        }
+        let start = lines[..index].iter().map(|line| line.len() + 1).sum();
+        Ok(Header { index: index as u64, start, separator })
+    }
+}
+
+/// Whether `row` has the cells of `header`, most of them filled, and a time or a type of event.
+fn is_operation(row: &[u8], header: &[u8], separator: u8) -> bool {
+    let cells = |line: &[u8]| {
+        let mut reader = csv::ReaderBuilder::new();
+        let mut reader = reader.delimiter(separator).trim(csv::Trim::All).from_reader(line);
+        reader.headers().cloned().unwrap_or_default()
+    };
+    let row = cells(row);
+    let names = cells(header);
+    let arena = Arena::new();
+    let shows_operation = |(name, text): (&str, &str)| match meaning(name).map(|name| name.role) {
+        Some(Role::Time | Role::Call) => Time::of(cell(&arena, text), None).is_some(),
+        Some(Role::Type) => kind(cell(&arena, text)).is_some(),
+        _ => false,
+    };
+    row.len() == names.len()
+        && row.iter().filter(|text| !text.is_empty()).count() >= 3
+        && names.iter().zip(&row).any(shows_operation)
 }
 
 /// The separator in a first line `sep=;`, as for Excel.
@@ -109,9 +173,12 @@ fn separator(header: &[u8]) -> u8 {
 }
 
 /// `is_for_model`: whether a model of the user interprets the operations, so that only times are needed.
-fn check_columns(names: &csv::StringRecord, is_for_model: bool) -> Result<(), String> {
+fn check_columns<'a>(
+    names: impl Iterator<Item = &'a str>,
+    is_for_model: bool,
+) -> Result<(), String> {
     use Role::{Call, Function, Input, Output, Return, Time, Type, Value};
-    let roles: Vec<Role> = names.iter().filter_map(|name| Some(meaning(name)?.role)).collect();
+    let roles: Vec<Role> = names.filter_map(|name| Some(meaning(name)?.role)).collect();
     let has = |any: &[Role]| any.iter().any(|role| roles.contains(role));
     let has_events = has(&[Type]) && has(&[Function]) && !has(&[Call, Return]);
     let missing = match () {

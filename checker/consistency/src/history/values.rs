@@ -85,6 +85,11 @@ impl Values {
         std::str::from_utf8(spelling).ok()?.parse().ok()
     }
 
+    /// The text of `value` as a key of a map; see [`Datum::map_key`](super::event::Datum::map_key).
+    pub(crate) fn map_key(&self, value: Value) -> String {
+        super::spelled::datum(&super::event::Arena::new(), self, value).map_key().into_owned()
+    }
+
     /// Returns `value` in a form that can be printed. Panics if `value` is not from `self`.
     pub fn shown(&self, value: Value) -> Shown<'_> {
         Shown(self.bytes(value))

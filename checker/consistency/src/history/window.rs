@@ -29,7 +29,7 @@ pub(super) struct Line<'a> {
 /// Whole lines, in memory of their own.
 pub(super) struct Block {
     /// The number of the first line, from 1.
-    line: u64,
+    pub line: u64,
     /// The memory in which the lines are, at `range`.
     pub memory: Vec<u8>,
     range: Range<usize>,
@@ -117,14 +117,21 @@ impl<R: Read> Window<R> {
         Ok(rest)
     }
 
-    /// Consumes and returns many whole lines, or the rest of the file. `None` at the end of the
-    /// file. `memory`: of an earlier block, to be used again.
-    pub fn next_block(&mut self, mut memory: Vec<u8>) -> Result<Option<Block>, ReadError> {
+    /// Consumes and returns many whole events, or the rest of the file. `None` at the end of the
+    /// file. `memory`: of an earlier block, to be used again. `whole`: finds the length of the
+    /// whole events at the start of a text.
+    pub fn next_block(
+        &mut self,
+        mut memory: Vec<u8>,
+        whole: fn(&[u8]) -> Option<usize>,
+    ) -> Result<Option<Block>, ReadError> {
         let (length, is_last) = loop {
-            if self.unread().len() >= BUFFER_BYTES
-                && let Some(end) = memrchr(b'\n', self.unread())
+            // Among too many lines without an end of an event, a parser finds the mistake.
+            let whole = if self.unread().len() >= EVENT_BYTES_MAX { whole_lines } else { whole };
+            if self.end == self.buffer.len()
+                && let Some(length) = whole(self.unread())
             {
-                break (end + 1, false);
+                break (length, false);
             }
             if !self.fill()? {
                 break (self.unread().len(), true);
@@ -145,6 +152,24 @@ impl<R: Read> Window<R> {
         let memory = std::mem::replace(&mut self.buffer, memory);
         Ok((length > 0).then_some(Block { line, memory, range, line_breaks, is_last }))
     }
+}
+
+/// The length of `text` up to its last line break.
+pub(super) fn whole_lines(text: &[u8]) -> Option<usize> {
+    memrchr(b'\n', text).map(|end| end + 1)
+}
+
+/// Returns `bytes`, which start in `line`, as text, without an incomplete character at the end.
+pub(super) fn valid_text(bytes: &[u8], line: u64) -> Result<&str, ReadError> {
+    std::str::from_utf8(bytes).or_else(|error| {
+        let valid = &bytes[..error.valid_up_to()];
+        if error.error_len().is_none() {
+            return Ok(std::str::from_utf8(valid).expect("it is valid up to here"));
+        }
+        let line = line + memchr_iter(b'\n', valid).count() as u64;
+        let column = valid.len() - whole_lines(valid).unwrap_or(0) + 1;
+        Err(ReadError::malformed(line, format!("invalid UTF-8 at byte {column} of the line")))
+    })
 }
 
 impl Block {
@@ -195,7 +220,9 @@ mod tests {
     fn lines(input: impl Read) -> Vec<(u64, Vec<u8>)> {
         let mut window = Window::new(input);
         let mut lines = Vec::new();
-        while let Some(block) = window.next_block(Vec::new()).expect("memory can be read") {
+        while let Some(block) =
+            window.next_block(Vec::new(), whole_lines).expect("memory can be read")
+        {
             lines.extend(block.lines().map(|line| (line.number, line.bytes.to_vec())));
         }
         lines
@@ -217,6 +244,9 @@ mod tests {
         let long = vec![b'x'; 3 * BUFFER_BYTES];
         assert_eq!(lines(&long[..]), [(1, long.clone())]);
         let mut window = Window::new(std::io::repeat(0));
-        assert!(matches!(window.next_block(Vec::new()), Err(ReadError::Malformed { line: 1, .. })));
+        assert!(matches!(
+            window.next_block(Vec::new(), whole_lines),
+            Err(ReadError::Malformed { line: 1, .. })
+        ));
     }
 }

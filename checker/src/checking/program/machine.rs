@@ -46,8 +46,12 @@ impl<'a> Calls<'a> {
     }
 
     fn step(&self, state: &str, index: u32) -> Request {
-        let RecordedCall { call, output, completion } = self.all[index as usize].action;
-        let mut text = format!(r#"{{"type":"step","state":{state}"#);
+        self.about(index, format!(r#"{{"type":"step","state":{state}"#))
+    }
+
+    /// Completes `text`, the start of a request, with the parts of the call at `index`.
+    pub fn about(&self, index: u32, mut text: String) -> Request {
+        let RecordedCall { call, output, completion, .. } = self.all[index as usize].action;
         for (name, part) in [("call", call), ("output", output), ("completion", completion)] {
             text.extend(self.json(part).into_iter().flat_map(|json| [",\"", name, "\":", json]));
         }
@@ -111,7 +115,11 @@ impl Machine for Remote<'_> {
     }
 }
 
-impl Remote<'_> {
+impl<'a> Remote<'a> {
+    pub fn new(dialogue: &'a mut Dialogue, calls: Calls<'a>) -> Remote<'a> {
+        Remote { dialogue, calls }
+    }
+
     /// The outcomes of a step, whatever their results are. The request has the recorded result, too, because
     /// a model for histories without timeouts may rely on it.
     fn outcomes(

@@ -3,33 +3,28 @@
 mod canonical;
 mod dialogue;
 mod machine;
+mod partition;
 mod process;
+mod writes;
 
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use hashbrown::HashMap;
 use quorate_consistency::history::{History, ObjectHistory, Operation, ReadError, Value};
 use quorate_consistency::internal::engine::{self, Budget, Decision, Failure};
-use quorate_consistency::internal::{Classified, ClassifiedVerdict, RecordedCall};
+use quorate_consistency::internal::{Classified, ClassifiedVerdict};
 use quorate_consistency::linearizability::{Bounds, Limit};
 
 use self::dialogue::{Dialogue, MEMORY_PARTS, ModelError};
 use self::machine::{Calls, Remote};
+use self::partition::{Part, Partition, partition};
 use super::keys::{KeyVerdict, Keys, Remarks};
 use super::objects::{Object, is_late};
 use super::{Model, Settings};
 
 /// Number of steps to ask again before a key is valid. Its witness is replayed in any case.
 const REPEATED_STEPS: usize = 32;
-
-/// The calls of one key.
-struct Part {
-    /// The key as JSON.
-    key: String,
-    calls: Vec<Operation<RecordedCall>>,
-}
 
 /// Checks the calls of `history`, and adds the keys that `program` names to [`History::objects`]. Fails
 /// if the program is not a model.
@@ -39,33 +34,61 @@ pub(super) fn check(
     history: &mut History,
 ) -> Result<Keys<Object>, ReadError> {
     let mut dialogue = Dialogue::start(program, settings).map_err(unreadable)?;
-    let (keys, verdicts) = match verdicts(settings, &mut dialogue, history) {
-        Err(ModelError::Late) => (vec![None], vec![out_of_time()]),
+    let mut remarks = Remarks::default();
+    let checked = partition(&mut dialogue, history).and_then(|partition| {
+        let verdicts = verdicts(settings, &mut dialogue, history, &partition, &mut remarks)?;
+        Ok((partition, verdicts))
+    });
+    let (partition, verdicts) = match checked {
+        Err(ModelError::Late) => {
+            let parts =
+                vec![Part { key: String::from("null"), calls: history.events.calls().to_vec() }];
+            (Partition { parts, ..Partition::default() }, vec![out_of_time()])
+        }
         checked => checked.map_err(unreadable)?,
     };
-    let objects =
-        keys.into_iter().map(|key| ObjectHistory { key, operations: vec![], failed: vec![] });
-    history.objects = objects.collect();
-    let has_results = !history.events.calls().iter().all(Operation::is_indeterminate);
-    let is_vacuous = Some(!has_results || dialogue.accepts_all());
-    let remarks = Remarks { is_vacuous, summary: dialogue.remark(), ..Remarks::default() };
+
+    let calls = partition.parts.iter().flat_map(|part| &part.calls);
+    history.counts.indeterminate =
+        calls.clone().filter(|call| call.is_indeterminate()).count() as u64;
+    history.counts.failed += partition.failed.len() as u64;
+    let has_results = !calls.clone().all(Operation::is_indeterminate);
+    remarks.is_vacuous = Some(!has_results || dialogue.accepts_all());
+    remarks.summary = dialogue.remark();
+    let object = |part: &Part| {
+        let bytes = quorate_consistency::history::value(&part.key);
+        let key = bytes.unwrap_or_else(|_| Some(part.key.clone().into())).map(Arc::from);
+        ObjectHistory { key, operations: vec![], failed: vec![] }
+    };
+    history.objects = partition.parts.iter().map(object).collect();
+    history.events.add_unchecked_results(partition.unchecked_results);
     Ok(Keys { model: Model::Program, initial: Value::MISSING, verdicts, omitted: vec![], remarks })
 }
 
-/// The names of the keys, and their verdicts.
-type Checked = (Vec<Option<Arc<[u8]>>>, Vec<KeyVerdict<Object>>);
-
+/// The verdict on each key. Notes in `remarks` if all writes have failed.
 fn verdicts(
     settings: &Settings,
     dialogue: &mut Dialogue,
     history: &History,
-) -> Result<Checked, ModelError> {
-    let parts = partition(dialogue, history)?;
+    partition: &Partition,
+    remarks: &mut Remarks,
+) -> Result<Vec<KeyVerdict<Object>>, ModelError> {
+    let parts = &partition.parts;
+    let mut initial: Vec<Rc<str>> = Vec::new();
+    let requests = parts.iter().map(|part| {
+        let calls = Calls { history, all: &part.calls };
+        calls.request(0, format!(r#"{{"type":"init","key":{}}}"#, part.key))
+    });
+    dialogue.values(requests, |state| initial.push(Rc::from(state)))?;
+    remarks.have_all_writes_failed =
+        writes::have_all_failed(dialogue, history, partition, &initial)?;
+
     let dialogue = RefCell::new(dialogue);
     let check = |at: usize, bounds: &Bounds| match check_part(
         &mut dialogue.borrow_mut(),
         history,
         &parts[at],
+        &initial[at],
         bounds,
     ) {
         Err(ModelError::Late) => Ok(out_of_time()),
@@ -78,75 +101,22 @@ fn verdicts(
     {
         dialogue.into_inner().finish()?;
     }
-
-    let name = |part: &Part| {
-        let bytes = quorate_consistency::history::value(&part.key);
-        bytes.unwrap_or_else(|_| Some(part.key.clone().into())).map(Arc::from)
-    };
-    Ok((parts.iter().map(name).collect(), verdicts))
-}
-
-/// Groups the calls by the keys that the model names, in the order of their first calls.
-fn partition(dialogue: &mut Dialogue, history: &History) -> Result<Vec<Part>, ModelError> {
-    let calls = Calls { history, all: history.events.calls() };
-    let mut first_calls: HashMap<Value, usize> = HashMap::new();
-    let mut requests = Vec::new();
-    for (index, call) in (0..).zip(calls.all) {
-        first_calls.entry(call.action.call).or_insert_with(|| {
-            requests.push(index);
-            requests.len() - 1
-        });
-    }
-    let request = |&index: &u32| {
-        let call = calls.json(calls.all[index as usize].action.call).expect("each call has one");
-        calls.request(index, format!(r#"{{"type":"key","call":{call}}}"#))
-    };
-
-    let mut parts: Vec<Part> = Vec::new();
-    let mut places: HashMap<String, usize> = HashMap::new();
-    let mut answers = Vec::new();
-    dialogue.values(requests.iter().map(request), |key| {
-        answers.push(*places.entry(key).or_insert_with_key(|key| {
-            parts.push(Part { key: key.clone(), calls: Vec::new() });
-            parts.len() - 1
-        }));
-    })?;
-    if let Some(keyless) = places.get("null")
-        && parts.len() > 1
-    {
-        let at = answers.iter().position(|place| place == keyless).expect("it was an answer");
-        let request = request(&requests[at]);
-        let what = format!(
-            "answered {} with null, but named keys for other calls; if a call concerns several keys, \
-             answer null for all calls",
-            dialogue::quoted(&request.text)
-        );
-        return Err(dialogue.wrong(request.line, &what));
-    }
-
-    for call in calls.all {
-        parts[answers[first_calls[&call.action.call]]].calls.push(*call);
-    }
-    Ok(parts)
+    Ok(verdicts)
 }
 
 fn check_part(
     dialogue: &mut Dialogue,
     history: &History,
     part: &Part,
+    initial: &Rc<str>,
     bounds: &Bounds,
 ) -> Result<KeyVerdict<Object>, ModelError> {
     let memory_bytes = bounds.memory_bytes - bounds.memory_bytes / MEMORY_PARTS * 4;
     let budget = &mut Budget::new(&Bounds { memory_bytes, ..*bounds });
     let calls = Calls { history, all: &part.calls };
-    let request = calls.request(0, format!(r#"{{"type":"init","key":{}}}"#, part.key));
-    let line = request.line;
-    let mut initial = Rc::from("");
-    dialogue.values([request].into_iter(), |state| initial = Rc::from(state))?;
-
     let operations = calls.operations();
-    let machine = &mut Remote { dialogue, calls };
-    let verdict = engine::decide(machine, &initial, &operations, budget).and_then(|decision| {
+    let machine = &mut Remote::new(dialogue, calls);
+    let verdict = engine::decide(machine, initial, &operations, budget).and_then(|decision| {
         Ok(match decision {
             Decision::Unknown(undecided) => ClassifiedVerdict::Unknown(undecided),
             Decision::Valid(order) => {
@@ -155,7 +125,7 @@ fn check_part(
             }
             Decision::Invalid(violation) => {
                 let words =
-                    engine::explain(machine, &calls, &initial, &operations, &violation, budget)?;
+                    engine::explain(machine, &calls, initial, &operations, &violation, budget)?;
                 ClassifiedVerdict::Invalid {
                     violations: vec![Classified::without_order(words)],
                     omitted: 0,
@@ -177,7 +147,7 @@ fn check_part(
         Err(Failure::Model(error)) => Err(error),
         Err(Failure::Unproven(error)) => {
             let what = format!("did not repeat its steps: {error}; keep nothing outside the state");
-            Err(dialogue.wrong(line, &what))
+            Err(dialogue.wrong(calls.request(0, String::new()).line, &what))
         }
     }
 }

@@ -64,9 +64,13 @@ pub struct VerifyLine {
     #[arg(long, value_name = "MEANING", default_value = "missing", help_heading = VERDICTS)]
     nil: Nil,
 
-    /// How to interpret a cas that failed without an error
+    /// How to interpret a cas that failed without an error, and without an explicit false
     #[arg(long, value_name = "MEANING", default_value = "dropped", help_heading = VERDICTS)]
     failed_cas: FailedCas,
+
+    /// Fields that need no check; any other result that no model checks makes the verdict unknown
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = VERDICTS)]
+    ignore_field: Vec<String>,
 
     /// The greatest difference between the clocks of two clients, such as 50ms, or a number in the
     /// unit of the file
@@ -184,6 +188,7 @@ impl VerifyLine {
             program,
             format: self.format,
             initial,
+            ignored_fields: self.ignore_field,
             consistency: self.consistency.or(model.and_then(Model::level)),
             pairing: Pairing { keyed: self.keyed, nil: self.nil, failed_cas: self.failed_cas },
             bounds: Bounds {

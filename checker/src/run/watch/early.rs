@@ -104,7 +104,7 @@ fn check(
         settings.format,
         &settings.pairing,
         None,
-        false,
+        None,
     )
     .ok()?;
     checking::check_history(settings, history, "").ok()

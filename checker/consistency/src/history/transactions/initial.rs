@@ -65,12 +65,13 @@ impl Transactions {
         for [key, value] in fields.as_chunks().0 {
             let value = value.bytes(&mut scratch);
             let value = value.map_or(Value::MISSING, |bytes| self.values.intern(bytes));
-            let key = key.bytes(&mut scratch).ok_or("a key is nil")?;
-            exact.insert(key.to_vec(), value);
-            named.insert(name(key).to_vec(), value);
+            exact.insert(key.bytes(&mut scratch).ok_or("a key is nil")?.to_vec(), value);
+            named.insert(key.map_key().into_owned(), value);
         }
-        let keys = (1..=self.keys.len() as u32).map(|number| self.keys.bytes(Value(number)));
-        let values = keys.map(|key| exact.get(key?).or(named.get(name(key?))).copied());
+        let keys = (1..=self.keys.len() as u32).map(Value);
+        let values = keys.map(|key| {
+            exact.get(self.keys.bytes(key)?).or_else(|| named.get(&self.keys.map_key(key))).copied()
+        });
         let values: Vec<Option<Value>> = values.collect();
         if !exact.is_empty() && !values.is_empty() && values.iter().all(Option::is_none) {
             let example = self.keys.shown(Value(1));
@@ -102,9 +103,4 @@ impl Transactions {
             }
         }
     }
-}
-
-/// A key as JSON can spell it in a map, which has neither keywords nor numbers as keys.
-fn name(key: &[u8]) -> &[u8] {
-    key.strip_prefix(&[NO_STRING]).map_or(key, |key| key.strip_prefix(b":").unwrap_or(key))
 }

@@ -1,0 +1,94 @@
+//! The one reader of outcomes: what the fields of a record, or of a return, report about its call.
+//! Built-in models and models of the user both start from that.
+
+use super::super::event::{Datum, Kind};
+use super::super::outcome::{self, Answer};
+use super::super::roles::{self, Role};
+use super::found::{Found, shown};
+
+/// The outcome of a call that has returned, whatever its operation is.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Reported {
+    /// A field states this outcome. Without any, the call has succeeded.
+    Outcome(Kind),
+    /// The status or the error, whichever has this role, is a result.
+    Answer(Answer, Role),
+    /// The field with this role is false, and there is no error.
+    False(Role),
+    /// The manual does not list this status. Contains the outcome that such a word usually means.
+    Undocumented(Option<Kind>),
+}
+
+impl Found<'_> {
+    /// Fails if a field that must be true or false is neither.
+    pub(super) fn reported(&self) -> Result<Reported, String> {
+        let status = self.get(Role::Status);
+        let is_documented = outcome::is_documented(status);
+        let stated = outcome::kind(status);
+        if self.get(Role::Unknown) == Datum::Other("true")
+            || is_documented && stated == Some(Kind::Info) && status.name() != Some("error")
+        {
+            return Ok(Reported::Outcome(Kind::Info));
+        }
+        for role in [Role::Status, Role::Error] {
+            if let Some(answer) = Answer::of(self.get(role)) {
+                return Ok(Reported::Answer(answer, role));
+            }
+        }
+
+        let has_error = outcome::is_error(self.get(Role::Error));
+        let mut is_stated = false;
+        for role in [Role::Status, Role::Success] {
+            let datum = self.get(role);
+            let kind = match (datum, flag(datum)) {
+                (Datum::Nil | Datum::String(""), _) => continue,
+                // As a status, 0 means success in some programs and failure in others.
+                (Datum::Int(0), _) if role == Role::Status => {
+                    return Ok(Reported::Undocumented(None));
+                }
+                (_, Some(true)) => Kind::Ok,
+                (_, Some(false)) if has_error => Kind::Info,
+                (_, Some(false)) => return Ok(Reported::False(role)),
+                _ => match outcome::kind(datum) {
+                    Some(kind) if kind == Kind::Ok || has_error => kind,
+                    Some(kind) if outcome::is_documented(datum) => kind,
+                    None if role == Role::Success => return Err(self.not_a_flag(role)),
+                    usual if role == Role::Status => return Ok(Reported::Undocumented(usual)),
+                    usual => usual.unwrap_or(Kind::Info),
+                },
+            };
+            if kind != Kind::Ok {
+                return Ok(Reported::Outcome(kind));
+            }
+            is_stated = true;
+        }
+        Ok(Reported::Outcome(if has_error && !is_stated { Kind::Info } else { Kind::Ok }))
+    }
+
+    /// Whether the field with this role is true. `None` if it is empty. Fails if it is anything else.
+    pub(super) fn flag(&self, role: Role) -> Result<Option<bool>, String> {
+        match self.get(role) {
+            Datum::Nil | Datum::String("") => Ok(None),
+            datum => flag(datum).map(Some).ok_or_else(|| self.not_a_flag(role)),
+        }
+    }
+
+    /// The error for a status that no built-in model can use.
+    pub(super) fn unknown_status(&self) -> String {
+        let status = shown(self.get(Role::Status));
+        format!("the {} is {status}; expected ok, fail or unknown", self.name(Role::Status))
+    }
+
+    fn not_a_flag(&self, role: Role) -> String {
+        format!("{} is {}; expected true or false", self.name(role), shown(self.get(role)))
+    }
+}
+
+/// The truth value of a boolean, of 0 and 1, or of the text of a boolean.
+pub(super) fn flag(datum: Datum<'_>) -> Option<bool> {
+    match datum {
+        Datum::Other("true") | Datum::Int(1) => Some(true),
+        Datum::Other("false") | Datum::Int(0) => Some(false),
+        _ => roles::plain(datum.name()?).parse().ok(),
+    }
+}
