@@ -1,6 +1,7 @@
 //! Checks single operations on registers at a consistency level, such as sequential consistency.
 
 use quorate_consistency::history::{History, ReadError, Transactions};
+use quorate_consistency::transactions::Level;
 
 use super::verdicts::Verdicts;
 use super::{Settings, registers, transactions};
@@ -23,6 +24,10 @@ pub(super) fn check(
     }
     let tolerated = strict.violations(history).listed.next().map(|violation| violation.sentence);
     let recorded = Transactions::of_registers(history)?;
+    // On single operations, this level is linearizability, whose search knows mismatches of any values.
+    if settings.consistency == Some(Level::StrictSerializable) && recorded.has_mismatches() {
+        return Ok(Box::new(strict));
+    }
     history.transactions = Some(recorded);
     let mut found = transactions::check(settings, history)?;
     found.tolerated = tolerated;

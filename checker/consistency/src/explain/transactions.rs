@@ -20,7 +20,7 @@ use crate::history::transactions::{Access, Key, Objects, Outcome, Step, Transact
 use crate::history::{Action, History, Operation, Shown, Value};
 use crate::linearizability::Limit;
 use crate::transactions::{
-    Anomaly, Cycle, Link, Observation, Older, Refutation, Violation, Why, WriteOrder,
+    Anomaly, Cycle, Level, Link, Observation, Older, Refutation, Violation, Why, WriteOrder,
 };
 
 /// Explains the transactions of a history.
@@ -190,6 +190,9 @@ impl Explainer<'_> {
             }
             Access::Read(value) => {
                 format!("r {key} {}", self.value(self.history.recorded(step.key, value)))
+            }
+            Access::ReadOther(value) => {
+                format!("r {key} not {}", self.value(self.history.recorded(step.key, value)))
             }
             Access::ReadList { branch, length } => {
                 let list = self.transactions.list(step.key, branch, length);
@@ -461,6 +464,20 @@ impl Explainer<'_> {
                 "T1 contradicts itself: no state of key {key} explains what it read there, given its own \
                  writes"
             ),
+            Anomaly::FalseMismatch(level) => {
+                let expected = observation.value.unwrap_or(Value::MISSING);
+                let expected = self.value(self.history.recorded(observation.key, expected));
+                let why = match observation.other {
+                    Some(_) => {
+                        String::from("its process knew that value before, and found it again in T2")
+                    }
+                    None if level == Level::ReadUncommitted => {
+                        String::from("it can have found no other value")
+                    }
+                    None => format!("no other value is possible at the level {}", level.name()),
+                };
+                format!("T1 failed because key {key} did not have the value {expected}, but {why}")
+            }
             Anomaly::OwnWriteMissed => {
                 format!("T1 wrote key {key}, and then read something else there")
             }

@@ -108,6 +108,9 @@ pub enum Access {
     Write(Value),
     /// The step read this value of a register.
     Read(Value),
+    /// The step found that a register did not have this value. Only a failed compare-and-set has such a
+    /// step, as its only one, or after a read of the same value.
+    ReadOther(Value),
     /// The step read the first `length` elements of the list [`Lists::branches`]`[branch]`.
     ReadList {
         /// The index of the list; 0 is the longest.
@@ -147,6 +150,11 @@ impl Transactions {
         transaction.first as usize..transaction.end as usize
     }
 
+    /// Whether a step is an [`Access::ReadOther`].
+    pub fn has_mismatches(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.access, Access::ReadOther(_)))
+    }
+
     /// Returns the write of `value` to `key`. `None` if there is none.
     pub fn write(&self, key: Key, value: Value) -> Option<&Write> {
         self.writes[key.0 as usize].get(&value)
@@ -177,6 +185,7 @@ impl Transactions {
                 let access = match step.access {
                     Access::Write(written) => Access::Write(value(written)),
                     Access::Read(read) => Access::Read(value(read)),
+                    Access::ReadOther(expected) => Access::ReadOther(value(expected)),
                     Access::ReadList { branch, length } => {
                         let list = self.list(step.key, branch, length);
                         let branches = &mut part.lists[key.0 as usize].branches;

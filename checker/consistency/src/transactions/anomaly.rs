@@ -28,6 +28,8 @@ pub enum Anomaly {
     OwnWriteMissed,
     /// Two transactions read the same state of a key, and both changed it.
     LostUpdate,
+    /// A compare-and-set failed, although at this level its key can have had only the expected value.
+    FalseMismatch(Level),
 }
 
 /// An impossible observation of one transaction.
@@ -47,7 +49,7 @@ pub struct Observation {
 }
 
 impl Anomaly {
-    pub(crate) const ALL: [Anomaly; 10] = [
+    pub(crate) const ALL: [Anomaly; 11] = [
         Anomaly::GarbageRead,
         Anomaly::DuplicateElements,
         Anomaly::AbortedRead,
@@ -58,9 +60,11 @@ impl Anomaly {
         Anomaly::Internal,
         Anomaly::OwnWriteMissed,
         Anomaly::LostUpdate,
+        Anomaly::FalseMismatch(Level::ReadUncommitted),
     ];
 
-    /// The name that the checker Elle gives this anomaly, such as `G1a`. Elle has no `garbage-read`.
+    /// The name that the checker Elle gives this anomaly, such as `G1a`. Elle has no `garbage-read`
+    /// and no `false-mismatch`.
     pub fn name(self) -> &'static str {
         match self {
             Anomaly::GarbageRead => "garbage-read",
@@ -72,6 +76,7 @@ impl Anomaly {
             Anomaly::FutureRead => "future-read",
             Anomaly::Internal | Anomaly::OwnWriteMissed => "internal",
             Anomaly::LostUpdate => "lost-update",
+            Anomaly::FalseMismatch(_) => "false-mismatch",
         }
     }
 
@@ -93,6 +98,7 @@ impl Anomaly {
             Anomaly::LostUpdate => {
                 level.implies(Level::SnapshotIsolation) || level.implies(Level::RepeatableRead)
             }
+            Anomaly::FalseMismatch(violated) => level.implies(violated),
         }
     }
 }
@@ -165,7 +171,7 @@ impl Observation {
                             own = Some(value);
                             false
                         }
-                        Access::ReadList { .. } => false,
+                        Access::ReadOther(_) | Access::ReadList { .. } => false,
                     })
                 }
                 (Anomaly::Internal, ..) => contradicts_itself(transactions, by, key),
@@ -187,7 +193,7 @@ pub(super) fn read<'a>(transactions: &'a Transactions, step: &'a Step) -> &'a [V
     match &step.access {
         Access::ReadList { branch, length } => transactions.list(step.key, *branch, *length),
         Access::Read(value) if *value != Value::MISSING => std::slice::from_ref(value),
-        Access::Read(_) | Access::Write(_) => &[],
+        Access::Read(_) | Access::ReadOther(_) | Access::Write(_) => &[],
     }
 }
 
@@ -199,7 +205,8 @@ pub(super) fn reads(
 ) -> impl Iterator<Item = &[Value]> {
     let steps = transactions.steps_of(transaction).iter();
     steps
-        .filter(move |step| step.key == key && !matches!(step.access, Access::Write(_)))
+        .filter(move |step| step.key == key)
+        .filter(|step| matches!(step.access, Access::Read(_) | Access::ReadList { .. }))
         .map(|step| read(transactions, step))
 }
 
@@ -224,6 +231,7 @@ pub(super) fn state(transactions: &Transactions, transaction: u32, key: Key) -> 
         match step.access {
             Access::Write(_) if transactions.objects == Objects::Registers => return None,
             Access::Write(_) => own += 1,
+            Access::ReadOther(_) => {}
             Access::Read(_) | Access::ReadList { .. } => {
                 let read = read(transactions, step);
                 return read.get(..read.len().checked_sub(own)?);

@@ -16,8 +16,8 @@ use crate::linearizability::Limit;
 pub struct Checked {
     /// The levels at which the history can be checked, each after those that it implies.
     pub levels: Vec<(Level, Status)>,
-    /// The violations, sorted by the weakest level that they violate. Each violates at least one
-    /// level.
+    /// The violations, sorted by the weakest level that they violate; false mismatches come last. Each
+    /// violates at least one level.
     pub violations: Vec<Violation>,
     /// For each anomaly, the number of violations that are not listed.
     pub omitted: BTreeMap<Anomaly, u64>,
@@ -113,6 +113,16 @@ impl Checked {
         let is_implied =
             |level: Level| holding.iter().any(|&other| other != level && other.implies(level));
         holding.iter().copied().filter(|&level| !is_implied(level)).collect()
+    }
+
+    /// Adds a violation, which decides the unknown levels that it violates.
+    pub(super) fn add(&mut self, violation: Violation) {
+        for (level, status) in &mut self.levels {
+            if *status == Status::Unknown && violation.violates(*level) {
+                *status = Status::Violated(self.violations.len());
+            }
+        }
+        self.violations.push(violation);
     }
 
     /// Takes the verdict of a search for a strictly serializable order. Returns its end if there is none.

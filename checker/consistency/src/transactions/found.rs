@@ -10,7 +10,7 @@ use crate::history::Rank;
 use crate::history::transactions::{Key, Outcome, Transaction, Transactions};
 
 /// Maximum number of listed observations of each anomaly; further ones are only counted.
-const EXAMPLES_MAX: usize = 3;
+pub(super) const EXAMPLES_MAX: usize = 3;
 
 /// The dependencies and observations found so far.
 pub(super) struct Found {

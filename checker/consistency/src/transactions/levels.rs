@@ -16,7 +16,7 @@ use super::repeated::{self, Guess};
 use super::replay::Moment;
 use super::serial::{self, Impasse};
 use super::weak::Weak;
-use super::{dependencies, replay};
+use super::{dependencies, mismatches, replay};
 use crate::history::Transactions;
 use crate::history::transactions::{Access, Objects, Outcome, Step};
 use crate::linearizability::{Bounds, Unproven};
@@ -53,7 +53,7 @@ pub fn check_with_impasse(
     bounds: &Bounds,
 ) -> Result<(Checked, Option<Impasse>), Unproven> {
     if transactions.ambiguous.is_empty() {
-        return Ok((check_levels(transactions, required, bounds)?, None));
+        return Ok((mismatches::check(transactions, transactions, required, bounds)?, None));
     }
     let started = Instant::now();
     let share = |parts: u32| Bounds {
@@ -61,7 +61,8 @@ pub fn check_with_impasse(
         ..*bounds
     };
     let check_guess = |guess, parts| {
-        check_levels(&repeated::renamed(transactions, guess), required, &share(parts))
+        let renamed = repeated::renamed(transactions, guess);
+        mismatches::check(&renamed, transactions, required, &share(parts))
     };
     let is_undecided = |checked: &Checked| {
         let mut unknown = checked.levels.iter().filter(|(_, status)| *status == Status::Unknown);
@@ -73,12 +74,13 @@ pub fn check_with_impasse(
     if guessed.violations.is_empty() && !is_undecided(&guessed) {
         return Ok((guessed, None));
     }
-    let mut checked = check_levels(transactions, required, &share(1))?;
+    let mut checked = mismatches::check(transactions, transactions, required, &share(1))?;
     checked.adopt_proofs(guessed);
 
     let mut impasse = None;
     let strict = Level::StrictSerializable;
-    if is_undecided(&checked) && checked.status(strict) == Some(&Status::Unknown) {
+    let is_open = is_undecided(&checked) && checked.status(strict) == Some(&Status::Unknown);
+    if is_open && !transactions.has_mismatches() {
         let mut bounds = share(1);
         // For a weaker level, the search is only one more guess.
         if required.is_some_and(|required| required != strict) {
@@ -93,7 +95,8 @@ pub fn check_with_impasse(
     Ok((checked, impasse))
 }
 
-fn check_levels(
+/// As [`check_with_impasse`], but ignores mismatches and repeated values.
+pub(super) fn check_levels(
     transactions: &Transactions,
     required: Option<Level>,
     bounds: &Bounds,
@@ -119,6 +122,26 @@ fn check_levels(
     levels.finish()
 }
 
+/// As [`check_levels`], but decides only `level`, and lists all cycles that it finds.
+pub(super) fn check_one(
+    transactions: &Transactions,
+    level: Level,
+    bounds: &Bounds,
+) -> Result<Checked, Unproven> {
+    let limits = Limits::new(bounds, transactions.steps.len());
+    let mut levels = Levels::new(transactions, Some(level), limits);
+    levels.is_complete = false;
+    levels.lists_all_cycles = true;
+    // The search at a level leaves out the cycles that weaker levels forbid, too.
+    for weaker in Level::all().rev().filter(|&weaker| level.implies(weaker)) {
+        levels.check(weaker)?;
+        if levels.is_decided(level) || !levels.cyclic.contains(&level) {
+            break;
+        }
+    }
+    levels.finish()
+}
+
 /// Whether `level` depends on an order of writes that may have to be searched.
 fn needs_solver(level: Level) -> bool {
     level.rules().kinds.has(Kind::Rw)
@@ -131,6 +154,8 @@ struct Levels<'a> {
     required: Option<Level>,
     /// Whether no search for cycles was left out.
     is_complete: bool,
+    /// Whether cycles of the same kind are all listed, not only the shortest one.
+    lists_all_cycles: bool,
     /// For each transaction, whether it took effect.
     is_effective: Vec<bool>,
     orders: Orders,
@@ -165,6 +190,7 @@ impl<'a> Levels<'a> {
             transactions,
             required,
             is_complete: true,
+            lists_all_cycles: false,
             is_effective,
             orders: Orders::new(graph, unordered, are_lists),
             weak: OnceCell::new(),
@@ -378,7 +404,7 @@ impl<'a> Levels<'a> {
             Violation::Cycle(known) => Some(known),
             _ => None,
         });
-        match cycles.find(|known| is_alike(known)) {
+        match cycles.find(|known| !self.lists_all_cycles && is_alike(known)) {
             Some(known) if known.links.len() > cycle.links.len() => *known = cycle,
             Some(_) => {}
             None => self.violations.push(Violation::Cycle(cycle)),

@@ -170,7 +170,7 @@ impl Finder<'_> {
                 Access::ReadList { branch, length } => {
                     self.read(transaction, at, key, branch, length);
                 }
-                Access::Read(_) => unreachable!("lists are read as lists"),
+                Access::Read(_) | Access::ReadOther(_) => unreachable!("lists are read as lists"),
             }
         }
         for Step { key, .. } in &self.transactions.steps[range] {

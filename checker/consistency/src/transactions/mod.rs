@@ -46,6 +46,7 @@ mod level;
 pub(crate) mod levels;
 mod limits;
 mod lists;
+mod mismatches;
 mod orders;
 mod reach;
 mod reason;

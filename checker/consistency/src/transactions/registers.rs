@@ -51,6 +51,7 @@ pub(super) fn find(transactions: &Transactions) -> Found {
                         register.reads.push((value, transaction));
                     }
                 }
+                Access::ReadOther(_) => {}
                 Access::ReadList { .. } => unreachable!("registers are read as values"),
             }
         }

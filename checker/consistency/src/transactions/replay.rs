@@ -115,6 +115,8 @@ impl Replay<'_> {
                     (own.length, own.value) = (own.length + 1, value);
                     true
                 }
+                // It becomes a read before it counts: see `mismatches`.
+                Access::ReadOther(_) => true,
                 Access::Read(_) if self.transactions.ambiguous.contains(&step.key) => true,
                 Access::Read(value) => match self.level {
                     Level::ReadUncommitted => true,

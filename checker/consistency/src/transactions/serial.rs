@@ -114,6 +114,7 @@ impl Registers {
                     }
                     Access::Write(_) => Step::Write(UNREAD),
                     Access::Read(value) => Step::Read(value),
+                    Access::ReadOther(_) => unreachable!("mismatches have their own search"),
                     Access::ReadList { .. } => unreachable!("only registers repeat values"),
                 };
                 (place, step)

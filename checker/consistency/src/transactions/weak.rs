@@ -287,7 +287,7 @@ impl Weak<'_> {
                     let write = self.transactions.write(step.key, value)?;
                     Some((step.key, Some(write.transaction)))
                 }
-                Access::ReadList { .. } => None,
+                Access::ReadOther(_) | Access::ReadList { .. } => None,
             });
         reads.filter(|(key, _)| !self.transactions.ambiguous.contains(key)).collect()
     }

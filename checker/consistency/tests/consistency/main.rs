@@ -5,6 +5,7 @@ mod check;
 mod fencing;
 mod large;
 mod levels;
+mod mismatches;
 mod models;
 mod object;
 mod objects;

@@ -10,6 +10,9 @@ use crate::history::event::{Datum, Event, Kind, Process};
 use crate::history::processes::{At, Processes};
 use crate::history::{Events, Rank, ReadError, Value};
 
+/// The function of a step for [`Access::ReadOther`]. No file can have it.
+pub(super) const READ_OTHER: &str = "read other";
+
 /// Converts events to transactions, one after another.
 #[derive(Default)]
 pub(in crate::history) struct Builder {
@@ -218,6 +221,7 @@ impl Builder {
                 self.expect(Objects::Registers, function, line)?;
                 Access::Write(self.value(value))
             }
+            (READ_OTHER, value) => Access::ReadOther(self.value(value)),
             // Nil is the initial state of lists and of registers.
             (_, Datum::Nil) => Access::Read(Value::MISSING),
             (_, list @ (Datum::List(_) | Datum::Numbers(_)))

@@ -91,7 +91,9 @@ impl Transactions {
         for step in &mut self.steps {
             let key = step.key.0 as usize;
             counts[key] += usize::from(matches!(step.access, Access::Write(_)));
-            if let Access::Read(value) | Access::Write(value) = &mut step.access {
+            if let Access::Read(value) | Access::ReadOther(value) | Access::Write(value) =
+                &mut step.access
+            {
                 *value = renamed(key, *value);
             }
         }

@@ -1,6 +1,7 @@
 //! Single operations on registers as transactions of one key, so that they can be checked at weaker
 //! levels than linearizability. `strong-session-serializable` is then sequential consistency.
 
+use super::builder::READ_OTHER;
 use super::{Builder, Outcome, Transactions};
 use crate::history::event::Datum;
 use crate::history::values::NO_STRING;
@@ -40,17 +41,18 @@ impl Transactions {
     }
 }
 
-/// The read and the write of an operation, as far as they are known.
+/// The functions and the values of the steps of an operation, as far as they are known.
 fn steps(operation: &Operation) -> [Option<(&'static str, Value)>; 2] {
-    let (read, written) = match operation.action {
-        Action::Read(value) => (Some(value), None),
-        Action::Write(new) | Action::Append(new) => (None, Some(new)),
-        Action::Cas { old, new, seen: Seen::Matched } => (Some(old), Some(new)),
-        Action::Cas { seen: Seen::Current(found), .. } => (Some(found), None),
-        Action::Cas { .. } => (None, None),
-    };
-    let read = read.filter(|_| !operation.is_indeterminate());
-    [read.map(|value| ("r", value)), written.map(|value| ("w", value))]
+    let read = |value| (!operation.is_indeterminate()).then_some(("r", value));
+    match operation.action {
+        Action::Read(value) => [read(value), None],
+        Action::Write(new) | Action::Append(new) => [None, Some(("w", new))],
+        Action::Cas { old, new, seen: Seen::Matched } => [read(old), Some(("w", new))],
+        Action::Cas { old, seen: Seen::Current(found), .. } => {
+            [read(found), (found == old).then_some((READ_OTHER, old))]
+        }
+        Action::Cas { old, seen: Seen::NotOld, .. } => [None, Some((READ_OTHER, old))],
+    }
 }
 
 /// The datum whose bytes these are.

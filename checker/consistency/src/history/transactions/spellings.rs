@@ -69,7 +69,7 @@ impl Spellings {
                     keys[step.key.0 as usize].locate(branch, length);
                 }
                 access @ Access::Read(_) => *access = Access::ReadList { branch: 0, length: 0 },
-                Access::Write(_) => {}
+                Access::Write(_) | Access::ReadOther(_) => {}
             }
         }
         keys.into_iter().map(|key| Lists { branches: key.branches }).collect()
