@@ -59,6 +59,7 @@ fn has_write(transactions: &Transactions) -> bool {
     steps.any(|step| match step.access {
         Access::Write(_) => true,
         Access::Read(value) => value != Value::MISSING,
+        Access::ReadOther(value) => value == Value::MISSING,
         Access::ReadList { length, .. } => length > 0,
     })
 }
