@@ -20,6 +20,7 @@ pub use crate::linearizability::check::check_all_until;
 pub use crate::linearizability::eventual::check_eventual;
 pub use crate::linearizability::missed_write::narrow_to_missed_writes;
 pub use crate::linearizability::verdict::observed;
+pub use crate::objects::bank::{Opening, Settlement, check_opened};
 pub use crate::objects::causes::{Cause, Causes};
 pub use crate::objects::check::{Classified, ClassifiedVerdict, check_with_causes};
 pub use crate::objects::weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads};

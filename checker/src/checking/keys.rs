@@ -281,13 +281,13 @@ impl<K: KeyType> Keys<K> {
 
 /// How far the search came, and the option that lets it go on.
 fn advice(history: &History, undecided: &linearizability::Undecided) -> String {
-    let reached = history.events.line(undecided.reached);
-    let reached =
-        reached.map_or(String::new(), |line| format!("; no violation before line {line}"));
+    let line = history.events.line(undecided.reached);
     let bound = match undecided.limit {
         Limit::Configurations => "--max-configurations",
         Limit::Memory => "--max-memory-mib",
         Limit::Time => "--max-time-s",
+        _ => return line.map_or(String::new(), |line| format!("; see line {line}")),
     };
+    let reached = line.map_or(String::new(), |line| format!("; no violation before line {line}"));
     format!("{reached}; see {bound}")
 }

@@ -4,7 +4,10 @@ use std::io::{self, Write};
 
 use quorate_consistency::history::objects::{Data, Function};
 use quorate_consistency::history::{History, Rank, ReadError, Value};
-use quorate_consistency::internal::{Classified, ClassifiedVerdict as OfKey, prefix, total};
+use quorate_consistency::internal::{
+    Causes, Classified, ClassifiedVerdict as OfKey, Opening, check_opened, check_with_causes,
+    final_reads, prefix, total,
+};
 use quorate_consistency::linearizability::{Bounds, Limit};
 use quorate_consistency::objects::Kind;
 use serde_json::{Value as Json, json};
@@ -27,18 +30,18 @@ pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Objec
         None => kind_of(history),
     };
     let initial = initial(settings, kind)?;
+    let opening = opening(settings).filter(|_| kind == Kind::Bank);
     let check = |at: usize, bounds: &Bounds| {
-        let (object, mut omitted) =
-            (&history.objects[at], quorate_consistency::internal::Causes::new());
-        quorate_consistency::internal::check_with_causes(
-            kind,
-            object,
-            &history.values,
-            initial,
-            bounds,
-            &mut omitted,
-        )
-        .map(|verdict| (verdict, omitted))
+        let (object, values) = (&history.objects[at], &history.values);
+        let mut omitted = Causes::new();
+        let verdict = match &opening {
+            Some(opening) => {
+                let finals = final_reads(object, &history.events, settings.final_phase);
+                check_opened(opening, object, values, &finals, bounds, &mut omitted)
+            }
+            None => check_with_causes(kind, object, values, initial, bounds, &mut omitted),
+        };
+        verdict.map(|verdict| (verdict, omitted))
     };
     let checked = settings.check_in_shares(history.objects.len(), check, |one| is_late(&one.0));
     let (verdicts, omitted) =
@@ -71,6 +74,14 @@ pub(super) fn initial(settings: &Settings, kind: Kind) -> Result<Option<i128>, R
         }
     };
     Err(ReadError::malformed(1, why))
+}
+
+/// The opening balances of banks, if they are known.
+fn opening(settings: &Settings) -> Option<Opening> {
+    match &settings.initial {
+        Some(given) => Opening::parse(given.as_deref()?),
+        None => settings.opening.clone(),
+    }
 }
 
 impl KeyType for Object {

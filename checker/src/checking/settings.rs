@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use quorate_consistency::history::{Keyed, Pairing};
-use quorate_consistency::internal::{FinalPhase, Skew, Syntax};
+use quorate_consistency::internal::{FinalPhase, Opening, Skew, Syntax};
 use quorate_consistency::linearizability::Bounds;
 use quorate_consistency::transactions::Level;
 
@@ -24,6 +24,8 @@ pub struct Settings {
     /// The initial value of each key; `Some(None)` is missing. `None`: missing, or for
     /// [`Model::KvAppend`] the empty string, whichever explains the history.
     pub initial: Option<Option<Vec<u8>>>,
+    /// The balances with which the test has opened its banks. `initial` overrules them.
+    pub opening: Option<Opening>,
     /// The level at which transactions must be possible. `None`: the strictest that the file can be
     /// checked for.
     pub consistency: Option<Level>,

@@ -16,8 +16,8 @@ use crate::verdict::rules::{self, Rule};
 use crate::verdict::{Evidence, Finding};
 
 /// Each workload has its own name for acknowledged data that is gone. These count as one kind.
-pub(crate) const KINDS_OF_LOSS: [&str; 4] =
-    ["lost-write", "lost-element", "lost-adds", "lost-commit"];
+pub(crate) const KINDS_OF_LOSS: [&str; 5] =
+    ["lost-write", "lost-element", "lost-adds", "lost-commit", "wrong-balances"];
 pub(crate) const LOST_DATA: &str = "lost-data";
 
 const TOO_WIDE: &str = "its entry of `documented` names only one line of this crash, and so may cover others; \

@@ -4,10 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use quorate_consistency::history::Keyed;
+use quorate_consistency::internal::Opening;
 use quorate_consistency::internal::Weak;
 use quorate_harness::internal::faults::{Kind, Needs};
 use quorate_harness::internal::nodes::subject::{Profile, Subject};
 use quorate_harness::internal::service::Function;
+use quorate_harness::internal::workloads::bank::{ACCOUNTS, BANK, OPENING_BALANCE};
 use quorate_harness::internal::workloads::register::REGISTER;
 use quorate_harness::internal::workloads::{Generator, SeenValues};
 use quorate_systems::described::Source;
@@ -174,6 +176,10 @@ impl Plan {
             settings.model = Some(checking::Model::EventualRegister);
         }
         if self.promised_model().is_some_and(Weak::allows_lag) {
+            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
+        }
+        if *self.load.workload == BANK {
+            settings.opening = Some(Opening::of(&[OPENING_BALANCE; ACCOUNTS]));
             settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
         }
         if let Some(model @ checking::Model::Weak(_)) =

@@ -12,6 +12,7 @@ use quorate_harness::internal::workloads::{
     Completion, Generator, Operation, SeenValues, Workload, bank, counter,
 };
 
+use crate::shared::machine::Feature;
 use crate::shared::{Project, Text};
 
 const CLIENTS: usize = 4;
@@ -240,6 +241,28 @@ fn sequential_registers_may_lag_but_not_go_back() {
     assert_verdict("register", toy(Flaw::Lags), sequential, 0, "valid");
     let violation = "not strong-session-serializable";
     assert_verdict("register", toy(Flaw::GoesBack), sequential, 1, violation);
+}
+
+#[test]
+#[ignore = "slow"]
+fn final_reads_of_a_bank_may_lag_but_must_converge_on_all_transfers() {
+    let Some(project) = Project::with_python(&[Feature::Scheduler]) else { return };
+    project.write("toy.py", include_str!("banks_toy.py"));
+    project.describe(&[
+        "run = 'exec sleep 1000'\nnodes = 2\nclient = ['PYTHON', '-S', 'toy.py', '{{set.flaw}}']",
+        "workloads = ['bank']\nset.flaw = 'none'",
+    ]);
+    let run =
+        "run db.toml --deterministic --seed 1 --nemesis none --time-limit 2 --rate 30 --keys 1";
+    for (flaw, (code, why), (code_again, why_again)) in [
+        ("lags", (0, "valid"), (0, "valid")),
+        ("loses", (1, "wrong balances"), (1, "wrong balances")),
+        ("stuck", (4, "That replica is stuck"), (2, "have not converged")),
+    ] {
+        project.write("log", "");
+        let said = project.expect(&format!("{run} --set flaw={flaw}"), code, &[why]);
+        project.expect(said.line_after("  check again: checker "), code_again, &[why_again]);
+    }
 }
 
 #[test]

@@ -86,6 +86,29 @@ fn bank_blames_the_first_read_with_another_total() {
 }
 
 #[test]
+fn bank_with_opening_balances_must_show_its_transfers() {
+    let [old, new, invented] = [read("{0 5 1 5}"), read("{0 3 1 7}"), read("{0 3 1 6 2 1}")];
+    for initial in ["[5 5]", "{0 5, 1 5}", r#"{"0": 5, "1": 5, "2": 0}"#] {
+        let initial = ["--initial", initial];
+        check_serial(&initial, &[TRANSFER, old, new], 0, "valid");
+        check_serial(&initial, &[TRANSFER, old], 2, "have not converged");
+        let sentence = "found {0: 5, 1: 5}, but the completed transfers make {0: 3, 1: 7}";
+        check_serial(&initial, &[TRANSFER, old, old], 1, sentence);
+        check_serial(&initial, &[new, TRANSFER, new], 1, "impossible balance: process 0's");
+        check_serial(&initial, &[TRANSFER, invented, new], 1, "found 1 in account 2");
+    }
+    check_serial(&["--initial", "10"], &[TRANSFER, old, old], 0, "valid");
+
+    let named = [["transfer", "{:from :a :to :b :amount 2}", "nil"], read("{:a 3 :b 7}")];
+    check_serial(&["--initial", "[5 5]"], &named, 0, "valid");
+    check_serial(&["--initial", r#"{"a": 5, "b": 5}"#], &named, 0, "valid");
+    check_serial(&["--initial", "[6 4]"], &named, 254, "name the accounts in a map");
+    check_serial(&["--initial", "[5 5]"], &[named[0], read("[3 7]")], 254, "no account a");
+    let fraction = ["transfer", "{:from 0 :to 1 :amount 0.5}", "nil"];
+    check_serial(&[], &[fraction, old], 254, "the amount 0.5 is not a whole number");
+}
+
+#[test]
 fn counter_starts_at_its_initial_value() {
     check_serial(&["--initial", "-3"], &[read("-3"), ADD, read("4")], 0, "counter");
     let sentence = "returned 7, but the adds before it make at least 17";

@@ -117,7 +117,7 @@ impl Explainer<'_> {
             let more = match limit {
                 Some(Limit::Time) => "allow more time with --max-time-s",
                 Some(Limit::Memory) => "allow more memory with --max-memory-mib",
-                Some(Limit::Configurations) | None => "record fewer transactions",
+                _ => "record fewer transactions",
             };
             if self.transactions.objects == Objects::Lists {
                 return format!("undecided: the check reached its limit; {more}");
@@ -150,7 +150,7 @@ impl Explainer<'_> {
         let more = match limit {
             Some(Limit::Time) => ", or allow more time with --max-time-s",
             Some(Limit::Memory) => ", or allow more memory with --max-memory-mib",
-            Some(Limit::Configurations) | None => "",
+            _ => "",
         };
         format!(
             "{} had the value {} {first} and again in line {second}, so reads of it prove nothing: write \

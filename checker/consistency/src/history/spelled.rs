@@ -97,12 +97,22 @@ pub(crate) fn is_echo(values: &Values, argument: Value, result: Value) -> bool {
     argument == result || fields.is_some_and(|fields| fields.iter().any(is_payload))
 }
 
+/// Parses a value as [`value`](super::value) returns it. `None` if it is a string.
+pub(crate) fn data(bytes: &[u8], values: &mut Values) -> Option<Data> {
+    let spelling = std::str::from_utf8(bytes.strip_prefix(&[NO_STRING])?).ok()?;
+    Some(Data::of(&edn::value(&Arena::new(), spelling).ok()?, values))
+}
+
+/// A key as JSON can spell it in a map, which has neither keywords nor numbers as keys.
+pub(crate) fn name(key: &[u8]) -> &[u8] {
+    key.strip_prefix(&[NO_STRING]).map_or(key, |key| key.strip_prefix(b":").unwrap_or(key))
+}
+
 /// Returns the sum of the whole numbers in a value as [`value`](super::value) returns it: one number, a
 /// list of them, or the values of a map. `None` if it is anything else.
 pub fn total(bytes: &[u8]) -> Option<i128> {
-    let spelling = std::str::from_utf8(bytes.strip_prefix(&[NO_STRING])?).ok()?;
-    let (arena, mut values) = (Arena::new(), Values::new());
-    let parts = match Data::of(&edn::value(&arena, spelling).ok()?, &mut values) {
+    let mut values = Values::new();
+    let parts = match data(bytes, &mut values)? {
         Data::Nil => return None,
         Data::One(number) => vec![number],
         Data::Many(parts) => parts,

@@ -152,8 +152,9 @@ pub struct Undecided {
     pub reached: Rank,
 }
 
-/// A bound of a search.
+/// What has kept a check from a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
 pub enum Limit {
     /// The limit [`Bounds::configurations`].
     Configurations,
@@ -161,6 +162,8 @@ pub enum Limit {
     Memory,
     /// The limit [`Bounds::time`].
     Time,
+    /// The last reads of a bank may be stale, so they prove neither that a transfer is lost, nor that none is.
+    Unconverged,
 }
 
 /// A verdict whose proof was found to be wrong: a bug of the checker.
@@ -235,6 +238,13 @@ impl fmt::Display for Undecided {
             Limit::Configurations => ("configurations", "more of them"),
             Limit::Memory => ("configurations, out of memory", "more memory"),
             Limit::Time => ("configurations, out of time", "more time"),
+            Limit::Unconverged => {
+                return f.write_str(
+                    "the last reads have not converged on balances that fit the transfers, so they are \
+                     stale, or a transfer is lost: read again after the system has settled, and mark \
+                     those reads with `final?`",
+                );
+            }
         };
         write!(f, "undecided after {} {what}: allow {more}, ", self.configurations)?;
         write!(f, "or record fewer concurrent or indeterminate operations, or unique values")

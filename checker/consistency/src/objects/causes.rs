@@ -36,6 +36,8 @@ pub enum Cause {
     NegativeBalance,
     MoneyVanished,
     MoneyAppeared,
+    ImpossibleBalance,
+    WrongBalances,
 
     // Locks.
     TwoHolders,
@@ -77,7 +79,7 @@ pub enum Cause {
 }
 
 impl Cause {
-    pub(crate) const ALL: [Cause; 48] = [
+    pub(crate) const ALL: [Cause; 50] = [
         Cause::NoOrder,
         Cause::AbortedRead,
         Cause::ReadFromTheFuture,
@@ -96,6 +98,8 @@ impl Cause {
         Cause::NegativeBalance,
         Cause::MoneyVanished,
         Cause::MoneyAppeared,
+        Cause::ImpossibleBalance,
+        Cause::WrongBalances,
         Cause::TwoHolders,
         Cause::ReleaseOfFreeLock,
         Cause::LostLock,
@@ -149,6 +153,8 @@ impl Cause {
             Cause::NegativeBalance => "negative-balance",
             Cause::MoneyVanished => "money-vanished",
             Cause::MoneyAppeared => "money-appeared",
+            Cause::ImpossibleBalance => "impossible-balance",
+            Cause::WrongBalances => "wrong-balances",
             Cause::TwoHolders => "two-holders",
             Cause::ReleaseOfFreeLock => "release-of-a-free-lock",
             Cause::LostLock => "lost-lock",

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use super::causes::{Cause, Causes};
-use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MAX};
+use super::rules::{CallOf, Calls, Contradiction, Decision, Object, Results, VIOLATIONS_MAX};
 use super::{bank, counter, fenced, mutex, queue, search, set};
 use crate::engine::Explanation;
 use crate::history::objects::{Done, Function, ObjectHistory};
@@ -151,7 +151,7 @@ pub fn check_with_causes(
         Kind::Mutex if fenced::has_tokens(history) => check!(fenced::Fenced::default()),
         Kind::Mutex => check!(mutex::Mutex::default()),
         Kind::Counter => check!(counter::Counter(initial.unwrap_or(0))),
-        Kind::Bank => check!(bank::Bank(initial)),
+        Kind::Bank => check!(bank::Bank::with_total(initial)),
     }
 }
 
@@ -178,26 +178,40 @@ pub(super) fn check_by<S: Object>(
     rules: impl FnOnce(&Calls<'_, S>) -> Decision<S>,
 ) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
     let deadline = bounds.time.and_then(|time| Instant::now().checked_add(time));
-    let mut calls =
-        Calls::<S> { all: Vec::new(), failed: Vec::new(), values, initial, bounds, deadline };
-    let read = |operation: &Operation<Done>| {
-        check_function(operation, S::FUNCTIONS)?;
-        let event =
-            if operation.is_indeterminate() { operation.invoke } else { operation.complete };
-        S::calls(operation, history, values).map_err(|why| (event, why))
-    };
+    let all = calls_of::<S>(history, values)?;
+    let mut failed = Vec::new();
+    for operation in &history.failed {
+        failed.extend(results_of::<S>(operation, history, values)?.into_iter().map(|(op, _)| op));
+    }
+    let calls = Calls::<S> { all, failed, values, initial, bounds, deadline };
+    Ok(verify(&calls, rules(&calls), omitted))
+}
+
+/// The calls that happened or may have happened.
+pub(super) fn calls_of<S: Object>(
+    history: &ObjectHistory,
+    values: &Values,
+) -> Result<Vec<CallOf<S>>, (Rank, String)> {
+    let mut all = Vec::new();
     for operation in &history.operations {
-        let done = read(operation)?;
-        calls.all.extend(done.into_iter().map(|(op, ret)| {
+        let done = results_of::<S>(operation, history, values)?;
+        all.extend(done.into_iter().map(|(op, ret)| {
             let complete = operation.complete;
             let completed = (complete != Rank::NEVER).then(|| (u64::from(complete.0), ret));
             Call { process: operation.process, op, invoked: operation.invoke.0.into(), completed }
         }));
     }
-    for operation in &history.failed {
-        calls.failed.extend(read(operation)?.into_iter().map(|(op, _)| op));
-    }
-    Ok(verify(&calls, rules(&calls), omitted))
+    Ok(all)
+}
+
+fn results_of<S: Object>(
+    operation: &Operation<Done>,
+    history: &ObjectHistory,
+    values: &Values,
+) -> Result<Results<S>, (Rank, String)> {
+    check_function(operation, S::FUNCTIONS)?;
+    let event = if operation.is_indeterminate() { operation.invoke } else { operation.complete };
+    S::calls(operation, history, values).map_err(|why| (event, why))
 }
 
 /// Verifies `decision`, or searches if there is none.

@@ -9,7 +9,7 @@
 //! Only [`Kind::SetByElement`] has no order as a proof: each element has an order of its own, and
 //! all of them together would be as long as the number of reads times the number of elements.
 
-mod bank;
+pub(crate) mod bank;
 pub(crate) mod causes;
 pub(crate) mod check;
 mod counter;

@@ -1,6 +1,7 @@
 //! The tests of this crate, in one program, because each program takes seconds to link.
 
 mod agreement;
+mod banks;
 mod check;
 mod fencing;
 mod large;

@@ -201,6 +201,7 @@ impl VerifyLine {
             files: self.files,
             file_time,
             deadline: None,
+            opening: None,
             final_phase: quorate_consistency::internal::FinalPhase::Unknown,
             notes: Vec::new(),
             clock_skew: self.clock_skew,

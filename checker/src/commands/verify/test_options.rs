@@ -16,8 +16,8 @@ use crate::storage::{LEADERS, Results, TEST};
 /// Maelstrom logs the options of a test at its start.
 const HEAD_BYTES: u64 = 256 << 10;
 
-/// Returns the settings for the test in `dir`, if it has a workload of Maelstrom or allows late writes, and the user has chosen no
-/// other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
+/// Returns the settings for the test in `dir`, if it has banks, or if it has a workload of Maelstrom or allows late writes, and
+/// the user has chosen no other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
 pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, ReadError> {
     if settings.program.is_some() {
         return Ok(None);
@@ -34,6 +34,11 @@ pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, Read
 }
 
 fn with_model(settings: &Settings, dir: &Path, plan: Option<&Plan>) -> Option<Settings> {
+    if let Some(Settings { opening: opening @ Some(_), final_phase, .. }) = plan.map(Plan::checking)
+    {
+        return Some(Settings { opening, final_phase, ..settings.clone() });
+    }
+
     let of_jepsen = in_log(dir).map(|test| (test, FinalPhase::Certain));
     let of_run = plan.map(|plan| (plan.load.workload.name.to_string(), plan.load.consistency));
     let ((workload, level), final_phase) =

@@ -9,8 +9,10 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::nodes;
 use quorate_harness::internal::service::Part;
+use quorate_harness::internal::workloads::bank::BANK;
 use quorate_harness::internal::workloads::counter::COUNTER;
 use quorate_terminal::stdio;
+use serde_json::Value as Json;
 
 use super::context::RunContext;
 use super::replicas::{convergence, settling};
@@ -19,6 +21,7 @@ use crate::interrupts::Interrupts;
 use crate::plan::{FinalOperations, FinalPlan};
 use crate::verdict::record::{CheckerPart, Fact};
 
+mod balances;
 mod client;
 mod operations;
 mod positions;
@@ -50,6 +53,8 @@ struct FinalChecks<'a> {
     values: Cell<u64>,
     /// Number of the final processes that have started at each node.
     processes: RefCell<BTreeMap<NodeId, u64>>,
+    /// For each bank, the balances on which the nodes have converged.
+    balances: RefCell<BTreeMap<usize, Json>>,
 }
 
 /// Heals the cluster, checks it, and records the facts. Returns the number of successful final reads.
@@ -66,6 +71,7 @@ pub(super) fn run(context: &RunContext<'_>, plan: &FinalPlan, interrupts: &Inter
         reads: Cell::new(0),
         values: Cell::new(0),
         processes: RefCell::default(),
+        balances: RefCell::default(),
     };
 
     if checks.ignores_interrupt {
@@ -115,7 +121,7 @@ impl FinalChecks<'_> {
         if writes_first {
             operations::write(self)?;
         }
-        if !self.settle() {
+        if !self.settle()? {
             self.context.record_exits();
             return Ok(());
         }
@@ -145,7 +151,7 @@ impl FinalChecks<'_> {
     }
 
     /// Waits for supervised nodes, and for writes that may show late. Returns whether the final reads can follow.
-    fn settle(&self) -> bool {
+    fn settle(&self) -> Result<bool, Error> {
         let RunContext { load, policy, nodes, .. } = self.context;
         let pause = |time| {
             thread::sleep(time);
@@ -155,8 +161,11 @@ impl FinalChecks<'_> {
             settling::await_stable_nodes(self.context, &pause);
             convergence::await_last_writes(self.context, 0, &pause);
         }
+        if *load.workload == BANK && !self.ignores_interrupt {
+            balances::await_transfers(self)?;
+        }
         if policy.lag_max.is_none() {
-            return true;
+            return Ok(true);
         }
 
         settling::await_late_elements(self.context, &pause);
@@ -165,7 +174,7 @@ impl FinalChecks<'_> {
             let end = Instant::now() + policy.recovery_timeout;
             while Instant::now() < end && pause(10 * POLL_INTERVAL) {}
         }
-        pause(Duration::ZERO)
+        Ok(pause(Duration::ZERO))
     }
 
     /// Whether nothing has gone wrong so far, which a restart could hide.

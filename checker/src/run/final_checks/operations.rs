@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
-use quorate_harness::internal::workloads::{Operation, Origin};
+use quorate_harness::internal::workloads::{Completion, Operation, Origin};
 
 use super::FinalChecks;
 use super::client::FinalClient;
@@ -15,16 +15,27 @@ use crate::verdict::record::Fact;
 /// The most keys that get a final write, besides one of each group.
 const WRITTEN_KEYS_MAX: usize = 32;
 
+/// Number of times that the final read of a bank is repeated while it is stale.
+const STALE_READS_MAX: usize = 32;
+
 /// Reads every key at every node.
 pub(super) fn read(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { load, policy, nodes, .. } = checks.context;
-    let read = load.workload.final_read.expect("the policy has reads only for such workloads");
-    for id in policy.client_nodes.iter().copied().map(NodeId) {
-        if !nodes.given_up().contains(&id) && !checks.was_silent(id) {
-            read_all_keys(checks, id, read)?;
-        }
-    }
-    Ok(())
+    let workload = checks.context.load.workload;
+    let read = workload.final_read.expect("the policy has reads only for such workloads");
+    readers(checks).into_iter().try_for_each(|id| read_all_keys(checks, id, read))
+}
+
+/// The nodes that get final reads.
+pub(super) fn readers(checks: &FinalChecks<'_>) -> Vec<NodeId> {
+    let RunContext { policy, nodes, .. } = checks.context;
+    let ids = policy.client_nodes.iter().copied().map(NodeId);
+    ids.filter(|id| !nodes.given_up().contains(id) && !checks.was_silent(*id)).collect()
+}
+
+/// Whether the reader of a node stays there. The reader of a node that need not serve may move on.
+pub(super) fn is_reader_pinned(checks: &FinalChecks<'_>, id: NodeId) -> bool {
+    let RunContext { policy, recorder, .. } = checks.context;
+    policy.client_nodes.len() > 1 && policy.must_serve(id.0, &recorder.availability())
 }
 
 /// Reads, and then writes. An earlier write could hide a lost one.
@@ -143,16 +154,14 @@ fn write_key(
     Ok(completion.is_ok())
 }
 
-/// Reads every key at a node. The reader of a node that need not serve may move to another one.
+/// Reads every key at a node.
 fn read_all_keys(
     checks: &FinalChecks<'_>,
     id: NodeId,
     read: fn(usize) -> Operation,
 ) -> Result<(), Error> {
     let RunContext { load, policy, recorder, facts, .. } = checks.context;
-    let has_other_nodes = policy.client_nodes.len() > 1;
-    let is_pinned = has_other_nodes && policy.must_serve(id.0, &recorder.availability());
-    let mut client = FinalClient::new(checks, id, is_pinned)?;
+    let mut client = FinalClient::new(checks, id, is_reader_pinned(checks, id))?;
     // Every node has read these before the final restart, so now the nodes share them.
     let position = policy.client_nodes.iter().position(|node| *node == id.0).unwrap_or(0);
     let write_once_keys = recorder.write_once_keys().into_iter().skip(position);
@@ -179,7 +188,16 @@ fn read_key(
     if checks.is_cancelled() {
         return Ok(false);
     }
-    let completion = client.perform(|| read.clone())?;
+    let mut completion = client.perform(|| read.clone())?;
+    // A node that has shown the latest balances may still serve an older snapshot now and then.
+    let converged = checks.balances.borrow().get(&read.key).cloned();
+    for _ in 0..STALE_READS_MAX {
+        match (&completion, &converged) {
+            (Completion::Ok(shown), Some(latest)) if shown != latest => {}
+            _ => break,
+        }
+        completion = client.perform(|| read.clone())?;
+    }
     if !completion.is_ok() {
         let failure = client.failure(read, &completion);
         checks.add_failure(Fact::FinalReadFailed { node: id.0, failure });

@@ -21,9 +21,9 @@ pub enum FinalPhase {
 #[derive(Default)]
 pub struct Finals {
     /// Their invocations, in order.
-    pub(super) reads: Vec<Rank>,
+    pub(in crate::objects) reads: Vec<Rank>,
     /// Whether the test has ended before them. No other read must then be complete.
-    pub(super) are_missing: bool,
+    pub(in crate::objects) are_missing: bool,
 }
 
 /// Of the reads that are marked `final?`, returns the last successful one of each process.
