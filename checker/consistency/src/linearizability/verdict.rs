@@ -144,8 +144,7 @@ pub struct Bounds {
 pub struct Undecided {
     /// The bound that was exceeded.
     pub limit: Limit,
-    /// Number of configurations searched. 0 with [`Limit::Configurations`] means that no bound was
-    /// exceeded; see [`object::Verdict::Unknown`](crate::object::Verdict::Unknown).
+    /// Number of configurations searched.
     pub configurations: u64,
     /// The rank of the completion at which the search stopped. The history before it is
     /// linearizable.
@@ -164,6 +163,9 @@ pub enum Limit {
     Time,
     /// The last reads of a bank may be stale, so they prove neither that a transfer is lost, nor that none is.
     Unconverged,
+    /// A specification cannot list the outcomes of an indeterminate call; see
+    /// [`Deterministic`](crate::object::Deterministic).
+    UnlistedOutcomes,
 }
 
 /// A verdict whose proof was found to be wrong: a bug of the checker.
@@ -216,28 +218,20 @@ impl Default for Bounds {
     }
 }
 
-impl Undecided {
-    /// The verdict if a specification cannot list the outcomes of an indeterminate call. [`Limit`] is
-    /// released, and cannot get a variant for that; no search exceeds a limit with 0 configurations.
-    pub(crate) fn of_several_results(reached: Rank) -> Undecided {
-        Undecided { limit: Limit::Configurations, configurations: 0, reached }
-    }
-}
-
 impl fmt::Display for Undecided {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == Undecided::of_several_results(self.reached) {
-            return write!(
-                f,
-                "no order was found, but an indeterminate call may have had another effect than `invoke` \
-                 shows, because `is_valid_step` may allow several results: implement \
-                 `object::ObjectModel` in place of `SequentialSpec`, and list all outcomes"
-            );
-        }
         let (what, more) = match self.limit {
             Limit::Configurations => ("configurations", "more of them"),
             Limit::Memory => ("configurations, out of memory", "more memory"),
             Limit::Time => ("configurations, out of time", "more time"),
+            Limit::UnlistedOutcomes => {
+                return f.write_str(
+                    "no order was found, but an indeterminate call may have had another result than \
+                     `invoke` gives: if each operation has only one result, pass the specification as \
+                     `object::Deterministic(spec)`; otherwise implement `object::ObjectModel` in place \
+                     of `SequentialSpec`, and list all outcomes",
+                );
+            }
             Limit::Unconverged => {
                 return f.write_str(
                     "the last reads have not converged on balances that fit the transfers, so they are \

@@ -3,20 +3,22 @@
 //! Implement [`SequentialSpec`] for the state of the object, or [`ObjectModel`] if an operation has
 //! several possible outcomes. Record each operation as a [`Call`], and pass them to [`check`], or to
 //! [`explain`] for the reasons and a picture. The front page of `quorate-consistency` has an example.
+//! If calls may be indeterminate, wrap a [`SequentialSpec`] in [`Deterministic`].
 //!
 //! With the feature `stateright`, the specification in a stateright model of a system also checks
 //! histories that were recorded from the real system.
 
+mod deterministic;
 mod explained;
 pub(crate) mod model;
-mod several_results;
 
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
+pub use deterministic::Deterministic;
 pub use explained::{Explained, Impasse, explain};
+use model::Modelled;
 pub use model::ObjectModel;
-use model::{Doubt, Modelled};
 use quorate_terminal::counted;
 
 use crate::engine::{self, ActionId, Budget, Decision, Violation};
@@ -67,8 +69,8 @@ pub enum Verdict<O, R> {
     /// those few have an order, or a bound was exceeded before they were found. The calls that
     /// built the state before them are left out; [`explain`] shows that state.
     Invalid(Vec<Call<O, R>>),
-    /// The search exceeded a bound, or a [`SequentialSpec`] with several results cannot list what an
-    /// indeterminate call may have done.
+    /// The search exceeded a bound. Or it found no order, but a [`SequentialSpec`] cannot list what an
+    /// earlier indeterminate call may have done; see [`Deterministic`].
     Unknown(Undecided),
 }
 
@@ -117,13 +119,12 @@ fn decide<'a, M: ObjectModel>(
     };
 
     let end = operations[violation.offending as usize].complete;
-    let invoked_count = operations.partition_point(|operation| operation.invoke < end);
-    let order = violation.order.iter().map(|placed| &calls[placed.call as usize]).collect();
-    Ok(match initial.may_lack_outcomes(Doubt { calls, order, invoked_count, budget }) {
-        Some(false) => (Verdict::Invalid(at(&violation.counterexample)), Some(violation)),
-        Some(true) => (Verdict::Unknown(Undecided::of_several_results(end)), None),
-        None => (Verdict::Unknown(budget.undecided(Limit::Time)), None),
-    })
+    let mut earlier = operations.iter().take_while(|operation| operation.invoke < end);
+    if !M::lists_all_outcomes() && earlier.any(Operation::is_indeterminate) {
+        let undecided = Undecided { reached: end, ..budget.undecided(Limit::UnlistedOutcomes) };
+        return Ok((Verdict::Unknown(undecided), None));
+    }
+    Ok((Verdict::Invalid(at(&violation.counterexample)), Some(violation)))
 }
 
 impl<O, R> Call<O, R> {

@@ -5,13 +5,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use hashbrown::{HashMap, HashSet};
 
-use super::{Call, Comparable, Specification, ranked, several_results};
+use super::{Call, Comparable, Specification, deterministic, ranked};
 use crate::engine::{ActionId, Machine, Stop};
 use crate::history::Operation;
 
 /// The behaviour of an object whose operations may have several outcomes. A value is one state of it.
 ///
-/// Every [`Specification`] is such a model, with one outcome for each result. Implement this trait
+/// Every [`Specification`] is such a model, but lists only the outcome of `invoke`. Implement this trait
 /// instead if an operation has a choice: which element to remove, which revision to assign, or whether
 /// an entry has expired. [`Hash`] should cover the whole state, because the memory of a state is estimated
 /// from it; only on Linux is that estimate corrected.
@@ -78,23 +78,11 @@ pub trait ObjectModel: Clone + PartialEq + Hash {
         }
     }
 
-    /// Whether [`Self::outcomes`] may lack what one of the indeterminate calls in `doubt` did. `None` if
-    /// the time has expired.
+    /// Whether [`Self::outcomes`] has all that an indeterminate call can do.
     #[doc(hidden)]
-    fn may_lack_outcomes(&self, _doubt: Doubt<'_, Self::Op, Self::Ret>) -> Option<bool> {
-        Some(false)
+    fn lists_all_outcomes() -> bool {
+        true
     }
-}
-
-/// A history for which a search has found no order.
-#[doc(hidden)]
-pub struct Doubt<'a, O, R> {
-    pub(super) calls: &'a [Call<O, R>],
-    /// The longest legal order.
-    pub(super) order: Vec<&'a Call<O, R>>,
-    /// Number of `calls` that were invoked before its end.
-    pub(super) invoked_count: usize,
-    pub(super) budget: &'a mut crate::engine::Budget,
 }
 
 impl<S: Specification> ObjectModel for S {
@@ -134,10 +122,9 @@ impl<S: Specification> ObjectModel for S {
         }
     }
 
-    fn may_lack_outcomes(&self, doubt: Doubt<'_, S::Op, S::Ret>) -> Option<bool> {
-        // A specification that cannot be probed may have any outcomes.
-        catch_unwind(AssertUnwindSafe(|| several_results::are_suspected(self, doubt)))
-            .unwrap_or(Some(true))
+    /// `invoke` shows one outcome, and `is_valid_step` may accept others.
+    fn lists_all_outcomes() -> bool {
+        deterministic::is_of_stateright::<S>()
     }
 }
 

@@ -4,13 +4,18 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::convert::identity;
 use std::fmt::Debug;
 use std::time::Duration;
 
 use fastrand::Rng;
 use quorate_consistency::linearizability::{Bounds, Limit};
-use quorate_consistency::object::{Call, Specification, Verdict, check, explain};
+use quorate_consistency::object::{
+    Call, Deterministic, ObjectModel, Specification, Verdict, check, explain,
+};
 use stateright::semantics::register::{Register, RegisterOp, RegisterRet};
+use stateright::semantics::vec::VecOp;
+use stateright::semantics::write_once_register::{WORegister, WORegisterOp};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
 use crate::random;
@@ -133,7 +138,12 @@ where
     tester.is_consistent()
 }
 
-fn agrees_with_stateright<S: Specification>(initial: S, op: fn(&mut Rng) -> S::Op) {
+/// `model`: converts the specification to the argument of `check`.
+fn agrees_with_stateright<S: Specification, M: ObjectModel<Op = S::Op, Ret = S::Ret>>(
+    initial: S,
+    model: fn(S) -> M,
+    op: fn(&mut Rng) -> S::Op,
+) {
     let seed = random::seed(1);
     let mut counts = [0; 2];
     for round in 0..2_000 {
@@ -141,7 +151,7 @@ fn agrees_with_stateright<S: Specification>(initial: S, op: fn(&mut Rng) -> S::O
         let calls = history(initial.clone(), op, random);
         let is_valid = is_linearizable(initial.clone(), &calls);
         counts[usize::from(is_valid)] += 1;
-        let verdict = check(calls.clone(), initial.clone(), &Bounds::default());
+        let verdict = check(calls.clone(), model(initial.clone()), &Bounds::default());
         match verdict.expect("stateright agrees") {
             Verdict::Valid(_) if is_valid => {}
             Verdict::Invalid(calls) if !is_valid => {
@@ -154,17 +164,26 @@ fn agrees_with_stateright<S: Specification>(initial: S, op: fn(&mut Rng) -> S::O
 }
 
 #[test]
-fn registers_of_stateright() {
-    agrees_with_stateright(Register(0_u8), |random| match random.u8(..4) {
+fn specifications_of_stateright_need_no_wrapper() {
+    agrees_with_stateright(Register(0_u8), identity, |random| match random.u8(..4) {
         0 => RegisterOp::Read,
         value => RegisterOp::Write(value),
+    });
+    agrees_with_stateright(WORegister(None), identity, |random| match random.u8(..4) {
+        0 => WORegisterOp::Read,
+        value => WORegisterOp::Write(value),
+    });
+    agrees_with_stateright(Vec::new(), identity, |random| match random.u8(..4) {
+        0 => VecOp::Pop,
+        1 => VecOp::Len,
+        value => VecOp::Push(value),
     });
 }
 
 #[test]
 #[ignore = "slow"]
 fn values_with_append() {
-    agrees_with_stateright(Text(String::new()), |random| match random.u8(..5) {
+    agrees_with_stateright(Text(String::new()), Deterministic, |random| match random.u8(..5) {
         0 | 1 => TextOp::Get,
         2 => TextOp::Put("x"),
         3 => TextOp::Append("y"),
@@ -174,7 +193,7 @@ fn values_with_append() {
 
 #[test]
 fn registers_with_compare_and_set() {
-    agrees_with_stateright(Etcd(0), |random| match random.u8(..3) {
+    agrees_with_stateright(Etcd(0), Deterministic, |random| match random.u8(..3) {
         0 => EtcdOp::Read,
         1 => EtcdOp::Write(random.u8(..4)),
         _ => EtcdOp::Cas(random.u8(..4), random.u8(..4)),
@@ -395,7 +414,7 @@ fn specification_with_its_own_test_keeps_its_verdicts() {
             invoked: 2 * at,
             completed: ret.map(|ret| (2 * at + 1, ret)),
         });
-        match check(calls, Stock(0), &Bounds::default()).expect("it is proven") {
+        match check(calls, Deterministic(Stock(0)), &Bounds::default()).expect("it is proven") {
             Verdict::Invalid(calls) => Vec::from_iter(calls.iter().map(|call| call.op)),
             other => panic!("{other}"),
         }

@@ -137,7 +137,8 @@ fn is_linearizable<S: Sample + Specification + Debug>(initial: S, calls: &[Call<
             completed: is_completed.then(|| (call.completed as u64, call.ret.clone())),
         }
     });
-    let found = object::check(happened, initial, &Bounds::default()).expect("stateright agrees");
+    let found = object::check(happened, object::Deterministic(initial), &Bounds::default())
+        .expect("stateright agrees");
     assert_eq!(matches!(found, object::Verdict::Valid(_)), tester.is_consistent(), "{calls:?}");
     tester.is_consistent()
 }

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use fastrand::Rng;
 use quorate_consistency::Bounds;
 use quorate_consistency::object::{
-    Call, Impasse, ObjectModel, SequentialSpec, Verdict, check, explain,
+    Call, Deterministic, Impasse, ObjectModel, SequentialSpec, Verdict, check, explain,
 };
 
 use crate::random;
@@ -66,11 +66,11 @@ impl ObjectModel for At {
     }
 }
 
-/// A table as the released trait expresses it: `invoke` knows only the first result.
+/// A table as a `SequentialSpec` expresses it: `invoke` knows only the first result.
 #[derive(Clone, PartialEq, Hash, Debug)]
-struct Released<const HAS_SEVERAL: bool>(At);
+struct Specified<const HAS_SEVERAL: bool>(At);
 
-impl SequentialSpec for Released<false> {
+impl SequentialSpec for Specified<false> {
     type Op = u8;
     type Ret = u8;
 
@@ -81,7 +81,7 @@ impl SequentialSpec for Released<false> {
     }
 }
 
-impl SequentialSpec for Released<true> {
+impl SequentialSpec for Specified<true> {
     type Op = u8;
     type Ret = u8;
 
@@ -278,40 +278,31 @@ fn counts(choice: Choice, test: impl Fn(&At, &Calls) -> usize) -> [u64; 3] {
 #[test]
 fn specification_with_one_result_is_always_decided() {
     let [valid, invalid, unknown] = counts(Choice::None, |initial, calls| {
-        let verdict = check(calls.clone(), Released::<false>(initial.clone()), &Bounds::default());
+        let verdict = check(
+            calls.clone(),
+            Deterministic(Specified::<false>(initial.clone())),
+            &Bounds::default(),
+        );
         assert_right(initial, calls, &verdict.expect("it is proven"))
     });
     assert!(valid > 500 && invalid > 500 && unknown == 0);
 }
 
-/// Adds an operation that changes nothing and has any result, and a last call of it for each result.
-fn with_all_results(initial: &At, calls: &Calls) -> (At, Calls) {
-    let mut table = Table::clone(&initial.table);
-    for (state, rows) in (0..).zip(&mut table) {
-        rows.push((0..RESULTS).map(|ret| (ret, state)).collect());
-    }
-    let call = |ret| {
-        let now = 1_000 + u64::from(ret);
-        Call { process: now, op: OPS, invoked: now, completed: Some((now, ret)) }
-    };
-    let calls = calls.iter().cloned().chain((0..RESULTS).map(call)).collect();
-    (At { table: Rc::new(table), ..initial.clone() }, calls)
-}
-
-/// The released trait can be asked only about results of which the checker has a value.
 #[test]
-fn specification_with_several_results_is_never_accused_for_a_timeout() {
-    let [valid, invalid, _] = counts(Choice::Visible, |initial, calls| {
-        let (initial, calls) = &with_all_results(initial, calls);
-        let verdict = check(calls.clone(), Released::<true>(initial.clone()), &Bounds::default());
+fn specification_with_several_results_is_accused_only_without_a_guess() {
+    let [valid, invalid, unknown] = counts(Choice::Visible, |initial, calls| {
+        let verdict = check(calls.clone(), Specified::<true>(initial.clone()), &Bounds::default());
         let verdict = verdict.expect("it is proven");
         if let Verdict::Unknown(undecided) = &verdict {
-            assert!(calls.iter().any(|call| call.completed.is_none()));
-            assert!(undecided.to_string().contains("ObjectModel"), "{undecided}");
+            let text = undecided.to_string();
+            assert!(text.contains("Deterministic") && text.contains("ObjectModel"), "{text}");
+            let lost = calls.iter().filter(|call| call.completed.is_none());
+            let first = lost.map(|call| call.invoked).min().expect("a call is indeterminate");
+            assert!(reaches(initial, calls, first - 1), "the violation precedes all guesses");
         }
         assert_right(initial, calls, &verdict)
     });
-    assert!(valid > 500 && invalid > 100);
+    assert!(valid > 500 && invalid > 100 && unknown > 100);
 }
 
 #[test]
