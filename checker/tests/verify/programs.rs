@@ -1,6 +1,6 @@
 //! Tests `--model PROGRAM`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::process::Stdio;
 
 use serde_json::{Value as Json, json};
@@ -115,6 +115,53 @@ fn random_tables_get_the_verdicts_of_brute_force() {
     });
     assert_eq!(BTreeSet::from_iter(found), invalid);
     assert!((50..250).contains(&invalid.len()), "{}", invalid.len());
+}
+
+#[test]
+fn model_is_asked_once_for_each_step_and_a_few_times_to_confirm() {
+    let Some(project) = Project::with_python(&[]) else { return };
+    let step =
+        r#"[{"output": state, "state": call["input"]}] if open("steps", "a").write(line) else []"#;
+    write_model(&project, step);
+    let mut random = shared::random();
+    let mut flags = [0; 20];
+    let swap = |at: usize| {
+        let (key, new) = (at % flags.len(), random.u8(..2));
+        let old = std::mem::replace(&mut flags[key], new);
+        let call = json!({ "key": key, "op": "swap", "input": new, "output": old, "start": at, "end": at });
+        format!("{call}\n")
+    };
+    project.write("history.jsonl", String::from_iter((0..2_000).map(swap)));
+
+    project.expect("verify --model model history.jsonl", 0, &["20 keys"]);
+    let steps = project.read("steps");
+    let distinct = BTreeSet::from_iter(steps.lines()).len();
+    assert_eq!((distinct, steps.lines().count()), (4 * 20, distinct + 32));
+}
+
+#[test]
+fn long_queue_of_five_clients_is_decided_in_few_configurations() {
+    let Some(project) = Project::with_python(&[]) else { return };
+    let enqueue = r#"[{"state": (state or []) + [call["input"]]}]"#;
+    let dequeue =
+        r#"[{"output": state[0], "state": state[1:] or 0} if state else {"output": None}]"#;
+    write_model(&project, &format!(r#"{enqueue} if call["op"] == "enqueue" else {dequeue}"#));
+    let mut random = shared::random();
+    let mut queue = VecDeque::new();
+    let mut history = String::new();
+    for at in 5..405_u64 {
+        let mut call = if random.u64(..405) > at {
+            queue.push_back(at);
+            json!({ "op": "enqueue", "input": at })
+        } else {
+            json!({ "op": "dequeue", "output": queue.pop_front() })
+        };
+        call["start"] = json!(10 * at - random.u64(..25));
+        call["end"] = json!(10 * at + random.u64(..25));
+        history += &format!("{call}\n");
+    }
+    project.write("history.jsonl", history);
+    project.expect("verify --model model history.jsonl --max-configurations 10000", 0, &["valid"]);
 }
 
 #[test]

@@ -15,6 +15,9 @@ pub struct Budget {
     bounds: Bounds,
     deadline: Option<Instant>,
     configurations: u64,
+    /// For a search that may be given up: the most configurations at one level, and the count at which they end.
+    stall_max: u64,
+    stalled_at: u64,
     /// The first completion that no search has passed.
     pub(super) reached: Rank,
     /// The last reading of the clock, and the number of steps between two readings.
@@ -47,6 +50,8 @@ impl Budget {
             bounds: *bounds,
             deadline: bounds.time.and_then(|time| now.checked_add(time)),
             configurations: 0,
+            stall_max: u64::MAX,
+            stalled_at: u64::MAX,
             reached: Rank(0),
             read_at: now,
             stride: 1,
@@ -80,7 +85,7 @@ impl Budget {
     /// Counts a configuration. Fails if there are too many.
     pub(super) fn count<E>(&mut self) -> Result<(), Stop<E>> {
         self.configurations += 1;
-        if self.configurations > self.bounds.configurations {
+        if self.configurations > self.bounds.configurations.min(self.stalled_at) {
             return Err(Stop::Limit(Limit::Configurations));
         }
         self.tick()
@@ -101,6 +106,30 @@ impl Budget {
             Err(Stop::Limit(Limit::Configurations | Limit::Memory)) => Ok(None),
             result => result.map(Some),
         }
+    }
+
+    /// Runs an optional search. `None` once it needs more than `count` configurations to pass a completion.
+    pub(super) fn unless_stalled<T, E>(
+        &mut self,
+        count: u64,
+        search: impl FnOnce(&mut Budget) -> Result<T, Stop<E>>,
+    ) -> Result<Option<T>, Stop<E>> {
+        self.stall_max = count;
+        self.reach(Rank(0));
+        let result = search(self);
+        let has_stalled = self.configurations > self.stalled_at;
+        self.stall_max = u64::MAX;
+        self.stalled_at = u64::MAX;
+        match result {
+            Err(Stop::Limit(_)) if has_stalled => Ok(None),
+            result => result.map(Some),
+        }
+    }
+
+    /// Notes that a search has come to the completion at `rank`.
+    pub(super) fn reach(&mut self, rank: Rank) {
+        self.reached = self.reached.max(rank);
+        self.stalled_at = self.configurations.saturating_add(self.stall_max);
     }
 
     /// The verdict for a check that has exceeded `limit`.

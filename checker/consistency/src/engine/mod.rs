@@ -10,6 +10,7 @@
 mod budget;
 mod diagnosis;
 mod gauge;
+mod guess;
 mod levels;
 mod replay;
 mod rivals;
@@ -22,6 +23,7 @@ use std::hash::Hash;
 pub use budget::{Budget, Stop};
 pub(crate) use diagnosis::diagnose;
 pub use diagnosis::{Diagnosis, Violation};
+pub use guess::Reader;
 pub use replay::Placed;
 use search::Found;
 pub(crate) use words::debugged;
@@ -76,6 +78,12 @@ pub trait Machine {
     fn is_observer(&self, _action: ActionId) -> bool {
         false
     }
+
+    /// For each call, the first one that has returned its argument; `None` if it has no such argument. This
+    /// may be wrong, and only guides the search.
+    fn readers(&self, calls: &[Operation<ActionId>]) -> Vec<Option<Reader>> {
+        vec![None; calls.len()]
+    }
 }
 
 /// The verdict on the calls of one object.
@@ -110,7 +118,7 @@ pub fn decide<M: Machine>(
     calls: &[Operation<ActionId>],
     budget: &mut Budget,
 ) -> Result<Decision<M>, Failure<M::Error>> {
-    let decided = search::search(machine, initial, calls, budget).and_then(|found| match found {
+    let decided = find_order(machine, initial, calls, budget).and_then(|found| match found {
         Found::Complete(order) => {
             replay::check_witness(machine, initial, calls, &order, budget)?;
             Ok(Decision::Valid(order.iter().map(|placed| placed.call).collect()))
@@ -125,6 +133,35 @@ pub fn decide<M: Machine>(
         Err(Stop::Limit(limit)) => Ok(Decision::Unknown(budget.undecided(limit))),
         Err(Stop::Failed(failure)) => Err(failure),
     }
+}
+
+/// If the search stalls, and the model can look into its calls, first tries the order that their values suggest.
+fn find_order<M: Machine>(
+    machine: &mut M,
+    initial: &M::State,
+    calls: &[Operation<ActionId>],
+    budget: &mut Budget,
+) -> Result<Found, Stop<M::Error>> {
+    const STALL_MAX: u64 = 300;
+    const STALL_OF_GUESS_MAX: u64 = 5_000;
+    if M::IS_REMOTE {
+        let plain = |budget: &mut Budget| search::search(machine, initial, calls, budget);
+        if let Some(found) = budget.unless_stalled(STALL_MAX, plain)? {
+            return Ok(found);
+        }
+
+        if let Some(guessed) = guess::shortened(calls, &machine.readers(calls)) {
+            let reached = budget.reached;
+            let guided = |budget: &mut Budget| search::search(machine, initial, &guessed, budget);
+            let found = budget.unless_stalled(STALL_OF_GUESS_MAX, guided);
+            // The guess has ranks of its own.
+            budget.reached = reached;
+            if let Some(found @ Found::Complete(_)) = found? {
+                return Ok(found);
+            }
+        }
+    }
+    search::search(machine, initial, calls, budget)
 }
 
 /// As [`decide`], without a proof or an explanation.

@@ -366,7 +366,7 @@ impl<'a, M: Machine> Search<'a, M> {
             if is_new {
                 self.levels.extend(self.calls, self.layout);
                 self.draft.node.alternatives = 1;
-                self.budget.reached = self.budget.reached.max(self.levels.get(level).now);
+                self.budget.reach(self.levels.get(level).now);
             }
             self.observe(level, known)?;
             let slot = self.levels.get(level).open[0].slot;

@@ -13,7 +13,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::rc::Rc;
 use std::time::Duration;
 
-use hashbrown::{DefaultHashBuilder, HashMap};
+use hashbrown::DefaultHashBuilder;
 use quorate_terminal::printable::printable;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -28,13 +28,13 @@ pub(super) struct Dialogue {
     process: Process,
     program: String,
     hasher: DefaultHashBuilder,
-    /// The hash of the answer for the hash of each step, to notice a step that is answered in two ways.
-    answers: HashMap<u64, u64>,
-    /// The latest steps, and the sum of their lengths.
-    recent: VecDeque<Request>,
+    /// The latest steps with the hashes of their answers, and the sum of their lengths.
+    recent: VecDeque<(Request, u64)>,
     recent_bytes: usize,
-    /// Maximum memory of `answers`, of `recent`, and of the answers to one batch.
-    bytes_max: usize,
+    /// Maximum memory of the known steps of a key, of `recent`, and of the answers to one batch.
+    pub bytes_max: usize,
+    /// Whether the model has answered a step.
+    has_stepped: bool,
     /// Whether any answer had a result or a state, or ruled a step out.
     has_constraints: bool,
     /// A sentence about the request on which the model was silent when the time expired.
@@ -79,9 +79,6 @@ struct RawOutcome<'a> {
 /// [`Dialogue::bytes_max`], and one for copies.
 pub(super) const MEMORY_PARTS: u64 = 16;
 
-/// Memory for an entry of [`Dialogue::answers`] while the table grows.
-const ANSWER_BYTES: usize = 60;
-
 /// Maximum length of the steps that are kept to be asked again.
 const RECENT_BYTES_MAX: usize = 4 << 20;
 
@@ -123,10 +120,10 @@ impl Dialogue {
             process,
             program,
             hasher: DefaultHashBuilder::default(),
-            answers: HashMap::new(),
             recent: VecDeque::new(),
             recent_bytes: 0,
             bytes_max,
+            has_stepped: false,
             has_constraints: false,
             overdue: None,
         })
@@ -155,25 +152,45 @@ impl Dialogue {
         requests: impl Iterator<Item = Request>,
         mut take: impl FnMut(Vec<Outcome>),
     ) -> Result<(), ModelError> {
-        const EXPECTED: &str = r#"a list such as [{"output": 1, "state": 2}] or []"#;
         self.ask(requests, |dialogue, request, answer| {
-            let outcomes = outcomes(answer);
-            let outcomes = outcomes
-                .map_err(|error| dialogue.misspelled(&request, answer, &error, EXPECTED))?;
+            let outcomes = dialogue.outcomes(&request, answer)?;
+            dialogue.has_stepped = true;
             dialogue.has_constraints |= outcomes != [Outcome { output: None, state: None }];
-            dialogue.remember(request, answer, &outcomes)?;
+            dialogue.recent_bytes += request.text.len();
+            dialogue.recent.push_back((request, dialogue.hasher.hash_one(&outcomes)));
+            dialogue.keep_latest(usize::MAX);
             take(outcomes);
             Ok(())
         })
     }
 
-    /// Asks for the latest steps again, at most `count`, the last one first. Fails if an answer differs.
-    pub fn repeat(&mut self, count: usize) -> Result<(), ModelError> {
-        let recent = std::mem::take(&mut self.recent);
-        self.steps(recent.into_iter().rev().take(count), |_| {})?;
-        self.recent.clear();
+    /// Keeps at most `count` steps for [`Dialogue::repeat`].
+    pub fn keep_latest(&mut self, count: usize) {
+        let bytes_max = RECENT_BYTES_MAX.min(self.bytes_max / 2);
+        while (self.recent.len() > count || self.recent_bytes > bytes_max)
+            && let Some((oldest, _)) = self.recent.pop_front()
+        {
+            self.recent_bytes -= oldest.text.len();
+        }
+    }
+
+    /// Asks for the latest steps again, the last one first. Fails if an answer differs.
+    pub fn repeat(&mut self) -> Result<(), ModelError> {
+        let (requests, mut hashes): (Vec<_>, Vec<_>) = self.recent.drain(..).unzip();
         self.recent_bytes = 0;
-        Ok(())
+        self.ask(requests.into_iter().rev(), |dialogue, request, answer| {
+            if hashes.pop() == Some(dialogue.hasher.hash_one(dialogue.outcomes(&request, answer)?))
+            {
+                return Ok(());
+            }
+            let what = format!(
+                "answered {} in two ways, the second time with {}; list all possible outcomes, and \
+                 keep nothing outside the state",
+                quoted(&request.text),
+                quoted(answer)
+            );
+            Err(dialogue.wrong(request.line, &what))
+        })
     }
 
     /// Whether the model has accepted every step without a word, so that any history would be valid.
@@ -183,7 +200,7 @@ impl Dialogue {
 
     /// What a user should know about the model besides the verdict, in one sentence.
     pub fn remark(&self) -> Option<String> {
-        let empty = (self.accepts_all() && !self.answers.is_empty()).then(|| {
+        let empty = (self.accepts_all() && self.has_stepped).then(|| {
             format!("the model {} answered every step with [{{}}]; {GO_FIELDS}", self.program)
         });
         self.overdue.clone().or(empty)
@@ -229,38 +246,9 @@ impl Dialogue {
         }
     }
 
-    fn remember(
-        &mut self,
-        request: Request,
-        answer: &str,
-        outcomes: &[Outcome],
-    ) -> Result<(), ModelError> {
-        if self.answers.len() * ANSWER_BYTES > self.bytes_max {
-            self.answers.clear();
-        }
-        let hash = self.hasher.hash_one(outcomes);
-        match self.answers.insert(self.hasher.hash_one(&request.text), hash) {
-            Some(earlier) if earlier == hash => return Ok(()),
-            Some(_) => {
-                let what = format!(
-                    "answered {} in two ways, the second time with {}; list all possible outcomes, and \
-                     keep nothing outside the state",
-                    quoted(&request.text),
-                    quoted(answer)
-                );
-                return Err(self.wrong(request.line, &what));
-            }
-            None => {}
-        }
-
-        self.recent_bytes += request.text.len();
-        self.recent.push_back(request);
-        while self.recent_bytes > RECENT_BYTES_MAX.min(self.bytes_max / 2)
-            && let Some(oldest) = self.recent.pop_front()
-        {
-            self.recent_bytes -= oldest.text.len();
-        }
-        Ok(())
+    fn outcomes(&self, request: &Request, answer: &str) -> Result<Vec<Outcome>, ModelError> {
+        const EXPECTED: &str = r#"a list such as [{"output": 1, "state": 2}] or []"#;
+        outcomes(answer).map_err(|error| self.misspelled(request, answer, &error, EXPECTED))
     }
 
     fn misspelled(

@@ -5,11 +5,12 @@ use std::rc::Rc;
 use hashbrown::HashMap;
 use quorate_consistency::history::{History, Operation, Value};
 use quorate_consistency::internal::RecordedCall;
-use quorate_consistency::internal::engine::{ActionId, Describe, Failure, Machine, Stop};
+use quorate_consistency::internal::engine::{ActionId, Describe, Failure, Machine, Reader, Stop};
 use quorate_consistency::linearizability::Limit;
 
 use super::canonical::{Numbers, canonical};
 use super::dialogue::{Dialogue, ModelError, Outcome, Request};
+use super::readers;
 
 /// The calls of one key. The number of an action is the index of its first call.
 #[derive(Clone, Copy)]
@@ -18,10 +19,26 @@ pub(super) struct Calls<'a> {
     pub all: &'a [Operation<RecordedCall>],
 }
 
+/// A model with the calls of one key. A request contains its call, and so no other key has the same step.
 pub(super) struct Remote<'a> {
-    pub dialogue: &'a mut Dialogue,
-    pub calls: Calls<'a>,
+    dialogue: &'a mut Dialogue,
+    calls: Calls<'a>,
+    /// The answers so far, for the search, the replay of its order, and the explanation.
+    steps: HashMap<(Rc<str>, ActionId), Vec<Answered>>,
+    /// An estimate of the memory of `steps`.
+    bytes: usize,
 }
+
+/// An outcome of a step.
+struct Answered {
+    outcome: Outcome,
+    /// Whether the recorded result allows it.
+    fits: bool,
+}
+
+/// Memory for a step while the table grows, and for an outcome, each without its texts.
+const STEP_BYTES: usize = 160;
+const OUTCOME_BYTES: usize = 128;
 
 impl<'a> Calls<'a> {
     /// The calls as the search takes them.
@@ -79,19 +96,17 @@ impl Machine for Remote<'_> {
         _: &mut Option<Rc<str>>,
         mut found: impl FnMut(usize, Option<Rc<str>>),
     ) -> Result<(), Stop<ModelError>> {
-        let calls = self.calls;
-        let mut index = 0;
-        let requests = actions.iter().map(|&action| calls.step(state, action));
-        let asked = self.dialogue.steps(requests, |outcomes| {
-            let recorded = calls.output(actions[index]);
-            for outcome in outcomes {
-                if recorded.is_none() || outcome.output.is_none() || outcome.output == recorded {
-                    found(index, outcome.state);
-                }
-            }
-            index += 1;
-        });
-        asked.map_err(stop)
+        if let [action] = *actions
+            && let Some(known) = self.steps.get(&(state.clone(), action))
+        {
+            fitting(known).for_each(|after| found(0, after));
+            return Ok(());
+        }
+        self.ask(state, actions)?;
+        for (index, &action) in actions.iter().enumerate() {
+            fitting(&self.steps[&(state.clone(), action)]).for_each(|after| found(index, after));
+        }
+        Ok(())
     }
 
     fn effects(
@@ -99,8 +114,7 @@ impl Machine for Remote<'_> {
         state: &Rc<str>,
         action: ActionId,
     ) -> Result<Vec<Rc<str>>, Stop<ModelError>> {
-        let outcomes = self.outcomes(state, action)?;
-        Ok(outcomes.into_iter().filter_map(|outcome| outcome.state).collect())
+        Ok(self.outcomes(state, action)?.filter_map(|outcome| outcome.state.clone()).collect())
     }
 
     fn outputs(
@@ -109,29 +123,73 @@ impl Machine for Remote<'_> {
         action: ActionId,
     ) -> Result<Vec<String>, Stop<ModelError>> {
         let outcomes = self.outcomes(state, action)?;
-        let mut outputs = Vec::from_iter(outcomes.into_iter().filter_map(|outcome| outcome.output));
+        let mut outputs = Vec::from_iter(outcomes.filter_map(|outcome| outcome.output.clone()));
         outputs.dedup();
         Ok(outputs)
+    }
+
+    fn readers(&self, calls: &[Operation<ActionId>]) -> Vec<Option<Reader>> {
+        let texts = |call: &Operation<ActionId>| {
+            let RecordedCall { call, output, .. } = self.calls.all[call.action as usize].action;
+            [call, output].map(|part| self.calls.json(part).unwrap_or_default())
+        };
+        readers::find(calls, texts)
     }
 }
 
 impl<'a> Remote<'a> {
     pub fn new(dialogue: &'a mut Dialogue, calls: Calls<'a>) -> Remote<'a> {
-        Remote { dialogue, calls }
+        Remote { dialogue, calls, steps: HashMap::new(), bytes: 0 }
     }
 
     /// The outcomes of a step, whatever their results are. The request has the recorded result, too, because
     /// a model for histories without timeouts may rely on it.
     fn outcomes(
         &mut self,
-        state: &str,
+        state: &Rc<str>,
         action: ActionId,
-    ) -> Result<Vec<Outcome>, Stop<ModelError>> {
-        let mut all = Vec::new();
-        let request = self.calls.step(state, action);
-        self.dialogue.steps([request].into_iter(), |outcomes| all = outcomes).map_err(stop)?;
-        Ok(all)
+    ) -> Result<impl Iterator<Item = &Outcome>, Stop<ModelError>> {
+        self.ask(state, &[action])?;
+        Ok(self.steps[&(state.clone(), action)].iter().map(|answered| &answered.outcome))
     }
+
+    /// Adds the steps of `actions` from `state` that are not known yet. May forget all others.
+    fn ask(&mut self, state: &Rc<str>, actions: &[ActionId]) -> Result<(), Stop<ModelError>> {
+        let Remote { dialogue, calls, steps, bytes } = self;
+        if *bytes > dialogue.bytes_max {
+            *steps = HashMap::new();
+            *bytes = 0;
+        }
+        let mut new = actions.to_vec();
+        new.retain(|&action| !steps.contains_key(&(state.clone(), action)));
+        if new.is_empty() {
+            return Ok(());
+        }
+
+        *bytes += state.len();
+        let mut answered = new.iter();
+        let requests = new.iter().map(|&action| calls.step(state, action));
+        let asked = dialogue.steps(requests, |outcomes| {
+            let action = *answered.next().expect("each answer has a request");
+            let recorded = calls.output(action);
+            let outcomes = outcomes.into_iter().map(|outcome| {
+                let texts = [outcome.output.as_deref(), outcome.state.as_deref()];
+                *bytes += OUTCOME_BYTES + texts.into_iter().flatten().map(str::len).sum::<usize>();
+                let fits =
+                    recorded.is_none() || outcome.output.is_none() || outcome.output == recorded;
+                Answered { outcome, fits }
+            });
+            steps.insert((state.clone(), action), outcomes.collect());
+            *bytes += STEP_BYTES;
+        });
+        asked.map_err(stop)
+    }
+}
+
+/// The states after the outcomes that have the recorded result.
+fn fitting(outcomes: &[Answered]) -> impl Iterator<Item = Option<Rc<str>>> {
+    let fitting = outcomes.iter().filter(|answered| answered.fits);
+    fitting.map(|answered| answered.outcome.state.clone())
 }
 
 impl Describe<Remote<'_>> for Calls<'_> {

@@ -5,6 +5,7 @@ mod dialogue;
 mod machine;
 mod partition;
 mod process;
+mod readers;
 mod writes;
 
 use std::cell::RefCell;
@@ -23,7 +24,7 @@ use super::keys::{KeyVerdict, Keys, Remarks};
 use super::objects::{Object, is_late};
 use super::{Model, Settings};
 
-/// Number of steps to ask again before a key is valid. Its witness is replayed in any case.
+/// Number of steps of valid keys to ask again, to notice a model that answers in two ways.
 const REPEATED_STEPS: usize = 32;
 
 /// Checks the calls of `history`, and adds the keys that `program` names to [`History::objects`]. Fails
@@ -99,7 +100,11 @@ fn verdicts(
     if !verdicts.iter().any(is_late)
         && settings.bounds_left().time.is_none_or(|time| !time.is_zero())
     {
-        dialogue.into_inner().finish()?;
+        let dialogue = dialogue.into_inner();
+        match dialogue.repeat() {
+            Err(ModelError::Late) => {}
+            repeated => repeated.and_then(|()| dialogue.finish())?,
+        }
     }
     Ok(verdicts)
 }
@@ -136,11 +141,8 @@ fn check_part(
 
     // No witness shows that an answer has hidden an order, so all recent ones are confirmed.
     match &verdict {
-        Ok(ClassifiedVerdict::Valid { .. }) => dialogue.repeat(REPEATED_STEPS)?,
-        Ok(ClassifiedVerdict::Invalid { .. }) | Err(Failure::Unproven(_)) => {
-            dialogue.repeat(usize::MAX)?
-        }
-        Ok(ClassifiedVerdict::Unknown(_)) | Err(Failure::Model(_)) => {}
+        Ok(ClassifiedVerdict::Invalid { .. }) | Err(Failure::Unproven(_)) => dialogue.repeat()?,
+        _ => dialogue.keep_latest(REPEATED_STEPS),
     }
     match verdict {
         Ok(verdict) => Ok(Ok(verdict)),
