@@ -123,6 +123,10 @@ fn model(choice: Choice, random: &mut Rng) -> At {
         let mut outcomes: Vec<(u8, u8)> = outcomes.collect();
         if choice == Choice::Visible {
             outcomes.dedup_by_key(|(ret, _)| *ret);
+            // A second result is one that `invoke` never gives, so the history may not show it either.
+            if let Some((ret, _)) = outcomes.get_mut(1) {
+                *ret += RESULTS;
+            }
         }
         outcomes
     };
