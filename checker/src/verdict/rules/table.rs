@@ -127,7 +127,7 @@ rules! {
             line; logs belong on standard error";
 
     UNDECIDED, "undecided", Unknown,
-        condition: "the check of the history reached its limit on time or memory",
+        condition: "the check of the history reached its limit on time or memory, or the final reads of a bank disagree",
         remedy: "check the history again with `checker verify` and higher limits, or lower --concurrency";
     BUDGET_EXCEEDED, "budget-exceeded", Unknown,
         condition: "a node exceeded a budget, or a running cluster is nearly full",
