@@ -112,7 +112,7 @@ def main() -> int:
     ]
     histories = [
         (
-            f"{CALLS:,} calls on {keys:,} registers, {form}",
+            f"{CALLS:,} calls on {keys:,} register(s), {form}",
             ["read", "write"],
             CALLS,
             keys,
