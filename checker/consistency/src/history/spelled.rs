@@ -103,11 +103,6 @@ pub(crate) fn data(bytes: &[u8], values: &mut Values) -> Option<Data> {
     Some(Data::of(&edn::value(&Arena::new(), spelling).ok()?, values))
 }
 
-/// A key as JSON can spell it in a map, which has neither keywords nor numbers as keys.
-pub(crate) fn name(key: &[u8]) -> &[u8] {
-    key.strip_prefix(&[NO_STRING]).map_or(key, |key| key.strip_prefix(b":").unwrap_or(key))
-}
-
 /// Returns the sum of the whole numbers in a value as [`value`](super::value) returns it: one number, a
 /// list of them, or the values of a map. `None` if it is anything else.
 pub fn total(bytes: &[u8]) -> Option<i128> {

@@ -245,10 +245,14 @@ fn total(balances: &Balances) -> i128 {
 
 impl Account {
     fn of(name: Value, values: &Values) -> Account {
-        let name = spelled::name(values.bytes(name).unwrap_or(b"nil"));
-        let is_plain = !matches!(name, [b'+', ..] | [b'0', _, ..] | [b'-', b'0', ..]);
-        let number = str::from_utf8(name).ok().and_then(|digits| digits.parse().ok());
-        number.filter(|_| is_plain).map_or_else(|| Account::Name(name.into()), Account::Number)
+        if let Some(number) = values.integer(name) {
+            return Account::Number(number);
+        }
+        let name = values.map_key(name);
+        match name.parse::<i64>() {
+            Ok(number) if itoa::Buffer::new().format(number) == name => Account::Number(number),
+            _ => Account::Name(name.into_bytes().into()),
+        }
     }
 }
 
@@ -284,7 +288,7 @@ fn balances_in(data: &Data, values: &Values) -> Option<Result<Balances, String>>
 fn transfer_in(done: &Done, values: &Values) -> Result<Op, String> {
     let Data::Map(fields) = &done.data else { return Err(unexpected(done, "from, to and amount")) };
     let field = |name: &str| {
-        let is_named = |key: Value| values.bytes(key).map(spelled::name) == Some(name.as_bytes());
+        let is_named = |key: Value| values.map_key(key) == name;
         let field = fields.iter().find(|(key, value)| is_named(*key) && *value != Value::MISSING);
         field.map(|(_, value)| *value).ok_or_else(|| format!("a transfer without {name}"))
     };

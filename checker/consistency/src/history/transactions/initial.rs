@@ -7,7 +7,6 @@ use hashbrown::HashMap;
 
 use super::{Access, Key, Objects, Transactions};
 use crate::history::event::{Arena, Datum};
-use crate::history::spelled::name;
 use crate::history::values::NO_STRING;
 use crate::history::{History, Value, edn};
 
