@@ -83,6 +83,8 @@ fn result_of_an_unexpected_type_is_refused_with_its_line_and_field() {
     ] {
         check("", &records(&[PUT, fields, GET]), 254, &["-:2:", words]);
     }
+    let set = records(&[r#""op":"add","input":1"#, r#""op":"read","output":7"#]);
+    check("--model set", &set, 254, &["-:2:", "the value of read is a single value; record"]);
     let poll = done("poll", "nil", "ok", "[[:poll {0 [[0 7]]}] [:poll {0 [[1 8]]}]]");
     check("", &poll, 254, &["as the value of poll"]);
 }
@@ -162,8 +164,8 @@ fn rows_above_the_header_are_skipped_unless_they_are_operations() {
         "Client;ann;Date;Tuesday\r\nseed=7\r\n",
         "(draft) \"Run\r\n",
     ] {
-        let line = format!("line {}", title.lines().count() + 4);
-        check("", &format!("{title}{header}{rows}"), 1, &["stale read", &line]);
+        let line = format!(r#""line":{}"#, title.lines().count() + 4);
+        check("--json", &format!("{title}{header}{rows}"), 1, &["stale read", &line]);
     }
     check("--format csv", &format!("Run\n{header}{rows}{header}"), 1, &["3 ops"]);
     check("", &format!("{rows}{header}{rows}"), 254, &["-:1:", "above the header"]);
@@ -232,6 +234,8 @@ fn model_gets_every_result_and_may_classify_calls() {
     let mismatch = [set_done, r#""op":"cas","input":"new","status":"mismatch""#, get_done];
     verify(&mismatch, "", 2, &["field status, first in line 2", "\"outcome\""]);
     verify(&mismatch, "--ignore-field status", 0, &["1 failed"]);
+    let unswapped = r#""op":"cas","input":"new","status":"fail","swapped":false"#;
+    verify(&[set_done, unswapped, get_done], "", 2, &["field swapped"]);
 
     let get_nil = r#""op":"get","output":null"#;
     verify(

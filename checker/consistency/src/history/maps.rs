@@ -245,7 +245,7 @@ impl Maps {
             Kind::Ok if is_final => event = found.completion(arena, event)?,
             Kind::Ok => event = self.returned(arena, found, event)?,
             Kind::Fail if Answer::of(word).is_some() => event.error = word,
-            Kind::Fail => event = found.failure(event)?,
+            Kind::Fail => event = found.failure(event),
             Kind::Info => {}
         }
         self.has_calls |= kind == Kind::Invoke && found.has(Role::Call);

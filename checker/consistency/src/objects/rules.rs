@@ -182,5 +182,8 @@ pub(super) fn unexpected(done: &Done, expected: &str) -> String {
         Data::Many(_) => "a list",
         Data::Map(_) => "a map",
     };
-    format!("expected {expected} for {}, found {found}", done.function.name())
+    let function = done.function.name();
+    format!(
+        "the value of {function} is {found}; record {expected} there, or choose another --model"
+    )
 }

@@ -37,7 +37,7 @@ impl Maps {
             Reported::False(_) => Kind::Info,
         };
         if kind == Kind::Fail {
-            return found.failure(event);
+            return Ok(found.failure(event));
         }
         if kind != Kind::Ok {
             return Ok(Event { kind, ..event });
@@ -55,9 +55,7 @@ impl Maps {
         };
         match kind {
             Kind::Ok => found.completion(arena, Event { kind, ..event }),
-            Kind::Fail if is_cas && Answer::of(output).is_some() => {
-                Ok(found.answered(event, output))
-            }
+            Kind::Fail => Ok(found.failure(event)),
             _ => Ok(Event { kind, ..event }),
         }
     }
@@ -165,18 +163,15 @@ impl<'a> Found<'a> {
     }
 
     /// Returns `event` as a failure. A `cas` without an error may state that it found another value.
-    pub(super) fn failure(&mut self, event: Event<'a>) -> Result<Event<'a>, String> {
-        let event = Event { kind: Kind::Fail, ..event };
-        if event.function != "cas" || outcome::is_error(self.get(Role::Error)) {
-            return Ok(event);
-        }
+    pub(super) fn failure(&mut self, event: Event<'a>) -> Event<'a> {
         let output = self.get(Role::Output);
-        if Answer::of(output).is_some() {
-            return Ok(self.answered(event, output));
+        if Answer::of(output).is_some_and(|answer| answer.is_result_of(event.function)) {
+            self.answered(event, output)
+        } else if event.function == "cas" && self.false_of_failure().is_some() {
+            self.answered(event, MISMATCH)
+        } else {
+            Event { kind: Kind::Fail, ..event }
         }
-        let is_mismatch =
-            self.flag(Role::Swapped)? == Some(false) || output == Datum::Other("false");
-        Ok(if is_mismatch { self.answered(event, MISMATCH) } else { event })
     }
 
     /// The completion of a `cas` that was executed. Fails if its output may mean a success or a failure.

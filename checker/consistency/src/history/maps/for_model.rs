@@ -138,6 +138,9 @@ impl Maps {
                 let is_lost = self.has_lost_reply(arena, found, result);
                 (if is_lost { Kind::Info } else { Kind::Ok }, None)
             }
+            Reported::Outcome(Kind::Fail) if is_cas => {
+                (Kind::Fail, found.false_of_failure().map(|role| Doubt::Answer(found.name(role))))
+            }
             Reported::Outcome(kind) => (kind, None),
             Reported::Answer(Answer::Missing, _)
             | Reported::Answer(Answer::Empty, Role::Status) => (Kind::Ok, None),

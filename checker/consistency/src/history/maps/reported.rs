@@ -65,6 +65,18 @@ impl Found<'_> {
         Ok(Reported::Outcome(if has_error && !is_stated { Kind::Info } else { Kind::Ok }))
     }
 
+    /// The role of a field that states that a failed `cas` found another value. `None` beside an error,
+    /// because structures have such a field after any failure.
+    pub(super) fn false_of_failure(&self) -> Option<Role> {
+        if outcome::is_error(self.get(Role::Error)) {
+            None
+        } else if flag(self.get(Role::Swapped)) == Some(false) {
+            Some(Role::Swapped)
+        } else {
+            (self.get(Role::Output) == Datum::Other("false")).then_some(Role::Output)
+        }
+    }
+
     /// Whether the field with this role is true. `None` if it is empty. Fails if it is anything else.
     pub(super) fn flag(&self, role: Role) -> Result<Option<bool>, String> {
         match self.get(role) {
