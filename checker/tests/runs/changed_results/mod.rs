@@ -16,7 +16,7 @@ use quorate_systems::described::Source;
 use quorate_systems::running::{FaultFile, RunningCluster, RunningSubject};
 
 use crate::shared::{Project, Run, eventually, json_lines, machine, program, random};
-use cases::Change::{self, BareFailure, Empty, Invented, Reordered, Repeated, Stale, WrongValue};
+use cases::Change::{self, BareFailure, Empty, Invented, Repeated, Stale, WrongValue};
 use cases::{Case, Detail, Shape, WORKLOADS};
 use recording::{Installation, REPLY};
 use reference::Object;
@@ -38,8 +38,8 @@ const FREE: &[(&str, &str, &[Change], &str)] = &[
     ),
     ("lock", "release", &[BareFailure], "workloads.md: a release fails if the lease has ended"),
     ("lock", "acquire", &[Invented], "client-programs.md: any operation may fail, also on a free lock"),
-    ("bank", "read final", &[Stale, Empty, Invented, Repeated, Reordered], "workloads.md: reads must only have the total"),
-    ("bank", "transfer", &[Stale, Empty, Invented, Repeated, Reordered, BareFailure], "workloads.md: reads must only have the total"),
+    ("bank", "transfer", &[Invented], "client-programs.md: any operation may fail, also with enough money"),
+    ("bank", "read", &[Stale, Empty], "workloads.md: reads may be stale"),
     ("broadcast g-set", "read", &[Stale, Empty], "data-models.md: elements may appear late"),
     ("broadcast g-set", "broadcast add", &[BareFailure], "data-models.md: an element is unexpected only if no client tried to add it"),
     ("g-counter pn-counter", "read", &[Stale, Empty, Invented, Repeated], "data-models.md: only final reads count"),
@@ -121,6 +121,7 @@ impl Route<'_> {
 
         // These are the settings of a run.
         let options = match workload.name {
+            "bank" => String::from("--keyed yes --initial [20,20,20,20,20]"),
             "lin-kv" | "txn-list-append" | "txn-rw-register" => String::from("--keyed yes"),
             name if workload.is_of_maelstrom() => format!("--keyed no --model {name}"),
             _ => String::from("--keyed yes"),

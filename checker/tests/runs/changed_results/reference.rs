@@ -116,9 +116,9 @@ impl Object {
             Object::TransactionalRegister => ("txn", json!([["w", value]])),
             Object::Counter | Object::EventualCounter => ("add", json!(1)),
             Object::Queue => ("enqueue", value),
-            // An account cannot pay twice, unless it has received money.
+            // The first three processes have enough money, and later ones may not.
             Object::Bank => {
-                ("transfer", json!({ "from": process % 2, "to": 1 + process % 2, "amount": 15 }))
+                ("transfer", json!({ "from": process % 3, "to": 3 + process % 2, "amount": 15 }))
             }
             Object::Lock | Object::FencedLock => ("acquire", Json::Null),
             Object::Watch => ("change", json!([["a", value]])),
@@ -257,11 +257,7 @@ impl Object {
                 let is_new = state.iter().all(|entry| entry[0] != *result);
                 return is_new.then(|| with(json!([result, null])));
             }
-            (Object::Bank, _) => {
-                let found = Vec::from_iter(elements.iter().filter_map(Json::as_i64));
-                let total = OPENING_BALANCE * ACCOUNTS as i64;
-                found.iter().sum::<i64>() == total && found.iter().all(|balance| *balance >= 0)
-            }
+            (Object::Bank, _) if !call.is_final => is_in_reach(state, elements),
             (_, "watch" | "poll") => state.starts_with(elements),
             _ if call.is_final => correct.as_ref() == Some(outcome),
             (Object::EventualSet { .. }, "read") => elements.iter().all(|one| state.contains(one)),
@@ -310,6 +306,20 @@ fn balances(transfers: &State) -> [i64; ACCOUNTS] {
         balances[account(transfer, "to")] += amount(transfer);
     }
     balances
+}
+
+/// Whether a read has the total, and only balances that the transfers to or from each account can bring.
+fn is_in_reach(transfers: &State, found: &[Json]) -> bool {
+    let found = Vec::from_iter(found.iter().filter_map(Json::as_i64));
+    let moved = |side, number| -> i64 {
+        transfers.iter().filter(|transfer| account(transfer, side) == number).map(amount).sum()
+    };
+    let is_possible = |(number, &balance): (usize, &i64)| {
+        let changes = -moved("from", number)..=moved("to", number);
+        balance >= 0 && changes.contains(&(balance - OPENING_BALANCE))
+    };
+    found.iter().sum::<i64>() == OPENING_BALANCE * ACCOUNTS as i64
+        && found.iter().enumerate().all(is_possible)
 }
 
 fn account(transfer: &Json, side: &str) -> usize {
