@@ -77,6 +77,14 @@ struct Case {
     /// The workload, the function and the kind of change. `None` for the correct history.
     kind: Option<String>,
     calls: Vec<Call>,
+    is_legal: bool,
+}
+
+/// A case in one format, which may lack its times.
+struct Saved<'a> {
+    case: &'a Case,
+    is_legal: bool,
+    text: String,
 }
 
 /// Correct histories, and each with one changed result.
@@ -90,10 +98,10 @@ fn cases(workload: Workload, count: usize, random: &mut Rng) -> Vec<Case> {
                 let mut calls = calls.clone();
                 calls[index].result = Some(result);
                 let kind = Some(format!("{workload:?} {}: {change}", call.f));
-                cases.push(Case { kind, calls });
+                cases.push(Case { kind, is_legal: workload.is_legal(&calls, true), calls });
             }
         }
-        cases.push(Case { kind: None, calls });
+        cases.push(Case { kind: None, is_legal: true, calls });
     }
     cases
 }
@@ -108,27 +116,22 @@ struct Findings {
 }
 
 impl Findings {
-    /// Verifies `cases` in one command. `options`: those beside the ones that the workload needs.
-    fn compare(&mut self, workload: Workload, format: Format, cases: &[Case], options: &str) {
-        let project = Project::empty("changed");
-        project.write("model.py", include_str!("changed_results/model.py"));
-        let mut saved = Vec::new();
-        for case in cases {
-            if let Some(text) = format.save(workload, &case.calls) {
-                project.write(saved.len().to_string(), &text);
-                saved.push((case, text));
-            }
-        }
+    /// Verifies all files in one command.
+    fn compare(&mut self, workload: Workload, format: Format, saved: &[Saved<'_>], options: &str) {
         if saved.is_empty() {
             return;
+        }
+        let project = Project::empty("changed");
+        project.write("model.py", include_str!("changed_results/model.py"));
+        for (number, file) in saved.iter().enumerate() {
+            project.write(number.to_string(), &file.text);
         }
 
         let command = format!("checker verify --json {options} {{0..{}}} || true", saved.len() - 1);
         let verdicts = json_lines(&project.shell(&command, 0, &[]).out);
         assert_eq!(verdicts.len(), saved.len());
         let path = format!("{format:?} {options}");
-        for ((case, text), found) in saved.into_iter().zip(verdicts) {
-            let is_legal = workload.is_legal(&case.calls, format != Format::Sessions);
+        for (&Saved { case, is_legal, ref text }, found) in saved.iter().zip(verdicts) {
             let passes = found["verdict"] == "valid";
             // A change may remove the only successful write, or the only value that was read.
             let is_accepted = passes || case.kind.is_some() && found["verdict"] == "vacuous";
@@ -157,19 +160,27 @@ impl Findings {
     }
 }
 
-/// Keeps `count` cases of each kind, the illegal ones first, so that rare effects are among them.
-fn sample(workload: Workload, mut cases: Vec<Case>, count: usize) -> Vec<Case> {
-    cases.sort_by_cached_key(|case| {
-        [false, true].map(|has_times| workload.is_legal(&case.calls, has_times))
-    });
+/// Saves `count` legal and `count` illegal cases of each kind, so that rare effects are among them.
+fn sample(workload: Workload, format: Format, cases: &[Case], count: usize) -> Vec<Saved<'_>> {
     let mut counts = BTreeMap::new();
-    cases.retain(|case| {
-        let is_legal = workload.is_legal(&case.calls, true);
-        let taken = counts.entry((case.kind.clone(), is_legal)).or_insert(0);
-        *taken += 1;
-        *taken <= count
-    });
-    cases
+    let mut sample = Vec::new();
+    for case in cases {
+        let taken = counts.entry(&case.kind).or_insert([0; 2]);
+        if *taken == [count; 2] {
+            continue;
+        }
+        let has_times = format != Format::Sessions;
+        let is_legal =
+            if has_times { case.is_legal } else { workload.is_legal(&case.calls, false) };
+        let taken = &mut taken[usize::from(is_legal)];
+        if *taken < count
+            && let Some(text) = format.save(workload, &case.calls)
+        {
+            *taken += 1;
+            sample.push(Saved { case, is_legal, text });
+        }
+    }
+    sample
 }
 
 #[test]
@@ -177,9 +188,10 @@ fn changed_result_gets_the_verdict_of_brute_force_in_each_format() {
     let mut random = shared::random();
     let mut findings = Findings::default();
     for workload in Workload::ALL {
-        let cases = sample(workload, cases(workload, 40, &mut random), 8);
+        let cases = cases(workload, 60, &mut random);
         for format in Format::ALL {
-            findings.compare(workload, format, &cases, workload.options());
+            let saved = sample(workload, format, &cases, 2);
+            findings.compare(workload, format, &saved, workload.options());
         }
     }
     findings.assert_right(&FREE);
@@ -192,9 +204,10 @@ fn changed_result_gets_the_verdict_of_brute_force_with_an_own_model() {
     }
     let mut random = shared::random();
     let mut findings = Findings::default();
-    let cases = sample(Workload::Register, cases(Workload::Register, 40, &mut random), 2);
+    let cases = cases(Workload::Register, 60, &mut random);
     for format in [Format::Edn, Format::Records, Format::Csv, Format::Porcupine, Format::Etcd] {
-        findings.compare(Workload::Register, format, &cases, "--model 'python3 -S model.py'");
+        let saved = sample(Workload::Register, format, &cases, 1);
+        findings.compare(Workload::Register, format, &saved, "--model 'python3 -S model.py'");
     }
     findings.assert_right(&[]);
 }

@@ -75,12 +75,6 @@ pub fn check_opened(
     bounds: &Bounds,
     omitted: &mut Causes,
 ) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
-    let is_final = |read: &&Operation<Done>| finals.reads.binary_search(&read.invoke).is_ok();
-    let mut final_reads = history.operations.iter().filter(is_final);
-    if let Some(read) = final_reads.find(|read| read.action.data == Data::Nil) {
-        return Err((read.complete, unexpected(&read.action, "the balance of each account")));
-    }
-
     let balances = Some(opening.named_as_in(history, values)?);
     let initial = Bank { total: Some(opening.total()), balances };
     check_by(initial, history, values, bounds, omitted, |calls| {
@@ -351,7 +345,10 @@ impl Object for Bank {
         }
         match balances_in(&done.data, values) {
             Some(balances) => Ok(vec![(Op::Read, balances?)]),
-            None if done.data == Data::Nil => Ok(Vec::new()),
+            None if operation.is_indeterminate() => Ok(Vec::new()),
+            None if done.data == Data::Nil => Err(String::from(
+                "the value of read is nil; record the balance of each account there, or pass --nil any",
+            )),
             None => Err(unexpected(done, "the balance of each account")),
         }
     }

@@ -112,13 +112,16 @@ fn edn_event(event: &Json) -> String {
     format!("{{{}}}", Vec::from_iter(fields).join(", "))
 }
 
-/// The keys of maps are numbers, which JSON can only spell as strings.
+/// The keys of maps become numbers or keywords, which JSON can only spell as strings.
 fn edn(value: &Json) -> String {
     match value {
         Json::Null => String::from("nil"),
         Json::Array(parts) => format!("[{}]", Vec::from_iter(parts.iter().map(edn)).join(" ")),
         Json::Object(fields) => {
-            let fields = fields.iter().map(|(key, value)| format!("{key} {}", edn(value)));
+            let fields = fields.iter().map(|(key, value)| {
+                let colon = if key.starts_with(char::is_alphabetic) { ":" } else { "" };
+                format!("{colon}{key} {}", edn(value))
+            });
             format!("{{{}}}", Vec::from_iter(fields).join(", "))
         }
         other => other.to_string(),
@@ -171,7 +174,7 @@ fn table(records: &[Json]) -> Vec<String> {
 
 fn porcupine(record: &Json) -> Json {
     let output = match &record["output"] {
-        Json::Bool(is_granted) => json!({ "Ok": is_granted }),
+        Json::Bool(is_granted) if record["op"] == "cas" => json!({ "Ok": is_granted }),
         value => json!({ "Value": value, "Error": record["error"] }),
     };
     json!({

@@ -20,6 +20,7 @@ pub enum Workload {
     Set,
     Counter,
     Queue,
+    Bank,
     Lock,
     FencedLock,
     ListAppend,
@@ -40,11 +41,12 @@ impl Call {
 }
 
 impl Workload {
-    pub const ALL: [Workload; 12] = [
+    pub const ALL: [Workload; 13] = [
         Workload::Register,
         Workload::Set,
         Workload::Counter,
         Workload::Queue,
+        Workload::Bank,
         Workload::Lock,
         Workload::FencedLock,
         Workload::ListAppend,
@@ -61,6 +63,7 @@ impl Workload {
             // Results of both types, or only nil, do not show the model.
             Workload::Set => "--model set",
             Workload::Counter => "--model counter",
+            Workload::Bank => "--initial '[40 40]'",
             _ => "",
         }
     }
@@ -77,14 +80,18 @@ impl Workload {
         let mut calls = Vec::new();
         let count = random.u64(4..8);
         let is_sequential = self.may_lag() || matches!(self, Workload::Lock | Workload::FencedLock);
-        let spread = if is_sequential { 1 } else { [1, 12, 25][random.usize(..3)] };
+        let spread = if is_sequential || self == Workload::Bank {
+            1
+        } else {
+            [1, 12, 25][random.usize(..3)]
+        };
         for number in 1..=count {
             let choice = match number {
                 1 => 0,
                 _ if number == count => 1,
                 _ => random.usize(..6),
             };
-            let (f, argument) = self.draw(choice, number, &state, random);
+            let (f, argument) = self.draw(choice, (number, number == count), &state, random);
             let now = 100 + 10 * number;
             let (start, end) = (now - random.u64(..spread), now + 1 + random.u64(..spread));
             let mut call = Call { f, argument, start, end, result: None };
@@ -104,7 +111,7 @@ impl Workload {
     fn draw(
         self,
         choice: usize,
-        number: u64,
+        (number, is_last): (u64, bool),
         state: &Json,
         random: &mut Rng,
     ) -> (&'static str, Json) {
@@ -124,6 +131,9 @@ impl Workload {
             Workload::Queue if is_write => ("enqueue", json!(number)),
             Workload::Queue if choice == 3 => ("drain", Json::Null),
             Workload::Queue => ("dequeue", Json::Null),
+            // A stale read is legal, so only the final read has one right result.
+            Workload::Bank if choice == 1 && is_last => ("read", Json::Null),
+            Workload::Bank => ("transfer", json!({ "from": key, "to": 1 - key, "amount": number })),
             Workload::Lock if *state == true && choice > 1 => ("release", Json::Null),
             Workload::Lock | Workload::FencedLock => ("acquire", Json::Null),
             Workload::ListAppend | Workload::RwRegister => {
@@ -145,6 +155,7 @@ impl Workload {
         match self {
             Workload::Register | Workload::Echo => Json::Null,
             Workload::Counter | Workload::FencedLock => json!(0),
+            Workload::Bank => json!([40, 40]),
             Workload::Lock => json!(false),
             Workload::ListAppend => json!([[], []]),
             Workload::RwRegister => json!([null, null]),
@@ -174,6 +185,13 @@ impl Workload {
             (_, "acquire") => {
                 *state = json!(whole(state) + 1);
                 return state.clone();
+            }
+            (_, "transfer") => {
+                for (account, sign) in [("from", -1), ("to", 1)] {
+                    let balance = &mut state[whole(&argument[account]) as usize];
+                    *balance = json!(whole(balance) + sign * whole(&argument["amount"]));
+                }
+                return json!(true);
             }
             (_, "release") => *state = json!(false),
             (_, "txn") => return transaction(state, argument),
@@ -205,7 +223,7 @@ impl Workload {
             return true;
         };
         match (self, call.f, result) {
-            (Workload::Lock, "acquire", Json::Bool(false)) => true,
+            (_, "acquire" | "transfer", Json::Bool(false)) => true,
             (Workload::Counter, "read", Json::Null) => *state == 0,
             (Workload::Set, "read", Json::Null) => *state == json!([]),
             (Workload::Set, "read", Json::Array(read)) => {

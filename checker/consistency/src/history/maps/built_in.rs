@@ -134,7 +134,9 @@ impl<'a> Found<'a> {
 
         if !returns_value(event.function) && !event.is_transaction() {
             let kind = match (output, roles::kind(output)) {
-                (Datum::Other("false"), _) if event.function == "acquire" => Kind::Fail,
+                (Datum::Other("false"), _) if matches!(event.function, "acquire" | "transfer") => {
+                    Kind::Fail
+                }
                 (_, Some(kind @ (Kind::Fail | Kind::Info))) => kind,
                 (Datum::Other("false"), _) => Kind::Info,
                 (Datum::Other("true"), _) | (_, Some(_)) => Kind::Ok,
