@@ -200,6 +200,7 @@ impl OperationTexts {
             (Outcome::Ok, _) if name == "txn" => completed["value"].to_string(),
             (Outcome::Ok, _) if has_result => word(&completed["value"][1]),
             (Outcome::Ok, _) => String::from("ok"),
+            (_, Some("mismatch")) if error.get(1).is_none() => String::from("mismatch"),
             (_, Some("mismatch")) => format!("mismatch, found {}", word(&error[1])),
             (_, Some("missing")) => String::from("mismatch, found nil"),
             (Outcome::Fail, _) if name == RUN_COMMAND => reason(error),
@@ -258,6 +259,8 @@ mod tests {
 {"index":5,"time":50,"process":1,"type":"invoke","f":"write","value":["k","c"]}
 {"index":6,"time":60,"process":0,"type":"invoke","f":"write","value":["k","d"]}
 {"index":7,"time":70,"process":0,"type":"info","f":"write","value":["k","d"],"error":["unknown","no reply"]}
+{"index":8,"time":80,"process":2,"type":"invoke","f":"cas","value":["k",["a","e"]]}
+{"index":9,"time":90,"process":2,"type":"fail","f":"cas","value":["k",["a","e"]],"error":["mismatch"]}
 "#;
         std::fs::write(&file, text).expect("it can be written");
         let spans = read(&file, &mut Vec::new()).expect("it is a history");
@@ -271,11 +274,12 @@ mod tests {
             ("cas k a nil", "mismatch, found b"),
             ("write k c", "indeterminate"),
             ("write k d", "indeterminate: no reply"),
+            ("cas k a e", "mismatch"),
         ];
         assert_eq!(found, expected);
         let times: Vec<_> =
             spans.iter().map(|span| (span.started, span.ended, span.line)).collect();
-        assert_eq!(times, [(10, 30, 1), (20, 40, 3), (50, 70, 6), (60, 70, 7)]);
+        assert_eq!(times, [(10, 30, 1), (20, 40, 3), (50, 90, 6), (60, 70, 7), (80, 90, 9)]);
         let outcomes = spans.iter().map(|span| span.outcome);
         let [ok, fail, open] = [Outcome::Ok, Outcome::Fail, Outcome::Indeterminate];
         assert!(outcomes.eq([ok, fail, open, open]));
