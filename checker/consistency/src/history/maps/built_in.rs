@@ -72,7 +72,8 @@ impl Maps {
             || is_missing(found.get(Role::Status))
             || is_missing(found.get(Role::Error))
             || is_read && output.name().is_some() && is_missing(output) && admit(output);
-        match outcome::kind(output).filter(|_| !found.is_stated()) {
+        match outcome::kind(output) {
+            _ if found.is_stated() => {}
             Some(Kind::Ok) if found.has(Role::Value) && admit(output) => found.clear(Role::Output),
             Some(kind) if kind != Kind::Ok && admit(output) => return Ok(kind),
             _ => {}

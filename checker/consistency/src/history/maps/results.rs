@@ -51,8 +51,8 @@ impl Results {
             && (event.function == "cas" || Answer::of(event.error).is_some())
             && !found.has(Role::Index);
         let has_result = event.kind == Kind::Ok || is_mismatch;
-        let unknown = found.unknown.iter().copied().filter(|_| has_result);
-        for (name, datum) in unknown.chain(found.unchecked(event)) {
+        let unknown = if has_result { &found.unknown[..] } else { &[] };
+        for (name, datum) in unknown.iter().copied().chain(found.unchecked(event)) {
             let is_argument = found.is_only_in_input(name)
                 || arguments
                     .iter()
