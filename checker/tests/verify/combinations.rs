@@ -21,13 +21,22 @@ fn record_may_return_two_elements_or_balances() {
 #[test]
 fn result_in_another_field_is_refused_by_name() {
     for (f, value, field, result) in [
-        ("read", "null", "returned", "1"),
-        ("read", "null", "return", r#""on""#),
+        ("read", "null", "seen", "1"),
+        ("read", "null", "shown", r#""on""#),
         ("txn", r#"[["r","x",null]]"#, "reads", r#"[["r","x",1]]"#),
     ] {
         let start = format!(r#"{{"process":0,"f":"{f}","value":{value},"type":"#);
         let text = format!("{start}\"invoke\"}}\n{start}\"ok\",\"{field}\":{result}}}\n");
         check("", &text, 254, &[]).err.has(&[&format!("unknown field \"{field}\"")]);
+    }
+}
+
+#[test]
+fn event_has_its_result_in_returned() {
+    for field in ["return", "returned", "received"] {
+        let start = r#"{"process":0,"f":"read","value":null,"type":"#;
+        let text = format!("{start}\"invoke\"}}\n{start}\"ok\",\"{field}\":1}}\n");
+        check("", &text, 1, &["`read` returned 1, which was never written"]);
     }
 }
 

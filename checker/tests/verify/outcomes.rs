@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use crate::fixtures::{check, edn};
-use crate::shared::Project;
+use crate::shared::{Project, Text};
 
 /// Records that follow each other. `fields`: those of each, beside its times.
 fn records(fields: &[&str]) -> String {
@@ -32,6 +32,7 @@ fn explicit_mismatch_is_checked_and_any_other_failure_is_dropped() {
         r#""swapped":false,"status":"ok""#,
         r#""swapped":"false","status":"fail""#,
         r#""ok":false"#,
+        r#""swapped":0.0"#,
         r#""status":"mismatch""#,
         r#""error":"the key has another value""#,
         r#""status":"fail","error":["mismatch",1]"#,
@@ -44,11 +45,15 @@ fn explicit_mismatch_is_checked_and_any_other_failure_is_dropped() {
         r#""status":"fail","swapped":false,"error":"conflict""#,
         r#""swapped":false,"error":"timeout""#,
         r#""swapped":false,"ok":false"#,
+        r#""swapped":false,"status":"aborted""#,
+        r#""ok":0,"timeout":1"#,
         r#""output":{"Ok":false,"Unknown":true}"#,
     ] {
         check("", &history(1, other), 0, &[]);
     }
     check("", &history(1, r#""status":"not_found""#), 1, &[]);
+    check("", &history(5, r#""status":"mismatch","error":["mismatch",7]"#), 1, &[]);
+    check("", &records(&[PUT, r#""op":"delete","status":"not_found""#]), 1, &[]);
     check("", &history(1, r#""output":{"Ok":true,"Value":0}"#), 1, &["stale read"]);
 }
 
@@ -61,11 +66,16 @@ fn errors_of_jepsen_and_maelstrom_are_results_but_a_stored_failure_is_not() {
         ("cas", "[5 2]", ":not-found", 1),
         ("read", "nil", r#"[:key-does-not-exist "no key"]"#, 1),
         ("read", "nil", ":timeout", 0),
+        ("read", "nil", "[:missing :quorum]", 0),
+        ("delete", "nil", ":not-found", 1),
         ("cas", "[1 2]", r#"["not-executed" "the key has another value"]"#, 0),
     ] {
         let failed = done(f, value, "fail", &format!("{value} :error {error}"));
         check("", &(start.clone() + &failed), code, &[]);
     }
+    check("", &(start.clone() + &done("cas", "[1 2]", "ok", "[1 2] :error :mismatch")), 1, &[]);
+    let set = done("add", "1", "ok", "1") + &done("read", "nil", "ok", "#{1}");
+    check("", &(set + &done("read", "nil", "fail", "nil :error :not-found")), 1, &[]);
     // This store cannot compare with a missing key.
     check("", &(done("cas", "[nil 2]", "fail", "[nil 2] :error :not-found") + &start), 0, &[]);
 }
@@ -87,6 +97,7 @@ fn result_of_an_unexpected_type_is_refused_with_its_line_and_field() {
     check("--model set", &set, 254, &["-:2:", "the value of read is a single value; record"]);
     let poll = done("poll", "nil", "ok", "[[:poll {0 [[0 7]]}] [:poll {0 [[1 8]]}]]");
     check("", &poll, 254, &["as the value of poll"]);
+    check("", &done("poll", "nil", "ok", "\"junk\""), 254, &["as the value of poll"]);
 }
 
 #[test]
@@ -100,6 +111,9 @@ fn word_of_an_outcome_is_a_value_if_it_is_initial_or_enqueued() {
     };
     check("", &queue("a"), 0, &["1 indeterminate"]);
     check("", &queue("timeout"), 1, &[]);
+    check("", &queue("a").replace("timeout", "pending"), 1, &[]);
+    check("", &queue("a").replace("timeout", "empty"), 0, &["3 ops · 1 key · "]).lacks(&["indet"]);
+    check("", &records(&[r#""op":"generate","output":"err-1""#; 2]), 1, &["duplicate id"]);
     check(
         "",
         &records(&[r#""op":"enqueue","input":1"#, r#""op":"dequeue","error":"empty""#]),
@@ -133,6 +147,20 @@ fn history_without_a_successful_write_is_vacuous_unless_it_tried_none() {
 }
 
 #[test]
+fn zero_values_of_go_are_neither_tokens_nor_elements() {
+    let call = |op: &str, input: u8, output: u8| {
+        format!(
+            r#""Input":{{"Op":"{op}","Key":"k","Value":{input}}},"Output":{{"Value":{output}}}"#
+        )
+    };
+    check("", &records(&[&call("enqueue", 1, 0), &call("dequeue", 0, 1)]), 0, &[]);
+    check("", &records(&[&call("add", 1, 0), &call("read", 0, 1)]), 0, &[]);
+    let [acquire, release] = ["acquire", "release"]
+        .map(|op| format!(r#""Input":{{"Op":"{op}","Key":"k"}},"Output":{{"Value":0}}"#));
+    check("", &records(&[&acquire, &release, &acquire]), 0, &[]);
+}
+
+#[test]
 fn any_sequence_of_json_values_is_read() {
     let record = |at: u64, op: &str, value: u64| json!({ "op": op, "value": value, "call": 2 * at, "return": 2 * at + 1, "metadata": [{}, {}] });
     // Enough for several blocks. The last read is stale.
@@ -162,6 +190,7 @@ fn rows_above_the_header_are_skipped_unless_they_are_operations() {
         "Run of Tuesday, 14:00, second try\r\n\r\n",
         "\u{feff}sep=;\r\nRun;;;;\r\n;;;;\r\n",
         "Client;ann;Date;Tuesday\r\nseed=7\r\n",
+        "Seed;42;Nodes;3;many\r\n",
         "(draft) \"Run\r\n",
     ] {
         let line = format!(r#""line":{}"#, title.lines().count() + 4);
@@ -169,6 +198,7 @@ fn rows_above_the_header_are_skipped_unless_they_are_operations() {
     }
     check("--format csv", &format!("Run\n{header}{rows}{header}"), 1, &["3 ops"]);
     check("", &format!("{rows}{header}{rows}"), 254, &["-:1:", "above the header"]);
+    check("", &format!("1;get;1;5\r\n{header}{rows}"), 254, &["-:1:", "above the header"]);
     check("", "Run\nop,value,start\n", 254, &["-:2:", "no column `return`"]);
 }
 
@@ -215,6 +245,8 @@ fn model_gets_every_result_and_may_classify_calls() {
         (r#""?info""#, 0),
         (r#""?fail""#, 1),
         (r#"{"Err":"ErrVersion"}"#, 1),
+        (r#"{"Err":"ErrLeaderExists"}"#, 1),
+        (r#"{"Err":"ErrWrongLeader"}"#, 0),
         (r#""?perhaps""#, 254),
     ] {
         let late = format!(r#""op":"set","input":"new","output":{output}"#);
@@ -236,6 +268,11 @@ fn model_gets_every_result_and_may_classify_calls() {
     verify(&mismatch, "--ignore-field status", 0, &["1 failed"]);
     let unswapped = r#""op":"cas","input":"new","status":"fail","swapped":false"#;
     verify(&[set_done, unswapped, get_done], "", 2, &["field swapped"]);
+
+    let events = r#"{"process":0,"type":"invoke","op":"cas","input":"new"}
+                    {"process":0,"type":"fail","op":"cas","swapped":false}"#;
+    project.write("history", events);
+    project.expect("verify --model model history", 2, &["field swapped"]);
 
     let get_nil = r#""op":"get","output":null"#;
     verify(

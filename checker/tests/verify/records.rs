@@ -275,7 +275,6 @@ fn result_that_is_not_checked_is_named_and_unknown() {
         (r#""op":"delete","key":"k","found":false"#, "found"),
         (r#""op":"delete","key":"k","output":{"exists":true}"#, "exists"),
         (r#""op":"delete","key":"k","result":false"#, "result"),
-        (r#""op":"delete","key":"k","status":"not_found""#, "status"),
         (r#""op":"put","key":"k","value":"b","old":"c""#, "old"),
         (r#""op":"put","key":"k","value":"b","swapped":true"#, "swapped"),
         (r#""op":"get","key":"other","found":true"#, "found"),

@@ -53,7 +53,11 @@ fn flat_fields_of_a_record_are_results_unless_they_describe_the_call() {
         (r#""op":"cas","old":1,"new":2,"swapped":false,"actual":3"#, &["actual"]),
         (r#""op":"delete","found":false"#, &["found"]),
         (r#""op":"delete","output":false"#, &["output"]),
-        (r#""op":"delete","status":"not_found""#, &["status"]),
+        (r#""op":"put","value":1,"status":"ok","output":false"#, &["output"]),
+        (r#""op":"put","input":2,"value":1"#, &["value"]),
+        (r#""op":"get","output":"pending""#, &["output"]),
+        (r#""op":"get","output":"connection refused""#, &[]),
+        (r#""op":"get","ok":false,"value":3"#, &["value"]),
         (r#""op":"cas","old":1,"new":2,"swapped":false,"output":3"#, &["output"]),
         (r#""op":"get","ok":false,"output":3"#, &["output"]),
         (r#""op":"put","value":1,"output":1"#, &[]),
@@ -74,6 +78,11 @@ fn output_of_an_add_is_a_result_even_if_it_equals_the_input() {
                      {"client":1,"op":"add","input":1,"output":1,"start":3,"end":4}
                      {"client":1,"op":"read","output":2,"start":5,"end":6}"#;
     assert_unchecked(history, &["output"]);
+    let events = r#"{"client":0,"event":"call","op":"add","input":1}
+                    {"client":0,"event":"return","returned":1}
+                    {"client":0,"event":"call","op":"read"}
+                    {"client":0,"event":"return","returned":1}"#;
+    assert_unchecked(events, &["returned"]);
 }
 
 #[test]

@@ -35,13 +35,6 @@ pub enum Doubt<Name> {
     Status(Name),
 }
 
-impl<'a> Doubt<&'a str> {
-    /// The doubt about a failure with this `error` in the field `name`.
-    pub(super) fn of_failure(error: Datum<'_>, name: &'a str) -> Option<Doubt<&'a str>> {
-        Answer::of(error).map(|_| Doubt::Answer(name))
-    }
-}
-
 /// Pairs events that [`event`] has made.
 #[derive(Default)]
 pub(super) struct Builder {
@@ -85,7 +78,8 @@ pub(super) fn of_jepsen<'a>(arena: &'a Arena, recorded: &Event<'a>) -> Event<'a>
     let fields = given.chain((kind == Kind::Invoke).then_some(("value", value)));
     let fields = fields.map(|(name, datum)| [Datum::String(name), datum]);
     let fields = bumpalo::collections::Vec::from_iter_in(fields, arena).into_bump_slice();
-    let doubt = if kind == Kind::Fail { Doubt::of_failure(error, "error") } else { None };
+    let doubt =
+        (kind == Kind::Fail && Answer::of(error).is_some()).then_some(Doubt::Answer("error"));
     Event { time, index, node, ..event(process, kind, fields, value, doubt) }
 }
 

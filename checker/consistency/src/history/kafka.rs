@@ -113,9 +113,10 @@ fn send<'a>(
 }
 
 fn poll<'a>(arena: &'a Arena, result: &[Datum<'a>]) -> Option<Call> {
-    let logs = match result.get(1) {
-        None | Some(Datum::Nil) => &[][..],
-        Some(logs) => fields_of(arena, *logs)?,
+    let logs = match result {
+        [_] | [_, Datum::Nil] => &[][..],
+        [_, logs] => fields_of(arena, *logs)?,
+        _ => return None,
     };
     let log = |[key, entries]: &[Datum<'a>; 2]| {
         let entries = list(arena, *entries)?.into_iter().map(|pair| entry(arena, pair));

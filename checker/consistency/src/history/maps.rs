@@ -19,7 +19,7 @@ use hashbrown::HashMap;
 use self::found::Found;
 use super::error::start;
 use super::event::{Arena, Datum, Event, Fields, Kind, Process};
-use super::outcome::{Answer, Rivals, StandIns};
+use super::outcome::{Rivals, StandIns};
 use super::roles::{self, Meaning, Role};
 use super::time::Time;
 use super::{Clients, ReadError, edn};
@@ -237,6 +237,17 @@ impl Maps {
         if let Process::Client(client) = process {
             self.recall(arena, found, client, kind);
         }
+        self.has_calls |= kind == Kind::Invoke && found.has(Role::Call);
+        // Without a time of the call, `returned` is the result.
+        if !self.has_calls
+            && kind == Kind::Ok
+            && !found.has(Role::Output)
+            && matches!(found.name(Role::Return), "return" | "returned" | "received")
+            && (!returns_value(found.get(Role::Function).name().map_or("", roles::function))
+                || is_nil(found.get(Role::Value)))
+        {
+            found.known[Role::Output as usize] = found.known[Role::Return as usize].take();
+        }
         // Jepsen's `ok` is the outcome; `return` only says that there is one.
         let is_final = kind != Kind::Ok || word.name() == Some("ok");
         let mut event = found.event(arena, process, kind)?;
@@ -244,18 +255,8 @@ impl Maps {
             Kind::Invoke => self.note_written(&event)?,
             Kind::Ok if is_final => event = found.completion(arena, event)?,
             Kind::Ok => event = self.returned(arena, found, event)?,
-            Kind::Fail if Answer::of(word).is_some() => event.error = word,
             Kind::Fail => event = found.failure(event),
             Kind::Info => {}
-        }
-        self.has_calls |= kind == Kind::Invoke && found.has(Role::Call);
-        if !self.has_calls && kind == Kind::Ok && returns_value(event.function) && is_empty(&event)
-        {
-            // Without a time of the call, `returned` is more likely the result.
-            let field = found.known[Role::Return as usize]
-                .take_if(|field| matches!(field.0, "return" | "returned" | "received"));
-            let field = field.map(|(name, _, datum)| (name, datum));
-            found.unknown.extend(field.filter(|(_, datum)| *datum != Datum::Nil));
         }
         let time = if is_fault && !found.has(Role::Time) { Role::Call } else { Role::Time };
         let own = if kind == Kind::Invoke { Role::Call } else { Role::Return };
@@ -283,6 +284,12 @@ impl Maps {
         let (call, returned) = self.record_times(found)?;
         let mut invocation = found.event(arena, process, Kind::Invoke)?;
         self.note_written(&invocation)?;
+        let input = found.get(Role::Input);
+        // Beside an input, the value may be a result.
+        if !returns_value(invocation.function) && input != Datum::Nil && input != invocation.value {
+            found.has_two_arguments =
+                found.get(Role::Value) != Datum::Nil && !invocation.is_transaction();
+        }
         let mut completion = self.returned(arena, found, invocation)?;
         if returns_value(invocation.function) {
             invocation = found.event(arena, process, Kind::Invoke)?;
@@ -385,7 +392,12 @@ impl Maps {
 }
 
 fn is_empty(event: &Event<'_>) -> bool {
-    matches!(event.value, Datum::Nil | Datum::List([_, Datum::Nil]))
+    is_nil(event.value)
+}
+
+/// Whether `value` is nil, perhaps beside its key.
+fn is_nil(value: Datum<'_>) -> bool {
+    matches!(value, Datum::Nil | Datum::List([_, Datum::Nil]))
 }
 
 /// Whether `datum` is a list of steps, and one of them a read that returned something.

@@ -80,6 +80,9 @@ pub enum Data {
     Map(Vec<(Value, Value)>),
 }
 
+/// The usual argument of a poll.
+const POLL: Datum<'static> = Datum::List(&[Datum::List(&[Datum::String("poll")])]);
+
 /// Builds the histories of objects from events.
 #[derive(Default)]
 pub(super) struct Builder {
@@ -148,6 +151,8 @@ impl Builder {
                 let (key, value) = key_and_value(keys_are, keyed, false, event.key, event.value)?;
                 check_lock(function, &value, event)?;
                 let place = self.place(&key)?;
+                // A poll is kept as a read, so only its argument shows what it is.
+                let value = if *name == "poll" && value == Datum::Nil { POLL } else { value };
                 let action = Done { function, data: Data::of_event(event, &value, values) };
                 let operation = Operation { process, invoke: rank, complete: Rank::NEVER, action };
                 self.open.invoke(at, (place, operation), events)?;
@@ -205,10 +210,13 @@ impl Builder {
         }
         let is_dequeue = open.action.function == Function::Dequeue;
         let is_ignored = open.action.function == Function::Read && nil == Nil::Any;
+        let is_missing =
+            event.function == "read" && Answer::of(event.error) == Some(Answer::Missing);
         match event.kind {
             Kind::Fail if is_dequeue && is_empty(&event.error, &value) => {
                 open.action.data = Data::Nil;
             }
+            Kind::Fail if is_missing && nil == Nil::Missing => open.action.data = Data::Nil,
             Kind::Fail => {
                 self.counts.failed += 1;
                 self.keys[place].failed.push(open);

@@ -35,9 +35,17 @@ pub(super) enum Answer {
 }
 
 impl Answer {
-    /// The answer that a word spells, or a list that starts with that word.
+    /// The answer that a word spells, alone or in a list.
     pub fn of(datum: Datum<'_>) -> Option<Answer> {
-        let word = if let Datum::List([first, ..]) = datum { *first } else { datum };
+        let word = match datum {
+            Datum::List([word]) => *word,
+            // The current value follows a mismatch, and a message follows an error of Maelstrom.
+            Datum::List([word, _]) => match word.name()? {
+                "mismatch" | "precondition-failed" | "key-does-not-exist" => *word,
+                _ => return None,
+            },
+            word => word,
+        };
         match plain(word.name()?).trim_start_matches("err") {
             "mismatch"
             | "casmismatch"
@@ -57,7 +65,7 @@ impl Answer {
     pub fn is_result_of(self, function: &str) -> bool {
         match self {
             Answer::Mismatch => function == "cas",
-            Answer::Missing => matches!(function, "cas" | "read" | "get"),
+            Answer::Missing => matches!(function, "cas" | "read" | "get" | "delete"),
             Answer::Empty => function == "dequeue",
         }
     }
@@ -73,12 +81,27 @@ pub(super) fn is_timeout(word: Datum<'_>) -> bool {
     word.name().is_some_and(|word| matches!(&*plain(word), "timeout" | "timedout"))
 }
 
-/// Whether the text of an `error` names a failure of the transport, after which no result is known.
+/// Whether an `error` names a failure of the transport, after which no result is known. A message may
+/// have one of the words anywhere, but a code such as `ErrLeaderExists` must have no other.
 pub(super) fn is_lost_reply(error: Datum<'_>) -> bool {
     const WORDS: &str = "timeout timed deadline connection pipe eof unavailable canceled cancelled \
                          leader maybe";
-    let is_listed = |word: &String| WORDS.split_whitespace().any(|listed| listed == word);
-    error.name().is_some_and(|text| roles::words(text).iter().any(is_listed))
+    const OTHERS: &str = "err error exception out exceeded no not wrong reset refused closed lost \
+                          broken socket request context";
+    let Some(text) = error.name() else { return false };
+    let is_in = |list: &str, word: &str| list.split_whitespace().any(|listed| listed == word);
+    let words = roles::words(text);
+    words.iter().any(|word| is_in(WORDS, word))
+        && (text.contains(' ')
+            || words.iter().all(|word| is_in(WORDS, word) || is_in(OTHERS, word)))
+}
+
+/// Whether the output of a read, for which [`kind`] finds an outcome, cannot be a corrupted value.
+pub(super) fn is_certain(output: Datum<'_>) -> bool {
+    let is_reply = |text: &str| {
+        ["ERR ", "error:", "Error:", "ERROR"].iter().any(|start| text.starts_with(start))
+    };
+    is_documented(output) || is_lost_reply(output) || output.name().is_some_and(is_reply)
 }
 
 /// As [`roles::kind`] for outcomes, and also for the text of an error, such as `ERR timeout`.

@@ -266,9 +266,10 @@ impl Pairs<'_> {
         let is_same = |it: &Invoked| Ok(function_named(event.function)? == it.function);
         let invoked =
             self.processes.complete(at, (event.function, &self.history.events), is_same)?;
+        let is_mismatch = || invoked.function == Function::Cas && Answer::of(event.error).is_some();
         match event.kind {
-            Kind::Ok => self.complete_ok(process, rank, &invoked, event),
-            Kind::Fail => {
+            Kind::Ok if !is_mismatch() => self.complete_ok(process, rank, &invoked, event),
+            Kind::Ok | Kind::Fail => {
                 self.complete_fail(process, rank, &invoked, event);
                 Ok(())
             }
@@ -339,7 +340,7 @@ impl Pairs<'_> {
         // Some systems cannot compare with a missing key, and then only report that it is missing.
         let reads_only = match invoked.action {
             Some(Action::Cas { old, .. }) => old == Value::MISSING && !is_own_missing(event.error),
-            action => action.is_none(),
+            action => action.is_none() || invoked.function == Function::Delete,
         };
         let is_read_of_nil = reads_only && answer == Some(Answer::Missing);
         let seen = self.observed(invoked, event, answer);

@@ -120,15 +120,23 @@ pub(super) fn meaning(name: &str) -> Option<Meaning> {
     })
 }
 
+/// The operations whose names may be in upper case.
+const FUNCTIONS: &str =
+    "read write get put cas delete append add enqueue dequeue drain acquire release transfer txn";
+
+/// Whether `name` is that of an operation of a built-in model.
+pub(super) fn is_function(name: &str) -> bool {
+    FUNCTIONS.split(' ').any(|known| known == function(name))
+}
+
 /// Returns Jepsen's name of an operation, or `name` if there is no other.
 pub(super) fn function(name: &str) -> &str {
-    const SAME: &str = "read write get put cas delete append add enqueue dequeue drain acquire release transfer txn";
     match &*plain(name) {
         "r" => "read",
         "w" | "set" => "write",
         "del" => "delete",
         "compareandset" | "compareandswap" => "cas",
-        plain => SAME.split(' ').find(|known| *known == plain).unwrap_or(name),
+        plain => FUNCTIONS.split(' ').find(|known| *known == plain).unwrap_or(name),
     }
 }
 

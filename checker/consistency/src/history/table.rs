@@ -10,10 +10,10 @@
 
 use std::io::Read;
 
-use super::event::{Arena, Datum};
+use super::event::{Arena, Datum, Kind};
 use super::intake::Intake;
 use super::number::number;
-use super::roles::{Role, kind, meaning};
+use super::roles::{Role, is_function, kind, meaning};
 use super::time::Time;
 use super::window::Window;
 use super::{ReadError, edn, jsonl};
@@ -128,7 +128,7 @@ impl Header {
 
         let separator = separator_of(index);
         let mut above = first..index;
-        if let Some(row) = above.find(|&row| is_operation(lines[row], lines[index], separator)) {
+        if let Some(row) = above.find(|&row| is_operation(lines[row], separator, lines[index])) {
             let why = "this row looks like an operation, but is above the header; move the header \
                        to the top";
             return Err((row as u64, String::from(why)));
@@ -138,24 +138,32 @@ impl Header {
     }
 }
 
-/// Whether `row` has the cells of `header`, most of them filled, and a time or a type of event.
-fn is_operation(row: &[u8], header: &[u8], separator: u8) -> bool {
+/// Whether `row` has the name of an operation and its times, or times in the columns of `header`.
+fn is_operation(row: &[u8], separator: u8, header: &[u8]) -> bool {
     let cells = |line: &[u8]| {
         let mut reader = csv::ReaderBuilder::new();
         let mut reader = reader.delimiter(separator).trim(csv::Trim::All).from_reader(line);
         reader.headers().cloned().unwrap_or_default()
     };
     let row = cells(row);
-    let names = cells(header);
     let arena = Arena::new();
-    let shows_operation = |(name, text): (&str, &str)| match meaning(name).map(|name| name.role) {
-        Some(Role::Time | Role::Call) => Time::of(cell(&arena, text), None).is_some(),
-        Some(Role::Type) => kind(cell(&arena, text)).is_some(),
-        _ => false,
+    let is_time = |text: &str| Time::of(cell(&arena, text), None).is_some();
+    let is_invocation = |text: &str| kind(Datum::String(text)) == Some(Kind::Invoke);
+    let is_timed =
+        row.iter().filter(|text| is_time(text)).count() >= 2 || row.iter().any(is_invocation);
+    if is_timed && row.iter().any(is_function) {
+        return true;
+    }
+
+    // The operations for a model of the user may have any names.
+    let names = cells(header);
+    let has_time = |role: Role| {
+        let mut columns = names.iter().zip(&row);
+        columns.any(|(name, text)| {
+            meaning(name).is_some_and(|name| name.role == role) && is_time(text)
+        })
     };
-    row.len() == names.len()
-        && row.iter().filter(|text| !text.is_empty()).count() >= 3
-        && names.iter().zip(&row).any(shows_operation)
+    has_time(Role::Call) && has_time(Role::Return)
 }
 
 /// The separator in a first line `sep=;`, as for Excel.

@@ -159,7 +159,7 @@ impl Partition {
                 let word = fields.iter().flatten().find_map(|fields| fields.get(name(field)));
                 let why = format!(
                     "the {} {} may be an outcome or a value; record an outcome as ok, fail or unknown, \
-                     or let the model answer key with {{\"key\": KEY, \"outcome\": \"ok\"}}",
+                     or let the model answer key with {{\"key\": KEY, \"outcome\": ok, fail or info}}",
                     quoted(name(field)),
                     quoted(&word.map(ToString::to_string).unwrap_or_default())
                 );

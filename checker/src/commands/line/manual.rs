@@ -107,7 +107,8 @@ Exit codes (for several files, the first in this list that applies):
        the history
   1    invalid: a history has a violation, which is printed
   254  bad arguments, or a file that is not a history
-  2    unknown: a check reached a limit; the option to raise is printed
+  2    unknown: a check reached a limit, or no model checks a result; the remedy
+       is printed
   3    vacuous: too few results to prove anything
   0    valid: every history satisfies its model or isolation level";
 

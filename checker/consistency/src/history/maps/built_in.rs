@@ -5,7 +5,7 @@ use super::super::outcome::{self, Answer};
 use super::super::roles::{self, Role};
 use super::super::spelled::Workload;
 use super::found::{Found, shown};
-use super::reported::{Reported, flag};
+use super::reported::{MISMATCH, Reported, flag};
 use super::{Maps, fields_of, is_read, returns_value};
 
 impl Maps {
@@ -45,7 +45,7 @@ impl Maps {
 
         let output = found.get(Role::Output);
         let kind = if returns_value(function) {
-            let kind = self.settle_read(found, is_read(function))?;
+            let kind = self.settle_read(found, function)?;
             event = found.event(arena, event.process, kind)?;
             kind
         } else if output != event.value && !found.is_stated() && !keeps_both(function) {
@@ -61,28 +61,35 @@ impl Maps {
     }
 
     /// Removes from an operation without an argument what only looks like its result. Returns its
-    /// outcome. `is_read`: whether its key may be missing.
-    fn settle_read(&mut self, found: &mut Found<'_>, is_read: bool) -> Result<Kind, String> {
+    /// outcome.
+    fn settle_read(&mut self, found: &mut Found<'_>, function: &str) -> Result<Kind, String> {
         let value = found.get(Role::Value);
         let output = found.get(Role::Output);
         let mut admit =
             |word: Datum<'_>| word.name().is_some_and(|word| self.stand_ins.admit(self.line, word));
         let is_missing = |datum| Answer::of(datum) == Some(Answer::Missing);
+        let is_nothing = Answer::of(output).is_some_and(|answer| answer.is_result_of(function));
         let mut is_absent = found.flag(Role::Found)? == Some(false)
             || is_missing(found.get(Role::Status))
             || is_missing(found.get(Role::Error))
-            || is_read && output.name().is_some() && is_missing(output) && admit(output);
+            || is_nothing && admit(output);
         match outcome::kind(output) {
             _ if found.is_stated() => {}
             Some(Kind::Ok) if found.has(Role::Value) && admit(output) => found.clear(Role::Output),
-            Some(kind) if kind != Kind::Ok && admit(output) => return Ok(kind),
+            Some(Kind::Ok) | None => {}
+            Some(kind) if outcome::is_certain(output) && admit(output) => return Ok(kind),
+            // No operation has written this word, so it is an error or an invented value.
+            Some(_) if is_read(function) && admit(output) => {
+                found.has_doubtful_output = true;
+                return Ok(Kind::Info);
+            }
             _ => {}
         }
 
         let output = found.get(Role::Output);
         let has_output = output != Datum::Nil && matches!(value, Datum::Nil | Datum::String(""));
         let result = if has_output { output } else { value };
-        let may_be_missing = is_read && !self.has_initial && !found.has(Role::Found);
+        let may_be_missing = function != "generate" && !self.has_initial && !found.has(Role::Found);
         is_absent |= result == Datum::String("") && may_be_missing && admit(result);
         if is_absent {
             found.clear(Role::Output);
@@ -103,8 +110,6 @@ impl Maps {
     }
 }
 
-const MISMATCH: Datum<'static> = Datum::String("mismatch");
-
 impl<'a> Found<'a> {
     /// Adds the result to `event`, a completion of the type `ok` with the argument of its operation.
     pub(super) fn completion(
@@ -117,7 +122,9 @@ impl<'a> Found<'a> {
         }
         let is_absent = returns_value(event.function) && self.flag(Role::Found)? == Some(false);
         let output = if is_absent { Datum::Nil } else { self.get(Role::Output) };
-        let is_token = event.function == "acquire" && matches!(output, Datum::Int(_));
+        let is_token = event.function == "acquire"
+            && matches!(output, Datum::Int(_))
+            && !self.has_zero_of_go();
         let is_lost = event.function == "release" && output.name() == Some("lost");
         let is_value =
             keeps_both(event.function) || (is_token || is_lost) && event.key != Datum::Nil;
@@ -139,7 +146,12 @@ impl<'a> Found<'a> {
                     Kind::Fail
                 }
                 (_, Some(kind @ (Kind::Fail | Kind::Info))) => kind,
-                (Datum::Other("false"), _) => Kind::Info,
+                (Datum::Other("false"), _) => {
+                    // Beside the outcome `ok`, this is a result.
+                    self.has_doubtful_output =
+                        self.is_stated() || self.get(Role::Type).name() == Some("ok");
+                    Kind::Info
+                }
                 (Datum::Other("true"), _) | (_, Some(_)) => Kind::Ok,
                 _ => {
                     self.leave_unchecked(Role::Output);
@@ -165,24 +177,24 @@ impl<'a> Found<'a> {
         Ok(Event { value, ..event })
     }
 
-    /// Returns `event` as a failure. A `cas` without an error may state that it found another value.
+    /// Returns `event` as a failure, with its result if it has one.
     pub(super) fn failure(&mut self, event: Event<'a>) -> Event<'a> {
-        let output = self.get(Role::Output);
-        if Answer::of(output).is_some_and(|answer| answer.is_result_of(event.function)) {
-            self.answered(event, output)
-        } else if event.function == "cas" && self.false_of_failure().is_some() {
-            self.answered(event, MISMATCH)
-        } else {
-            Event { kind: Kind::Fail, ..event }
+        match self.answer_of_failure(event.function == "cas") {
+            Some((_, answer)) => self.answered(event, answer),
+            None => Event { kind: Kind::Fail, ..event },
         }
+    }
+
+    /// Whether the output is the 0 with which Go fills the field for the value of a read.
+    pub(super) fn has_zero_of_go(&self) -> bool {
+        self.get(Role::Output) == Datum::Int(0)
+            && roles::meaning(self.name(Role::Output)).is_some_and(|name| name.role == Role::Value)
     }
 
     /// The completion of a `cas` that was executed. Fails if its output may mean a success or a failure.
     fn compared(&mut self, event: Event<'a>) -> Result<Event<'a>, String> {
         let output = self.get(Role::Output);
-        // Go fills the field with the value of reads for every operation.
-        let is_value = is_name_of_value(self.name(Role::Output));
-        let by_output = if is_value && output == Datum::Int(0) { None } else { flag(output) };
+        let by_output = if self.has_zero_of_go() { None } else { flag(output) };
         let is_swapped = self.flag(Role::Swapped)?;
         if is_swapped.or(by_output) == Some(false) {
             return Ok(self.answered(event, MISMATCH));
@@ -217,11 +229,6 @@ impl<'a> Found<'a> {
         }
         Event { kind: Kind::Fail, error: answer, ..event }
     }
-}
-
-/// Whether `name` is a name of the field `value`.
-fn is_name_of_value(name: &str) -> bool {
-    roles::meaning(name).is_some_and(|meaning| meaning.role == Role::Value)
 }
 
 /// Whether `function` has both an argument and a result.

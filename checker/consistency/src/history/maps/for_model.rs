@@ -56,9 +56,7 @@ impl Maps {
         let result = if found.has(Role::Output) { Role::Output } else { Role::Value };
         let (kind, doubt) = match stated {
             Kind::Ok if word.name() != Some("ok") => self.classify(arena, &found, result)?,
-            Kind::Fail => {
-                (Kind::Fail, Doubt::of_failure(found.get(Role::Error), found.name(Role::Error)))
-            }
+            Kind::Fail => (Kind::Fail, found.doubt_of_failure()),
             kind => (kind, None),
         };
         let mut hidden = Vec::from(OF_EVENTS);
@@ -130,7 +128,6 @@ impl Maps {
     ) -> Result<(Kind, Option<Doubt<&'a str>>), String> {
         let status = found.get(Role::Status);
         self.statuses.has_ok |= status.name().is_some_and(|word| roles::plain(word) == "ok");
-        let is_cas = found.get(Role::Function).name().map(roles::function) == Some("cas");
         // Only the model knows what any other value of a field such as `ok` means.
         let reported = found.reported().unwrap_or(Reported::Outcome(Kind::Ok));
         Ok(match reported {
@@ -138,14 +135,17 @@ impl Maps {
                 let is_lost = self.has_lost_reply(arena, found, result);
                 (if is_lost { Kind::Info } else { Kind::Ok }, None)
             }
-            Reported::Outcome(Kind::Fail) if is_cas => {
-                (Kind::Fail, found.false_of_failure().map(|role| Doubt::Answer(found.name(role))))
-            }
+            Reported::Outcome(Kind::Fail) => (Kind::Fail, found.doubt_of_failure()),
             Reported::Outcome(kind) => (kind, None),
+            Reported::Answer(_, role) if outcome::kind(status) == Some(Kind::Fail) => {
+                (Kind::Fail, Some(Doubt::Answer(found.name(role))))
+            }
             Reported::Answer(Answer::Missing, _)
             | Reported::Answer(Answer::Empty, Role::Status) => (Kind::Ok, None),
             Reported::Answer(_, role) => (Kind::Fail, Some(Doubt::Answer(found.name(role)))),
-            Reported::False(role) if is_cas => (Kind::Fail, Some(Doubt::Answer(found.name(role)))),
+            Reported::False(role) if found.is_cas() => {
+                (Kind::Fail, Some(Doubt::Answer(found.name(role))))
+            }
             Reported::False(_) => (Kind::Info, None),
             Reported::Undocumented(Some(_)) => {
                 (Kind::Ok, Some(Doubt::Status(found.name(Role::Status))))
@@ -170,7 +170,7 @@ impl Maps {
         let mut inner = Found::default();
         fields_of(arena, output)
             .is_some_and(|fields| self.add(&mut inner, fields, Role::Output).is_ok())
-            && (inner.get(Role::Unknown) == Datum::Other("true")
+            && (inner.is_marked_unknown()
                 || outcome::is_timeout(inner.get(Role::Status))
                 || outcome::is_lost_reply(inner.get(Role::Error)))
     }
@@ -199,6 +199,17 @@ impl Maps {
 }
 
 impl<'a> Found<'a> {
+    fn is_cas(&self) -> bool {
+        self.get(Role::Function).name().map(roles::function) == Some("cas")
+    }
+
+    /// Present if a call that has failed also has a result.
+    fn doubt_of_failure(&self) -> Option<Doubt<&'a str>> {
+        // A completion need not repeat its function.
+        let may_be_cas = self.is_cas() || self.has(Role::Swapped);
+        self.answer_of_failure(may_be_cas).map(|(role, _)| Doubt::Answer(self.name(role)))
+    }
+
     /// The names and values of `fields`, except those with the `hidden` roles.
     fn without(&self, arena: &'a Arena, fields: Fields<'a>, hidden: &[Role]) -> Fields<'a> {
         let is_hidden =

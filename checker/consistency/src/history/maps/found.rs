@@ -17,6 +17,10 @@ pub(super) struct Found<'a> {
     pub inputs: Vec<Field<'a>>,
     /// One of these that has the steps of a transaction.
     pub steps: Option<&'a str>,
+    /// Whether the value of a write differs from its input.
+    pub has_two_arguments: bool,
+    /// Whether the output was taken for an outcome, but may be a result.
+    pub has_doubtful_output: bool,
 }
 
 impl<'a> Found<'a> {
@@ -101,6 +105,11 @@ impl<'a> Found<'a> {
             }
             // Structures have all their fields, whatever the operation.
             _ if takes_only_key && is_input && key != Datum::Nil => Datum::Nil,
+            Datum::Int(0) | Datum::String("")
+                if matches!(function, "dequeue" | "drain") && is_input =>
+            {
+                Datum::Nil
+            }
             Datum::List(&[key]) if takes_only_key && is_input => pair(key, Datum::Nil),
             Datum::Int(_) | Datum::String(_) | Datum::Symbol(_) if takes_only_key && is_input => {
                 pair(value, Datum::Nil)
@@ -130,7 +139,7 @@ impl<'a> Found<'a> {
 
     /// Whether a field is meant for the outcome, so that an output is always a result.
     pub fn is_stated(&self) -> bool {
-        self.has(Role::Status) || self.has(Role::Success)
+        self.get(Role::Status) != Datum::Nil || self.get(Role::Success) != Datum::Nil
     }
 
     /// Removes the value of a field.

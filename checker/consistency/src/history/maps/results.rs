@@ -16,11 +16,12 @@ const CIRCUMSTANCES: &str = "node host hostname server replica peer endpoint add
      shard region zone dc datacenter connection conn client process thread worker session \
      latency duration elapsed took rtt wait attempt attempts retry retries tries trace traceid span \
      spanid request req requestid reqid msg msgid correlation op opindex test run seed level logger \
-     debug";
+     debug goroutine operation row unnamed remark remarks dur lat deadline timeout retried start end \
+     workload consistency db nemesis final";
 
 /// Words that may stand beside those in a name, as in `node_id` and `targetHost`.
 const QUALIFIERS: &str = "id uuid name no num number count index total target remote local via by \
-     served response reply time in";
+     served response reply time in iso wall";
 
 /// The ignored fields of one file that may be results.
 #[derive(Default)]
@@ -58,16 +59,16 @@ impl Results {
                     .iter()
                     .any(|(other, text)| other == name && *text == datum.to_string());
             if !is_argument && !found.is_filler(name, event) {
-                self.add(name, line);
+                self.add(name, line, name == found.name(Role::Output));
             }
         }
     }
 
-    fn add(&mut self, name: &str, line: u64) {
+    fn add(&mut self, name: &str, line: u64, is_output: bool) {
         if self.lines.contains_key(name) || self.harmless.contains(name) {
             return;
         }
-        if !describes_call(name) {
+        if is_output || !describes_call(name) {
             // One name is enough for the verdict.
             if self.lines.len() < NAMES_MAX {
                 self.lines.insert(name.to_string(), line);
@@ -94,7 +95,8 @@ impl Found<'_> {
         matches!(event.function, "write" | "put" | "append" | "cas" | "enqueue")
             && (content(Role::Output).is_some_and(is_filler)
                 || content(Role::Found) == Some(Datum::Other("false")))
-            || content(Role::Output) == Some(Datum::String(""))
+            || content(Role::Output)
+                .is_some_and(|output| output == Datum::String("") || self.has_zero_of_go())
     }
 }
 
@@ -108,7 +110,9 @@ fn describes_call(name: &str) -> bool {
     }
     let is_in = |list: &str, word: &str| list.split(' ').any(|known| known == word);
     let is_circumstance = |word: &String| is_in(CIRCUMSTANCES, word);
-    let is_qualifier = |word: &String| is_in(QUALIFIERS, word) || unit_ns(word).is_some();
+    let is_qualifier = |word: &String| {
+        is_in(QUALIFIERS, word) || unit_ns(word).is_some() || word.parse::<u32>().is_ok()
+    };
     let words = roles::words(name);
     is_in(CIRCUMSTANCES, &roles::plain(name))
         || words.iter().any(is_circumstance)

@@ -5,10 +5,11 @@ use super::super::outcome::{self, Answer};
 use super::super::roles::Role;
 use super::found::{Field, Found};
 use super::reported::{Reported, flag};
-use super::{is_empty, is_read, returns_value};
+use super::{is_empty, is_nil, is_read, returns_value};
 
 /// The roles of the fields that can hold a result or a condition.
-const RESULTS: [Role; 9] = [
+const RESULTS: [Role; 10] = [
+    Role::Value,
     Role::Found,
     Role::Swapped,
     Role::Old,
@@ -28,7 +29,14 @@ impl<'a> Found<'a> {
             event.kind == Kind::Info && matches!(self.reported(), Ok(Reported::False(_)));
         RESULTS.into_iter().filter_map(move |role| {
             let (name, _, datum) = self.known[role as usize]?;
-            let is_dropped = may_have_succeeded && role == Role::Output && !is_zero(datum);
+            let is_dropped = match role {
+                Role::Output => self.has_doubtful_output || may_have_succeeded && !is_zero(datum),
+                Role::Value if returns_value(event.function) => {
+                    may_have_succeeded && !is_zero(datum) && !is_nil(datum)
+                }
+                Role::Value => self.has_two_arguments,
+                _ => false,
+            };
             (is_dropped || is_unchecked(role, datum, event)).then_some((name, datum))
         })
     }
@@ -49,6 +57,7 @@ fn is_unchecked(role: Role, datum: Datum<'_>, event: &Event<'_>) -> bool {
     let is_misplaced = event.kind != Kind::Info && function != "cas" && !is_false;
     let is_missing = Answer::of(datum) == Some(Answer::Missing);
     match role {
+        Role::Value => false,
         Role::Old => is_misplaced,
         Role::New => is_misplaced && datum != event.value,
         _ if event.kind == Kind::Invoke => false,
@@ -58,7 +67,7 @@ fn is_unchecked(role: Role, datum: Datum<'_>, event: &Event<'_>) -> bool {
         // The output of a delete may show whether the key existed.
         Role::Output => function == "delete" && matches!(datum, Datum::Other("true" | "false")),
         _ if is_missing && is_read(function) => is_ok && !is_empty(event),
-        _ if is_missing => is_ok || function == "delete",
+        _ if is_missing => is_ok,
         // The type `ok` of an event overrides these fields.
         Role::Status | Role::Success => {
             let is_failure = outcome::kind(datum).is_some_and(|kind| kind != Kind::Ok);
