@@ -121,6 +121,8 @@ impl<'a> Explainer<'a> {
                 self.subject(other),
                 if observed(&offending.action) == written(&other.action) {
                     "which wrote it"
+                } else if matches!(offending.action, Action::Cas { seen: Seen::NotOld, .. }) {
+                    "which could have changed the key"
                 } else {
                     "which led to it"
                 }

@@ -122,6 +122,12 @@ impl Explainer<'_> {
             if self.transactions.objects == Objects::Lists {
                 return format!("undecided: the check reached its limit; {more}");
             }
+            if self.transactions.has_mismatches() {
+                return format!(
+                    "the check reached its limit while guessing the values that mismatches found; \
+                     {more}, or record these values"
+                );
+            }
             if limit == Some(Limit::Time) {
                 return format!(
                     "undecided: out of time while ordering the writes; {more}, or let transactions read \

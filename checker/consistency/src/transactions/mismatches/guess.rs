@@ -33,17 +33,20 @@ pub(super) fn values(
 }
 
 /// How unlikely it is that the mismatch `at` found `value`. Most found the value that replaced the expected one.
-pub(super) fn distance(transactions: &Transactions, at: u32, value: Value) -> impl Ord + use<> {
+/// A key was missing at the start of the history.
+pub(super) fn distance(transactions: &Transactions, at: u32, value: Value) -> u64 {
+    /// The weight of a value that is in the wrong order in real time. The levels allow that.
+    const UNTIMELY: u64 = 8;
     let (key, expected) = mismatch(transactions, at).expect("only these get choices");
-    let writer = |value| transactions.write(key, value).map(|write| write.transaction);
-    let Some(found) = writer(value) else { return (false, true, u32::MAX) };
+    let writer = |value| transactions.write(key, value).map_or(0, |write| write.transaction);
+    let found = writer(value);
     let expected = writer(expected);
 
     let precedes = |one: u32, other: u32| {
         transactions.all[one as usize].complete < transactions.all[other as usize].invoke
     };
-    let is_older = expected.is_some_and(|expected| precedes(found, expected));
-    (precedes(at, found), is_older, found.abs_diff(expected.unwrap_or(at)))
+    let is_untimely = precedes(at, found) || precedes(found, expected);
+    u64::from(found.abs_diff(expected)) * if is_untimely { UNTIMELY } else { 1 }
 }
 
 /// The transactions whose writes `reader` has read.
@@ -190,5 +193,41 @@ impl Register {
             }
             Access::ReadOther(_) | Access::ReadList { .. } => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{self, Pairing};
+
+    /// The writes of 0 to 39, of which the first is indeterminate, by their distance from a last mismatch.
+    fn likeliest_writes(expected: &str) -> Vec<u32> {
+        let mut text = String::new();
+        let mut call = |process: u32, f: &str, value: &str, end: &str| {
+            for kind in [":invoke", end] {
+                text += &format!("{{:process {process} :f :{f} :value {value} :type {kind}}}\n");
+            }
+        };
+        for value in 0..40 {
+            call(value, "write", &value.to_string(), if value == 0 { ":info" } else { ":ok" });
+        }
+        call(40, "cas", &format!("[{expected} 99]"), ":fail :error :mismatch");
+        let mut history = history::read(text.as_bytes(), None, &Pairing::default()).expect("EDN");
+        let transactions = Transactions::of_registers(&mut history).expect("a register");
+
+        let mut writes = Vec::from_iter(&transactions.writes[0]);
+        writes.sort_by_key(|(value, _)| distance(&transactions, 40, **value));
+        writes.iter().map(|(_, write)| write.transaction).collect()
+    }
+
+    #[test]
+    fn recent_write_is_likelier_than_an_old_indeterminate_one() {
+        assert_eq!(likeliest_writes("38")[..4], [38, 39, 37, 36]);
+    }
+
+    #[test]
+    fn first_writes_have_replaced_a_missing_key() {
+        assert_eq!(likeliest_writes("nil")[..3], [0, 1, 2]);
     }
 }
