@@ -23,6 +23,11 @@ for count, line in enumerate(sys.stdin, 1):
             if FLAW == "stuck" or (FLAW == "lags" and count % 2):
                 entries = []
         balances = entries[-1][2] if entries else [20] * 5
+        # Process 0 comes to n2 only to wait for the transfers.
+        is_waiting = op["f"] == "read" and op["process"] == 0 and os.environ["NODE"] == "n2"
+        if FLAW == "tears" and entries and is_waiting and not os.path.exists("torn"):
+            open("torn", "w").close()
+            balances[0] += 7
 
         if op["f"] == "read":
             op["value"][1] = None if key == "k1000000000" else dict(enumerate(balances))

@@ -257,6 +257,7 @@ fn final_reads_of_a_bank_may_lag_but_must_converge_on_all_transfers() {
     for (flaw, (code, why), (code_again, why_again)) in [
         ("lags", (0, "valid"), (0, "valid")),
         ("loses", (1, "wrong balances"), (1, "wrong balances")),
+        ("tears", (1, "money appeared"), (1, "money appeared")),
         ("stuck", (4, "That replica is stuck"), (2, "have not converged")),
     ] {
         project.write("log", "");

@@ -147,7 +147,7 @@ impl Recorder {
     }
 
     /// Sets the node that the further events of `process` name; `None` if it is unknown.
-    pub(crate) fn uses_node(&self, process: u64, node: Option<NodeId>) {
+    pub fn uses_node(&self, process: u64, node: Option<NodeId>) {
         match node {
             Some(node) => self.records().nodes.insert(process, node),
             None => self.records().nodes.remove(&process),

@@ -1,9 +1,11 @@
 //! Reads of a bank may be stale, so the final reads wait until all nodes show the same balances, and these fit the
-//! transfers. The operations of this wait are not recorded.
+//! transfers. Of the operations of this wait, only a read that first shows balances which do not fit is recorded,
+//! because these may be worse than stale.
 //!
 //! Only reads that follow the wait are marked as final. If no node has shown the transfers by the recovery time, they
 //! prove the loss. If only some have, the run is crashed with the cause `replica-behind`.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -17,7 +19,7 @@ use quorate_harness::internal::workloads::bank::{ACCOUNTS, BANK, OPENING_BALANCE
 use quorate_harness::internal::workloads::{Completion, Operation, key_name};
 use serde_json::Value as Json;
 
-use super::{FinalChecks, operations};
+use super::{FinalChecks, client, operations};
 use crate::checking::Settings;
 use crate::error::Error;
 use crate::verdict::record::{Fact, MissingWrite};
@@ -65,6 +67,7 @@ impl Wait<'_> {
         let Some(settlement) = self.settlement(key) else { return Ok(()) };
         let read = BANK.final_read.expect("a bank has reads")(key);
         let started = Instant::now();
+        let mut recorded = HashSet::new();
         while self.can_continue()? {
             let is_overdue = Instant::now() >= self.deadline;
             let shown = self.perform(&read)?;
@@ -74,6 +77,11 @@ impl Wait<'_> {
             }
             let (stale, fresh): (Vec<_>, Vec<_>) =
                 shown.into_iter().partition(|(_, balances)| rules_out(&settlement, balances));
+            for (id, balances) in &stale {
+                if recorded.insert(balances.to_string()) {
+                    self.record(*id, &read, balances);
+                }
+            }
             if let Some((_, latest)) = fresh.first() {
                 let agreeing = fresh.iter().filter(|(_, balances)| balances == latest);
                 let have_converged = agreeing.count() == self.clients.len();
@@ -129,6 +137,15 @@ impl Wait<'_> {
             }
         }
         Ok(results)
+    }
+
+    /// Records a read after its end. The check of a bank needs no earlier start.
+    fn record(&self, node: NodeId, read: &Operation, balances: &Json) {
+        let recorder = self.checks.context.recorder;
+        let process = client::new_number(self.checks, node);
+        recorder.uses_node(process, Some(node));
+        recorder.invoke(process, read);
+        recorder.complete(process, read, &Completion::Ok(balances.clone()));
     }
 
     fn report(&self, key: usize, settlement: &Settlement, behind: &(NodeId, Json), latest: &Json) {

@@ -90,12 +90,8 @@ impl Retried for FinalClient<'_> {
     }
 }
 
-/// Creates a process with a number of its own. A node may cache its replies by that number.
-fn new_process<'a>(
-    checks: &FinalChecks<'a>,
-    node: NodeId,
-    is_pinned: bool,
-) -> Result<Process<'a>, Error> {
+/// A number that no other process has. A node may cache its replies by that number.
+pub(super) fn new_number(checks: &FinalChecks<'_>, node: NodeId) -> u64 {
     let context = checks.context;
     let mut processes = checks.processes.borrow_mut();
     let earlier = processes.entry(node).or_default();
@@ -103,7 +99,16 @@ fn new_process<'a>(
         + *earlier * u64::from(context.node_count())
         + u64::from(context.index_of(node));
     *earlier += 1;
+    number
+}
 
+fn new_process<'a>(
+    checks: &FinalChecks<'a>,
+    node: NodeId,
+    is_pinned: bool,
+) -> Result<Process<'a>, Error> {
+    let context = checks.context;
+    let number = new_number(checks, node);
     let client = context.extra_client(node, is_pinned, TIMEOUT + context.policy.failover);
     Ok(Process::of(number, client.map_err(Error::io("a client's socket"))?, context.recorder))
 }
