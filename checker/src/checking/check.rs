@@ -155,7 +155,9 @@ fn verdicts(settings: &Settings, history: &mut History) -> Result<Box<dyn Verdic
         return Ok(Box::new(registers::check(settings, history)?));
     }
     let mut keys = objects::check(settings, history)?;
-    keys.remarks.summary = counting::alternative(settings, &keys, history);
+    if let Some(alternative) = counting::alternative(settings, &keys, history) {
+        keys.remarks.summary = Some(alternative);
+    }
     Ok(Box::new(keys))
 }
 

@@ -1,6 +1,7 @@
 //! Adds to a verdict what the reader decided, and the names of clients.
 
 use quorate_consistency::history::{Events, Shown};
+use quorate_harness::internal::client::Mistake;
 use quorate_terminal::counted;
 use serde_json::{Value as Json, json};
 
@@ -36,6 +37,14 @@ pub fn of_reading(events: &Events) -> Vec<String> {
 /// The reason for the verdict *unknown*, if no model has checked some results, and neither the user nor the
 /// format has declared their fields as ignorable.
 pub fn unchecked(settings: &Settings, events: &Events) -> Option<Undecided> {
+    if let Some(Mistake { first, remedy, .. }) = &settings.client_mistake {
+        let sentence = format!("the history lacks results, or has wrong ones: {first}");
+        return Some(Undecided {
+            verdict: Verdict::Unknown,
+            sentence,
+            advice: format!("; {remedy}"),
+        });
+    }
     let mut results = events.notes().unchecked_results.clone();
     results.retain(|name, _| !settings.ignored_fields.contains(name));
     let line = results.values().min()?;

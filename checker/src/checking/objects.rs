@@ -46,7 +46,10 @@ pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Objec
     let checked = settings.check_in_shares(history.objects.len(), check, |one| is_late(&one.0));
     let (verdicts, omitted) =
         checked.map_err(|misfit| malformed(history, misfit))?.into_iter().unzip();
-    let remarks = Remarks { initial, ..Remarks::default() };
+    let summary = (kind == Kind::Bank && opening.is_none()).then(|| {
+        String::from("only totals and signs are checked; for transfers, give --initial BALANCES")
+    });
+    let remarks = Remarks { initial, summary, ..Remarks::default() };
     Ok(Keys { model: Model::Object(kind), initial: Value::MISSING, verdicts, omitted, remarks })
 }
 

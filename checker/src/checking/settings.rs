@@ -7,6 +7,7 @@ use quorate_consistency::history::{Keyed, Pairing};
 use quorate_consistency::internal::{FinalPhase, Opening, Skew, Syntax};
 use quorate_consistency::linearizability::Bounds;
 use quorate_consistency::transactions::Level;
+use quorate_harness::internal::client::Mistake;
 
 use super::Model;
 
@@ -33,6 +34,8 @@ pub struct Settings {
     pub final_phase: FinalPhase,
     /// The fields of the histories that need no check, although they may be results.
     pub ignored_fields: Vec<String>,
+    /// A mistake by which the client of the test has left results out of its history, or has recorded wrong ones.
+    pub client_mistake: Option<Mistake>,
     /// How events are interpreted.
     pub pairing: Pairing,
     /// Limits for each key, or for all transactions.

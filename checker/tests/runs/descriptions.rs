@@ -97,6 +97,7 @@ fn result_that_cannot_be_checked_is_never_valid() {
         let (said, kinds) = run(&project, &format!("habits=,,,,,,{habit}"), "vacuous");
         assert_eq!(kinds, [kind], "{said}");
         said.has(&[words]);
+        project.expect(said.line_after("  check again: checker "), 2, &[words]);
     }
 }
 

@@ -35,6 +35,16 @@ fn wrong_path_or_name_gets_one_line_with_the_remedy() {
 }
 
 #[test]
+fn built_in_client_is_not_written_beside_another_library() {
+    let project = Project::empty("project");
+    project.expect("new nats", 0, &["wrote checker_protocol.py"]);
+    project.expect("new consul", 0, &["kept checker_protocol.py"]);
+    project.write("checker_protocol.py", "edited");
+    project.expect("new zookeeper", 254, &["checker_protocol.py differs", "another directory"]);
+    project.expect("new zookeeper", 254, &["checker_protocol.py differs"]);
+}
+
+#[test]
 fn second_description_shares_the_client_and_replaces_nothing() {
     let project = Project::empty("project");
     project.expect("new mydb", 0, &["wrote mydb.toml", "wrote client.py"]);

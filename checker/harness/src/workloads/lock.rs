@@ -75,7 +75,7 @@ const LONG_HOLD_MS: Range<u64> = 10_000..20_000;
 
 /// The result in the `value` of a reply that need not have one. `None` if that is not a key with a result.
 fn optional_result(value: &Json) -> Option<&Json> {
-    (value.is_array() || value.is_null()).then(|| &value[1])
+    if value.is_null() { Some(value) } else { value.get(1) }
 }
 
 /// The clients that stay at one node hold their locks for long, so that each fault finds a holder.

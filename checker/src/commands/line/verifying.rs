@@ -189,6 +189,7 @@ impl VerifyLine {
             format: self.format,
             initial,
             ignored_fields: self.ignore_field,
+            client_mistake: None,
             consistency: self.consistency.or(model.and_then(Model::level)),
             pairing: Pairing { keyed: self.keyed, nil: self.nil, failed_cas: self.failed_cas },
             bounds: Bounds {

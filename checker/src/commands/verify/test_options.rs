@@ -8,6 +8,8 @@ use clap::ValueEnum;
 use quorate_consistency::history::ReadError;
 use quorate_consistency::internal::FinalPhase;
 use quorate_consistency::transactions::Level;
+use quorate_harness::internal::client::Mistake;
+use serde::Deserialize;
 
 use crate::checking::{Model, Settings};
 use crate::plan::Plan;
@@ -16,8 +18,8 @@ use crate::storage::{LEADERS, Results, TEST};
 /// Maelstrom logs the options of a test at its start.
 const HEAD_BYTES: u64 = 256 << 10;
 
-/// Returns the settings for the test in `dir`, if it has banks, or if it has a workload of Maelstrom or allows late writes, and
-/// the user has chosen no other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
+/// Returns the settings for the test in `dir`, if it has banks or an unreliable client, or if it has a workload of Maelstrom or
+/// allows late writes, and the user has chosen no other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
 pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, ReadError> {
     if settings.program.is_some() {
         return Ok(None);
@@ -29,8 +31,20 @@ pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, Read
         Err(error) if settings.model.is_none() && is_run() => {
             Err(ReadError::Io(io::Error::other(format!("{error}; or state its --model"))))
         }
-        plan => Ok(with_model(settings, dir, plan.ok().as_ref())),
+        plan => {
+            let of_test = with_model(settings, dir, plan.ok().as_ref());
+            let Some(mistake) = client_mistake(dir) else { return Ok(of_test) };
+            let settings = of_test.unwrap_or_else(|| settings.clone());
+            Ok(Some(Settings { client_mistake: Some(mistake), ..settings }))
+        }
     }
+}
+
+/// The first mistake of a client that has spoiled the history of the run in `dir`.
+fn client_mistake(dir: &Path) -> Option<Mistake> {
+    let results = Results::read_json(dir).ok()?;
+    let mistakes = Vec::<Mistake>::deserialize(&results["client_mistakes"]).ok()?;
+    mistakes.into_iter().find(|mistake| mistake.spoils_history)
 }
 
 fn with_model(settings: &Settings, dir: &Path, plan: Option<&Plan>) -> Option<Settings> {

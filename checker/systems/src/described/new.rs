@@ -1,12 +1,15 @@
 //! `checker new`: writes a description to start from.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 
 use quorate_terminal::quoted;
 
 use super::catalogue;
 use crate::stdio;
+
+/// The module that the clients of several built-in systems import.
+const LIBRARY: &str = "checker_protocol.py";
 
 /// Writes the description NAME.toml and a client in Python, or a copy of a built-in system.
 /// Prints the next step. Never replaces a file: fails if the description exists, and keeps a client
@@ -22,6 +25,16 @@ pub fn write_new(name: &str) -> io::Result<()> {
         ),
     };
 
+    if let Some((_, library)) = companions.iter().find(|(name, _)| *name == LIBRARY)
+        && fs::read(LIBRARY).is_ok_and(|existing| existing != library.as_bytes())
+    {
+        return Err(io::Error::new(
+            ErrorKind::AlreadyExists,
+            format!(
+                "{LIBRARY} differs from the one that {name} needs; use another directory, or delete it with the clients that import it"
+            ),
+        ));
+    }
     create(&file, &text)?;
     for (name, text) in companions {
         match create(name, text) {

@@ -59,7 +59,7 @@ impl Kind {
             Kind::SurplusReply => ("surplus-reply", ONE_REPLY),
             Kind::MalformedReply => (
                 "malformed-reply",
-                "reply as docs/reference/workloads.md shows: the value of the request, with the result in place of null; values are strings",
+                "reply in the form that docs/reference/workloads.md shows for this function: repeat the value of the request, and replace only the null of a result; stored values are strings",
             ),
             Kind::Crash => ("crash", "catch the error and reply `info`; see nodes/clients.log"),
             Kind::Traceback => ("traceback", "see nodes/clients.log"),

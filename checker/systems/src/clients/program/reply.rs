@@ -186,6 +186,7 @@ mod tests {
             (&acquire, "17", true),
             (&release, "null", false),
             (&release, r#""lost""#, true),
+            (&release, r#"["lost"]"#, true),
             (&release, r#"["k7","gone"]"#, true),
             (&balances, r#"["k7",null]"#, false),
             (&balances, r#"["k7",{"5":0}]"#, true),
