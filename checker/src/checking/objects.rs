@@ -30,7 +30,7 @@ pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Objec
         None => kind_of(history),
     };
     let initial = initial(settings, kind)?;
-    let opening = opening(settings).filter(|_| kind == Kind::Bank);
+    let opening = if kind == Kind::Bank { opening(settings) } else { None };
     let check = |at: usize, bounds: &Bounds| {
         let (object, values) = (&history.objects[at], &history.values);
         let mut omitted = Causes::new();

@@ -159,13 +159,10 @@ impl StandIns {
         let word = match value {
             Datum::List([.., last]) => return self.note_written(*last),
             Datum::String("") => "",
-            _ => {
-                match value.name().filter(|_| kind(value).is_some() || Answer::of(value).is_some())
-                {
-                    Some(word) => word,
-                    None => return Ok(()),
-                }
-            }
+            _ => match value.name() {
+                Some(word) if kind(value).is_some() || Answer::of(value).is_some() => word,
+                _ => return Ok(()),
+            },
         };
         let Some(line) = self.uses.insert(word.to_string(), None).flatten() else { return Ok(()) };
         let field = if word.is_empty() { "found" } else { "status" };

@@ -160,9 +160,10 @@ impl Opening {
             is_needed(**balance) && accounts.binary_search(account).is_err()
         });
         let is_known = |account| self.balances.contains_key(account);
-        let Some((absent, balance)) = absent.filter(|_| !accounts.iter().all(is_known)) else {
+        let Some((absent, balance)) = absent else { return Ok(self.balances.clone()) };
+        if accounts.iter().all(is_known) {
             return Ok(self.balances.clone());
-        };
+        }
         let are_equal = self.balances.values().all(|other| other == balance);
         if self.is_list && are_equal && accounts.len() == self.balances.len() {
             return Ok(accounts.into_iter().map(|account| (account, *balance)).collect());
@@ -190,7 +191,8 @@ impl Settlement {
     /// have one that no client tried.
     pub fn rules_out(&self, balances: &[i64], bounds: &Bounds) -> bool {
         let balances = (0..).map(Account::Number).zip(balances.iter().copied().map(Some)).collect();
-        let (balances, effort) = (self.0.numbered(&balances), &mut Effort::new(bounds, None));
+        let balances = self.0.numbered(&balances);
+        let effort = &mut Effort::new(bounds, None);
         self.0.fits(&balances, (u64::MAX, u64::MAX), effort) == Ok(false)
     }
 }

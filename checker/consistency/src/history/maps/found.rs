@@ -54,7 +54,7 @@ impl<'a> Found<'a> {
 
     /// The time of the completion of a record with the outcome `kind`.
     pub fn end(&self, call: Time, returned: Option<Time>, kind: Kind) -> Result<Time, String> {
-        let returned = returned.filter(|_| kind != Kind::Info).unwrap_or(call);
+        let returned = if kind == Kind::Info { call } else { returned.unwrap_or(call) };
         if returned.unit_ns == call.unit_ns && returned < call {
             let [returned, call] = [Role::Return, Role::Call].map(|role| shown(self.get(role)));
             return Err(format!(

@@ -23,10 +23,8 @@ pub(super) fn values(
     let mut current = if level.is_weak() { HashMap::new() } else { order.execute(fits) };
     let guess = |at: u32| {
         let (key, _) = mismatch(transactions, at)?;
-        let value = match level.is_weak() {
-            true => Some(order.latest_known(at, key)),
-            false => current.remove(&at),
-        };
+        let value =
+            if level.is_weak() { Some(order.latest_known(at, key)) } else { current.remove(&at) };
         Some((at, value.filter(|&value| fits(at, value))))
     };
     (0..transactions.all.len() as u32).filter_map(guess).collect()
@@ -213,8 +211,8 @@ mod tests {
             call(value, "write", &value.to_string(), if value == 0 { ":info" } else { ":ok" });
         }
         call(40, "cas", &format!("[{expected} 99]"), ":fail :error :mismatch");
-        let mut history = history::read(text.as_bytes(), None, &Pairing::default()).expect("EDN");
-        let transactions = Transactions::of_registers(&mut history).expect("a register");
+        let history = history::read(text.as_bytes(), None, &Pairing::default()).expect("EDN");
+        let transactions = Transactions::of_registers(&history).expect("a register");
 
         let mut writes = Vec::from_iter(&transactions.writes[0]);
         writes.sort_by_key(|(value, _)| distance(&transactions, 40, **value));
