@@ -14,7 +14,9 @@ use serde_json::{Value as Json, json};
 
 use super::json::operation;
 use super::keys::{KeyType, KeyVerdict, Keys, Remarks};
+use super::verdicts::Verdicts;
 use super::{Model, Settings, verdicts};
+use crate::exit_code::Verdict;
 
 /// The keys in [`History::objects`].
 pub(super) struct Object;
@@ -46,11 +48,14 @@ pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Objec
     let checked = settings.check_in_shares(history.objects.len(), check, |one| is_late(&one.0));
     let (verdicts, omitted) =
         checked.map_err(|misfit| malformed(history, misfit))?.into_iter().unzip();
-    let summary = (kind == Kind::Bank && opening.is_none()).then(|| {
-        String::from("only totals and signs are checked; for transfers, give --initial BALANCES")
-    });
-    let remarks = Remarks { initial, summary, ..Remarks::default() };
-    Ok(Keys { model: Model::Object(kind), initial: Value::MISSING, verdicts, omitted, remarks })
+    let remarks = Remarks { initial, ..Remarks::default() };
+    let mut keys =
+        Keys { model: Model::Object(kind), initial: Value::MISSING, verdicts, omitted, remarks };
+    if kind == Kind::Bank && opening.is_none() && keys.verdict(history) == Verdict::Valid {
+        let summary = "only totals and signs are checked; for transfers, give --initial BALANCES";
+        keys.remarks.summary = Some(String::from(summary));
+    }
+    Ok(keys)
 }
 
 /// Whether the search ran out of time.

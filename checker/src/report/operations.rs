@@ -282,6 +282,6 @@ mod tests {
         assert_eq!(times, [(10, 30, 1), (20, 40, 3), (50, 90, 6), (60, 70, 7), (80, 90, 9)]);
         let outcomes = spans.iter().map(|span| span.outcome);
         let [ok, fail, open] = [Outcome::Ok, Outcome::Fail, Outcome::Indeterminate];
-        assert!(outcomes.eq([ok, fail, open, open]));
+        assert!(outcomes.eq([ok, fail, open, open, fail]));
     }
 }

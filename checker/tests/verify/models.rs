@@ -71,7 +71,7 @@ fn workloads_of_maelstrom_are_checked() {
 #[test]
 fn bank_blames_the_first_read_with_another_total() {
     let short = [TRANSFER, read("{0 3 1 5}"), read("{0 3 1 5}")];
-    check_serial(&[], &short, 0, "bank");
+    check_serial(&[], &short, 0, "only totals and signs are checked");
     for initial in ["10", "[5 5]", "{0 5, 1 5}", r#"{"0": 5, "1": 5}"#] {
         let sentence = "money vanished: process 1's read found 8";
         check_serial(&["--initial", initial], &short, 1, sentence);
