@@ -88,10 +88,22 @@ struct Saved<'a> {
 }
 
 /// Correct histories, and each with one changed result.
-fn cases(workload: Workload, count: usize, random: &mut Rng) -> Vec<Case> {
+fn cases(workload: Workload, random: &mut Rng) -> Vec<Case> {
+    let mut drawn = std::iter::repeat_with(|| workload.history(random));
+    let mut histories = Vec::from_iter(drawn.by_ref().take(60));
+    if workload == Workload::Register {
+        // Few histories with a `cas` fit etcd's format.
+        for result in [json!(true), json!(false)] {
+            let fitting = drawn.by_ref().filter(|(calls, _)| {
+                calls.iter().any(|call| call.result.as_ref() == Some(&result))
+                    && Format::Etcd.save(workload, calls).is_some()
+            });
+            histories.extend(fitting.take(30));
+        }
+    }
+
     let mut cases = Vec::new();
-    for _ in 0..count {
-        let (calls, states) = workload.history(random);
+    for (calls, states) in histories {
         for (index, call) in calls.iter().enumerate() {
             let is_released = calls[index..].iter().any(|later| later.f == "release");
             for (change, result) in changes(workload, call, is_released, &states, random) {
@@ -188,7 +200,7 @@ fn changed_result_gets_the_verdict_of_brute_force_in_each_format() {
     let mut random = shared::random();
     let mut findings = Findings::default();
     for workload in Workload::ALL {
-        let cases = cases(workload, 60, &mut random);
+        let cases = cases(workload, &mut random);
         for format in Format::ALL {
             let saved = sample(workload, format, &cases, 2);
             findings.compare(workload, format, &saved, workload.options());
@@ -204,7 +216,7 @@ fn changed_result_gets_the_verdict_of_brute_force_with_an_own_model() {
     }
     let mut random = shared::random();
     let mut findings = Findings::default();
-    let cases = cases(Workload::Register, 60, &mut random);
+    let cases = cases(Workload::Register, &mut random);
     for format in [Format::Edn, Format::Records, Format::Csv, Format::Porcupine, Format::Etcd] {
         let saved = sample(Workload::Register, format, &cases, 1);
         findings.compare(Workload::Register, format, &saved, "--model 'python3 -S model.py'");

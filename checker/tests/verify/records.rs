@@ -149,6 +149,17 @@ fn report_of_etcd_is_checked_by_key() {
 }
 
 #[test]
+fn request_of_etcd_without_a_reply_still_needs_its_condition() {
+    let start = etcd(1, 0, Some(0), "x", 2) + &etcd(2, 10, None, "x", 2);
+    let mut timed_out: Json = serde_json::from_str(&etcd(3, 20, Some(2), "y", 0)).expect("JSON");
+    timed_out["Output"] = json!({ "Error": "context deadline exceeded" });
+    let start = format!("{start}{timed_out}\n");
+    let read = etcd(2, 50, None, "y", 4);
+    check("", &format!("{start}{read}"), 0, &["1 indeterminate"]);
+    check("", &format!("{start}{}{read}", etcd(1, 30, Some(2), "z", 3)), 1, &[]);
+}
+
+#[test]
 fn report_names_clients() {
     let project = Project::empty("page");
     let table = b"client,f,value,call,return\nann,put,1,0,10\nbob,get,,13,14\n";

@@ -4,7 +4,7 @@
 //! keys. What cannot be expressed so is left out or made indeterminate, so that a correct etcd is
 //! never accused: revisions, reads of old revisions, and the atomicity of requests with several keys.
 //!
-//! A write that depends on a successful comparison of a revision becomes a compare-and-set, if some
+//! A write that depends on a comparison of a revision becomes a compare-and-set, if some
 //! read shows the value at that revision. A failed comparison becomes a mismatch, if that value was
 //! also put only once. Revoking a lease is an indeterminate deletion of its
 //! keys. The input is refused if its revisions show that the writes of a client are missing.
@@ -296,7 +296,7 @@ impl<'a> Known<'a> {
             "leaseGrant" | "leaseRevoke" | "defragment" | "compact" => {}
             "range" | "txn" if !output.client_error.is_empty() => {}
             "range" | "txn" if record.is_indeterminate() => {
-                return Ok(record.steps().filter_map(Step::write).collect());
+                return Ok(self.possible_writes(&input.txn));
             }
             "range" => self.add_reads(&mut accesses, &input.range, &output.range),
             "txn" => {
@@ -307,12 +307,10 @@ impl<'a> Known<'a> {
                 if steps.len() != output.txn.results.len() {
                     return Err(String::from("the numbers of operations and of results differ"));
                 }
-                for condition in conditions.iter().filter(|one| one.expected_version == 0) {
-                    let key = condition.key.as_str();
-                    accesses.entry(key).or_default().found = match condition.expected_revision {
-                        0 => Some(None),
-                        revision => self.values.get(&(key, revision)).cloned().flatten().map(Some),
-                    };
+                for condition in conditions {
+                    if let Some(value) = self.expected(condition) {
+                        accesses.entry(&condition.key).or_default().found = Some(value);
+                    }
                 }
                 for (step, outcome) in steps.iter().zip(&output.txn.results) {
                     let Some((key, write)) = step.write() else {
@@ -332,21 +330,37 @@ impl<'a> Known<'a> {
         Ok(accesses.into_iter().collect())
     }
 
+    /// The writes of both branches of a request without a reply. The first branch needs its conditions.
+    fn possible_writes(&self, txn: &'a Txn) -> Vec<(&'a str, Access)> {
+        let mut writes = Vec::from_iter(txn.operations_on_success.iter().filter_map(Step::write));
+        for (key, access) in &mut writes {
+            let mut conditions = txn.conditions.iter().filter(|condition| condition.key == *key);
+            access.found = conditions.find_map(|condition| self.expected(condition));
+        }
+        writes.extend(txn.operations_on_failure.iter().filter_map(Step::write));
+        writes
+    }
+
+    /// The value that a key has if `condition` holds, if that is known. The inner `None` is a missing key.
+    fn expected(&self, condition: &'a Condition) -> Option<Option<String>> {
+        match (condition.expected_version, condition.expected_revision) {
+            (0, 0) => Some(None),
+            (0, revision) => {
+                self.values.get(&(condition.key.as_str(), revision))?.clone().map(Some)
+            }
+            _ => None,
+        }
+    }
+
     /// If the only comparison of a request has failed: its key, and the value that the key did not have.
     fn mismatch(&self, record: &'a Record) -> Option<(&'a str, Option<String>)> {
         let [condition] = &record.input.txn.conditions[..] else { return None };
-        if !record.output.txn.failure
-            || record.is_indeterminate()
-            || condition.expected_version != 0
-        {
+        if !record.output.txn.failure || record.is_indeterminate() {
             return None;
         }
         let key = condition.key.as_str();
-        if condition.expected_revision == 0 {
-            return Some((key, None));
-        }
+        let Some(value) = self.expected(condition)? else { return Some((key, None)) };
         // A value that was put twice may be there with another revision.
-        let value = self.values.get(&(key, condition.expected_revision))?.clone()?;
         (self.puts.get(&(key, value.clone())) == Some(&1)).then_some((key, Some(value)))
     }
 
