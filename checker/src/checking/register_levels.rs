@@ -23,7 +23,7 @@ pub(super) fn check(
         return Ok(Box::new(strict));
     }
     let tolerated = strict.violations(history).listed.next().map(|violation| violation.sentence);
-    let recorded = Transactions::of_registers(history)?;
+    let recorded = Transactions::of_registers(history, !matches!(settings.initial, Some(Some(_))))?;
     // On single operations, this level is linearizability, whose search knows mismatches of any values.
     if settings.consistency == Some(Level::StrictSerializable) && recorded.has_mismatches() {
         return Ok(Box::new(strict));

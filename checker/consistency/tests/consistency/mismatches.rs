@@ -24,6 +24,7 @@ enum Action {
     Write(usize),
     TimedOutWrite(usize),
     Swap { old: usize, new: usize },
+    TimedOutSwap { old: usize, new: usize },
     Mismatch { old: usize, found: Option<usize> },
 }
 
@@ -37,7 +38,8 @@ struct Call {
 impl Call {
     fn read(&self) -> Option<usize> {
         match self.action {
-            Action::Read(value) | Action::Swap { old: value, .. } => Some(value),
+            Action::Read(value) => Some(value),
+            Action::Swap { old, .. } | Action::TimedOutSwap { old, .. } => Some(old),
             Action::Mismatch { found, .. } => found,
             Action::Write(_) | Action::TimedOutWrite(_) => None,
         }
@@ -45,7 +47,8 @@ impl Call {
 
     fn written(&self) -> Option<usize> {
         match self.action {
-            Action::Write(new) | Action::TimedOutWrite(new) | Action::Swap { new, .. } => Some(new),
+            Action::Write(new) | Action::TimedOutWrite(new) => Some(new),
+            Action::Swap { new, .. } | Action::TimedOutSwap { new, .. } => Some(new),
             Action::Read(_) | Action::Mismatch { .. } => None,
         }
     }
@@ -58,6 +61,7 @@ impl Call {
             Action::Write(new) => ("write", "ok", value(new)),
             Action::TimedOutWrite(new) => ("write", "info", value(new)),
             Action::Swap { old, new } => ("cas", "ok", json!([value(old), new])),
+            Action::TimedOutSwap { old, new } => ("cas", "info", json!([value(old), new])),
             Action::Mismatch { old, .. } => ("cas", "fail", json!([value(old), "unused"])),
         };
         let event = |kind| json!({ "process": self.process, "type": kind, "f": f, "value": [self.key, argument] });
@@ -96,7 +100,7 @@ fn read(text: &str) -> History {
 
 /// Whether the level holds; `None` if that is unknown.
 fn verdict(text: &str, level: Level) -> Option<bool> {
-    let recorded = Transactions::of_registers(&read(text)).expect("no appends");
+    let recorded = Transactions::of_registers(&read(text), true).expect("no appends");
     let bounds = Bounds { time: None, ..Bounds::default() };
     let checked = transactions::check_for(&recorded, level, &bounds).expect(text);
     match checked.status(level).expect("registers have all levels") {
@@ -205,7 +209,17 @@ fn has_causal_order(calls: &[Call], sources: &[Option<usize>]) -> bool {
     all.clone().all(|at| !order[at][at])
 }
 
+/// Tries each `cas` that timed out as a success, and as no call at all.
 fn brute_force(calls: &[Call], level: Level) -> bool {
+    for (at, call) in calls.iter().enumerate() {
+        if let Action::TimedOutSwap { old, new } = call.action {
+            let mut calls = calls.to_vec();
+            calls[at].action = Action::Swap { old, new };
+            let is_legal_as_success = brute_force(&calls, level);
+            calls.remove(at);
+            return is_legal_as_success || brute_force(&calls, level);
+        }
+    }
     if level == SEQUENTIAL { is_sequential(calls, [NIL; 2]) } else { is_causal(calls, &[]) }
 }
 
@@ -221,6 +235,28 @@ fn assert_agrees_with_brute_force(level: Level) {
         let is_other = |call: &Call| !matches!(call.action, Action::Mismatch { .. });
         let others = Vec::from_iter(calls.iter().copied().filter(is_other));
         (others.len() < calls.len() && brute_force(&others, level)).then_some(expected)
+    });
+}
+
+#[test]
+fn cas_that_timed_out_needs_its_old_value_if_the_new_one_is_read() {
+    random::with_both_verdicts(2_000, |seed| {
+        let random = &mut Rng::with_seed(seed);
+        let mut calls = small(usize::MAX, random);
+        calls.retain(|call| !matches!(call.action, Action::Mismatch { found: None, .. }));
+        let mut later = BTreeSet::new();
+        for call in calls.iter_mut().rev().filter(|call| later.insert(call.process)) {
+            if let Action::Swap { old, new } = call.action {
+                call.action = Action::TimedOutSwap { old, new };
+            }
+        }
+        calls.iter().find(|call| matches!(call.action, Action::TimedOutSwap { .. }))?;
+
+        let text = text(&calls, random);
+        let level = if random.bool() { SEQUENTIAL } else { Level::Causal };
+        let expected = brute_force(&calls, level);
+        assert_eq!(verdict(&text, level), Some(expected), "SEED={seed} {level:?}\n{text}");
+        Some(expected)
     });
 }
 
@@ -280,7 +316,7 @@ fn explanation_names_the_mismatch_and_the_later_read() {
     let actions = [Action::Write(1), Action::Mismatch { old: 1, found: None }, Action::Read(1)];
     let calls = actions.map(|action| Call { process: 0, key: 7, action });
     let history = &read(&text(&calls, &mut Rng::with_seed(1)));
-    let transactions = &Transactions::of_registers(history).expect("no appends");
+    let transactions = &Transactions::of_registers(history, true).expect("no appends");
     let checked = transactions::check_for(transactions, Level::Causal, &Bounds::default());
     let violation = &checked.expect("the proof is right").violations[0];
     assert_eq!(

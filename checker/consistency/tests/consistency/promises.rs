@@ -169,7 +169,7 @@ fn linearizable_register_is_sequential_and_sequential_one_is_causal() {
     };
     let [sequential, causal] = [Level::StrongSessionSerializable, Level::Causal].map(|level| {
         move |history: &History| {
-            holds(&Transactions::of_registers(history).expect("no appends"), level)
+            holds(&Transactions::of_registers(history, true).expect("no appends"), level)
         }
     });
     assert_eq!(counterexample(REGISTER, linearizable, sequential), None);

@@ -212,7 +212,7 @@ mod tests {
         }
         call(40, "cas", &format!("[{expected} 99]"), ":fail :error :mismatch");
         let history = history::read(text.as_bytes(), None, &Pairing::default()).expect("EDN");
-        let transactions = Transactions::of_registers(&history).expect("a register");
+        let transactions = Transactions::of_registers(&history, true).expect("a register");
 
         let mut writes = Vec::from_iter(&transactions.writes[0]);
         writes.sort_by_key(|(value, _)| distance(&transactions, 40, **value));
