@@ -252,15 +252,31 @@ impl Workload {
         let Some(first_end) = ends.min() else { return true };
         calls.iter().enumerate().any(|(index, call)| {
             let mut state = state.clone();
-            (call.start <= first_end || !has_times)
-                && self.allows(&mut state, call)
-                && self.has_order(
-                    &state,
-                    &[&calls[..index], &calls[index + 1..]].concat(),
-                    has_times,
-                )
+            if call.start > first_end && has_times {
+                return false;
+            }
+            let others = [&calls[..index], &calls[index + 1..]].concat();
+            match rest_of_drain(&mut state, call) {
+                Some(rest) => self.has_order(&state, &[&others[..], &[&rest]].concat(), has_times),
+                None => self.allows(&mut state, call) && self.has_order(&state, &others, has_times),
+            }
         })
     }
+}
+
+/// A `drain` dequeues one element after the other. Returns what is left of it after the next one, if that fits.
+fn rest_of_drain(state: &mut Json, call: &Call) -> Option<Call> {
+    if call.f != "drain" {
+        return None;
+    }
+    let next = state.get(0)?;
+    let mut rest = call.clone();
+    if let Some(result) = &mut rest.result {
+        result.get(0).filter(|first| *first == next)?;
+        list(result).remove(0);
+    }
+    list(state).remove(0);
+    Some(rest)
 }
 
 fn transaction(state: &mut Json, mut steps: Json) -> Json {
