@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use quorate_harness::internal::nodes::{Exit, error_in_tail};
-use quorate_systems::described::Documented;
 use quorate_terminal::printable::printable;
 
 use super::Output;
-use super::excerpts::{stable_words, words_of_report};
+use super::excerpts::{lines_of_source, stable_words, words_of_report};
 use crate::checking::{CheckedFile, Violation};
-use crate::plan::{CauseName, Policy};
+use crate::plan::Policy;
 use crate::storage::Cause;
 use crate::verdict::record::{Fact, RunRecord};
 use crate::verdict::rules::{self, Rule};
@@ -20,32 +19,15 @@ pub(crate) const KINDS_OF_LOSS: [&str; 5] =
     ["lost-write", "lost-element", "lost-adds", "lost-commit", "wrong-balances"];
 pub(crate) const LOST_DATA: &str = "lost-data";
 
-const TOO_WIDE: &str = "its entry of `documented` names only one line of this crash, and so may cover others; \
-    copy the line `causes` into that entry";
-
 /// `run`: the directory of the run, which texts may name.
-pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> CauseName {
+pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> String {
+    let words = crash_report(fact).map(|report| words_of_report(&report, run));
     let detail = match fact {
-        Fact::NodeExited { exit: Exit(status), log_tail, former_error, .. } => {
-            let report = error_in_tail(log_tail, status.code().is_some());
-            let start = format!("{} {status}", rule.name);
-            let mut cause =
-                cause_of_crash(&start, ": ", report.as_deref(), former_error.as_deref(), run);
-            // Without the full stop, it would be the former name of crashes that have a report.
-            if report.is_none() {
-                cause.name.push('.');
-            }
-            return cause;
-        }
-        Fact::NodeNotReady { fatal_message, former_error, .. } => {
-            return cause_of_crash(
-                rule.name,
-                " ",
-                fatal_message.as_deref(),
-                former_error.as_deref(),
-                run,
-            );
-        }
+        Fact::NodeExited { exit: Exit(status), .. } => match words {
+            Some(words) => format!("{status}: {words}"),
+            None => format!("{status}."),
+        },
+        Fact::NodeNotReady { .. } => words.unwrap_or_default(),
         Fact::StartFailed { fatal_message, .. } => {
             stable_words(fatal_message.as_deref().unwrap_or_default(), run)
         }
@@ -59,38 +41,23 @@ pub(super) fn cause_of_fact(rule: Rule, fact: &Fact, run: &Path) -> CauseName {
         Fact::ExpectationFailed(observation) => observation.condition.subject(),
         _ => String::new(),
     };
-    format!("{} {detail}", rule.name).trim_end().to_string().into()
+    format!("{} {detail}", rule.name).trim_end().to_string()
 }
 
-/// The name is `start`, and for a `report` also the `separator` and its words.
-fn cause_of_crash(
-    start: &str,
-    separator: &str,
-    report: Option<&str>,
-    former_error: Option<&str>,
-    run: &Path,
-) -> CauseName {
-    let name = |words: Option<String>| match words {
-        Some(words) => format!("{start}{separator}{words}").trim_end().to_string(),
-        None => start.to_string(),
-    };
-    CauseName {
-        name: name(report.map(|report| words_of_report(report, run))),
-        former: Some(name(former_error.map(|error| stable_words(error, run)))),
+fn crash_report(fact: &Fact) -> Option<String> {
+    match fact {
+        Fact::NodeExited { exit: Exit(status), log_tail, .. } => {
+            error_in_tail(log_tail, status.code().is_some())
+        }
+        Fact::NodeNotReady { fatal_message, .. } => fatal_message.clone(),
+        _ => None,
     }
 }
 
 /// The cause of a fact while its run lasts; empty if it breaks no rule.
-pub(crate) fn cause_so_far(fact: &Fact, policy: &Policy, run: &Path) -> CauseName {
+pub(crate) fn cause_so_far(fact: &Fact, policy: &Policy, run: &Path) -> String {
     let rule = rules::of_fact(fact, policy, &RunRecord::default());
     rule.map(|rule| cause_of_fact(rule, fact, run)).unwrap_or_default()
-}
-
-/// Whether an entry covers a crash only by a former name that lacks a part of its report.
-fn is_too_wide(entry: &Documented, cause: &CauseName) -> bool {
-    let is_whole = cause.name.strip_suffix('.') == cause.former.as_deref();
-    let is_copied = cause.former.as_ref().is_some_and(|former| entry.causes.contains(former));
-    is_copied && !is_whole && !entry.covers(&cause.name)
 }
 
 fn cause_of_violation(violation: &Violation) -> String {
@@ -124,7 +91,7 @@ impl Output<'_> {
                 return self.causes_of_history(finding, checked);
             }
             (Evidence::Fact(fact), _) => cause_of_fact(finding.rule, fact, self.dir.path()),
-            _ => finding.rule.name.to_string().into(),
+            _ => finding.rule.name.to_string(),
         };
         vec![self.cause(finding, name, self.sentence(finding), finding.time_ns)]
     }
@@ -167,9 +134,6 @@ impl Output<'_> {
         if !names.is_empty() {
             text += &format!("  causes = [{}]\n", printable(&names.join(", ")));
         }
-        if let Some(advice) = causes.iter().find_map(|cause| cause.advice.as_ref()) {
-            text += &format!("  {advice}\n");
-        }
         if self.outcome.is_accepted() {
             text += "  the exit code is 0, because the description accepts each of these causes\n";
         }
@@ -202,7 +166,7 @@ impl Output<'_> {
 
             let time_ns = checked.history.events.time(violation.shows_at);
             let time_ns = time_ns.map_or(finding.time_ns, |time_ns| time_ns as u64);
-            causes.push(self.cause(finding, name.into(), violation.sentence, time_ns));
+            causes.push(self.cause(finding, name, violation.sentence, time_ns));
             if !finding.is_accusation() {
                 break;
             }
@@ -210,7 +174,7 @@ impl Output<'_> {
         if causes.is_empty() {
             causes.push(self.cause(
                 finding,
-                finding.rule.name.to_string().into(),
+                finding.rule.name.to_string(),
                 self.sentence(finding),
                 finding.time_ns,
             ));
@@ -218,7 +182,7 @@ impl Output<'_> {
         causes
     }
 
-    fn cause(&self, finding: &Finding, name: CauseName, reason: String, time_ns: u64) -> Cause {
+    fn cause(&self, finding: &Finding, name: String, reason: String, time_ns: u64) -> Cause {
         let faults = self.record.load.faults.iter().map(|fault| &fault.record);
         let earlier = faults.filter(|fault| fault.started <= time_ns);
         let entry = if finding.is_accusation() {
@@ -226,12 +190,11 @@ impl Output<'_> {
         } else {
             None
         };
-        let is_too_wide = entry.as_ref().is_some_and(|entry| is_too_wide(entry, &name));
+        let report = finding.fact().and_then(crash_report);
         let is_accepted = entry.as_ref().is_some_and(|entry| entry.accept);
         Cause {
-            advice: is_too_wide.then(|| TOO_WIDE.to_string()),
-            name: name.name,
-            former_name: name.former,
+            name,
+            lines: report.as_deref().map(lines_of_source).unwrap_or_default(),
             verdict: finding.verdict().unwrap_or(finding.rule.verdict),
             reason,
             remedy: (!is_accepted).then(|| self.rule_with_remedy(finding)),

@@ -7,10 +7,11 @@ use std::process::ExitStatus;
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::{LogEnd, error_in_tail, former_error_of_log, tail_of_log};
+use quorate_harness::internal::nodes::{error_in_tail, tail_of_log};
 
 use super::causes::cause_of_fact;
-use crate::plan::CauseName;
+use super::excerpts::lines_of_source;
+use crate::storage::Cause;
 use crate::verdict::record::Fact;
 use crate::verdict::rules::NODE_EXITED;
 use crate::verdict::tests::seeded;
@@ -126,9 +127,8 @@ fn log_of(layout: &str, bug: &str, random: &mut Rng) -> String {
     log
 }
 
-fn cause_of(log: &str) -> CauseName {
-    let end = LogEnd { tail: tail_of_log(log, true), former_error: former_error_of_log(log, true) };
-    let exit = Fact::exit(NodeId(1), ExitStatus::from_raw(1 << 8), end);
+fn cause_of(log: &str) -> String {
+    let exit = Fact::exit(NodeId(1), ExitStatus::from_raw(1 << 8), tail_of_log(log, true));
     cause_of_fact(NODE_EXITED, &exit, Path::new("store/run"))
 }
 
@@ -145,11 +145,10 @@ fn each_bug_has_one_cause_which_matches_no_other_bug() {
 
         let mut names: BTreeMap<&str, BTreeSet<&String>> = BTreeMap::new();
         for (bug, cause) in &crashes {
-            names.entry(bug).or_default().insert(&cause.name);
+            names.entry(bug).or_default().insert(cause);
         }
-        let matches_other_bug = |(bug, cause): &(&str, CauseName)| {
-            let mut others = crashes.iter().filter(|(other, _)| other != bug);
-            others.any(|(_, other)| other.all().any(|name| *name == cause.name))
+        let matches_other_bug = |(bug, cause): &(&str, String)| {
+            crashes.iter().any(|(other, name)| other != bug && name == cause)
         };
         if names.values().any(|names| names.len() > 1) || crashes.iter().any(matches_other_bug) {
             failures.push(format!("{layout:?}: {names:#?}"));
@@ -159,12 +158,24 @@ fn each_bug_has_one_cause_which_matches_no_other_bug() {
 }
 
 #[test]
-fn report_that_is_a_part_of_another_does_not_match_that() {
-    let banner = cause_of("DB PANIC\n");
-    let whole = cause_of("DB PANIC\ntwo leaders, aborting\n");
-    assert_eq!(banner.name, "node-exited exit status: 1: DB PANIC.");
-    assert_eq!(whole.former.as_deref(), Some("node-exited exit status: 1: DB PANIC"));
-    assert!(whole.all().all(|name| *name != banner.name));
+fn stored_name_of_an_earlier_release_is_that_of_the_same_crash_in_any_line() {
+    let start = "node-exited exit status: 1";
+    let long = format!("fatal: db.c:9 {}", "on ".repeat(70));
+    for (log, stored, is_same) in [
+        ("fatal: db.c:9 bad sum", ": fatal db c 7 bad sum.", true),
+        ("fatal: bad sum at db.c:9", ": fatal bad sum at db c 7.", true),
+        ("fatal: bad sum", ": fatal bad sum", true),
+        (&long, &format!(": fatal db c 7 {}#0a1b2c3d.", "on ".repeat(56)), true),
+        ("fatal: db.c:9 bad sum", ": fatal db c 9 bad size.", false),
+        ("DB PANIC\ntwo leaders, aborting", ": DB PANIC.", false),
+        ("", "1.", false),
+    ] {
+        let cause = serde_json::json!({
+            "name": cause_of(log), "lines": lines_of_source(log), "verdict": "crashed", "reason": ""
+        });
+        let cause: Cause = serde_json::from_value(cause).expect("a cause");
+        assert_eq!(cause.has_name(&format!("{start}{stored}")), is_same, "{log}");
+    }
 }
 
 #[test]
@@ -173,20 +184,21 @@ fn crash_without_a_word_has_one_cause_whichever_routine_line_came_last() {
     for last in 0..lines.len() {
         let dated = |at: usize| format!("2027-01-15T00:00:{at:02}Z {}\n", lines[at % lines.len()]);
         let log = String::from_iter((0..20 + last).map(dated));
-        assert_eq!(cause_of(&log).name, "node-exited exit status: 1.");
+        assert_eq!(cause_of(&log), "node-exited exit status: 1.");
     }
 }
 
 #[test]
-fn crashes_differ_by_their_place_if_their_message_says_nothing() {
+fn crashes_differ_by_their_place_if_their_message_says_nothing_but_not_by_its_line() {
     for layout in [
         "InnoDB: Assertion failure in file /src/db.cc line 7",
-        "Traceback (most recent call last):\n  File \"db.py\", line 1\n    f(table_7[at])\nKeyError: 3",
+        "Traceback (most recent call last):\n  File \"db.py\", line 1\n    f(table[at])\nKeyError: 3",
         "Exception in thread \"main\" java.lang.IllegalStateException\n\
          \tat com.google.common.base.Preconditions.checkState(Preconditions.java:1)\n\tat Db.put(Db.java:7)",
     ] {
-        let other = layout.replace("table_7", "index").replace('7', "8");
-        assert_ne!(cause_of(layout).name, cause_of(&other).name, "{layout}");
+        let other = layout.replace("table", "index").replace("db.cc", "log.cc");
+        assert_ne!(cause_of(layout), cause_of(&other.replace("Db.put", "Db.get")), "{layout}");
+        assert_eq!(cause_of(layout), cause_of(&layout.replace('7', "80")), "{layout}");
     }
 }
 
@@ -199,7 +211,7 @@ fn last_error_is_not_routine_because_of_one_that_differs_in_a_word() {
              2027-01-15T00:00:09Z shutting down\n"
         ))
     });
-    assert_ne!(one.name, other.name);
+    assert_ne!(one, other);
 }
 
 #[test]
@@ -209,7 +221,7 @@ fn error_counts_in_a_log_that_has_only_json() {
         let dated = |(level, text)| {
             format!("2027-01-15T00:00:01Z {{\"level\": \"{level}\", \"msg\": \"{text}\"}}\n")
         };
-        cause_of(&lines.map(dated).concat()).name
+        cause_of(&lines.map(dated).concat())
     });
     assert_ne!(one, other);
 }
@@ -227,6 +239,6 @@ fn signal_is_explained_by_a_last_error_but_not_by_a_warning() {
 fn long_reports_differ_by_the_hash_of_their_ends() {
     let line = |message: &str| format!("2027-01-15T00:00:01Z fatal: {message}\n");
     let start = String::from_iter(('a'..='z').map(|letter| line(&format!("no {letter} in here"))));
-    let [one, other] = [BUGS[1], BUGS[2]].map(|bug| cause_of(&(start.clone() + &line(bug))).name);
+    let [one, other] = [BUGS[1], BUGS[2]].map(|bug| cause_of(&(start.clone() + &line(bug))));
     assert!(one != other && one.len() == other.len() && one.len() < 400, "{one}\n{other}");
 }

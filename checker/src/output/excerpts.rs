@@ -28,12 +28,9 @@ pub(super) fn in_one_line(report: &str) -> String {
 }
 
 /// The [stable words](stable_words) of all lines of a crash report, without dates. A hash stands for those beyond the
-/// limit. They end with a full stop, unlike the names of releases up to 0.7, which may match other crashes, too.
+/// limit.
 pub(super) fn words_of_report(report: &str, run: &Path) -> String {
-    // The word `line` between a file and a number is another way to write a place.
-    let report = SOURCE_EXTENSIONS.iter().fold(report.to_string(), |report, extension| {
-        report.replace(&format!("{extension} line "), &format!("{extension}:"))
-    });
+    let report = with_short_places(report);
     let mut words = Vec::from_iter(report.lines().flat_map(|line| all_stable_words(line, run)));
     words.retain(|word| !is_date_word(word));
     if words.len() <= STABLE_WORDS_MAX {
@@ -43,8 +40,20 @@ pub(super) fn words_of_report(report: &str, run: &Path) -> String {
     format!("{} #{:.8}.", words.join(" "), blake3::hash(rest.as_bytes()).to_hex().as_str())
 }
 
-/// The words of a message, without directories, the name of a thread, and numbers other than lines of source
-/// code. These differ between two crashes with one cause.
+/// The lines of source code that a crash report names.
+pub(super) fn lines_of_source(report: &str) -> Vec<u32> {
+    with_short_places(report).split_whitespace().filter_map(line_of_source).collect()
+}
+
+/// The word `line` between a file and a number is another way to write a place.
+fn with_short_places(report: &str) -> String {
+    SOURCE_EXTENSIONS.iter().fold(report.to_string(), |report, extension| {
+        report.replace(&format!("{extension} line "), &format!("{extension}:"))
+    })
+}
+
+/// The words of a message, without directories, the name of a thread, and numbers. These differ between two
+/// crashes with one cause, and a line of source code moves with each edit above it.
 /// `run`: the directory of the run, whose name may have spaces.
 pub(super) fn stable_words(message: &str, run: &Path) -> String {
     let mut words = all_stable_words(message, run);
@@ -63,7 +72,6 @@ fn all_stable_words(message: &str, run: &Path) -> Vec<String> {
     for name in paths.filter_map(|path| path.rsplit('/').next()) {
         let parts = name.split(|c: char| !c.is_alphanumeric());
         words.extend(parts.filter(|part| !part.is_empty() && !is_number(part, name)));
-        words.extend(line_of_source(name));
     }
     words.into_iter().map(String::from).collect()
 }
@@ -88,11 +96,10 @@ fn is_number(part: &str, word: &str) -> bool {
 }
 
 /// The number of the line in a place such as `raft.rs:120:5`.
-fn line_of_source(word: &str) -> Option<&str> {
-    let (file, rest) = word.split_once(':')?;
-    let line = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-    (!line.is_empty() && SOURCE_EXTENSIONS.iter().any(|extension| file.ends_with(extension)))
-        .then_some(line)
+fn line_of_source(word: &str) -> Option<u32> {
+    let (_, rest) =
+        SOURCE_EXTENSIONS.iter().find_map(|extension| word.split_once(&format!("{extension}:")))?;
+    rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
 /// Replaces the date of each line by its time in the history, which began at `started`.
@@ -165,12 +172,16 @@ mod tests {
     }
 
     #[test]
-    fn real_crash_keeps_its_cause_after_any_other_and_in_another_thread_and_directory() {
+    fn real_crash_keeps_its_cause_after_any_other_and_in_another_thread_directory_and_line() {
         let crashes = real_crashes();
         for (output, _) in &crashes {
             let expected = cause_of(&logged(1, "", output));
             let moved = output.replace("/srv/db", "/opt/x").replace("'main'", "'pool'");
             let moved = moved.replace("\"main\"", "\"pool\"").replace("0x", "0x1");
+            let moved = SOURCE_EXTENSIONS.iter().fold(moved, |moved, extension| {
+                moved.replace(&format!("{extension}:"), &format!("{extension}:10"))
+            });
+            let moved = moved.replace("line ", "line 10").replace("{line,", "{line,10");
             for (earlier, _) in &crashes {
                 let earlier = earlier.replace(CLOSED, "a retry") + &"serving\n".repeat(5);
                 let log = logged(1, "", &earlier) + &logged(9, "", &moved);
@@ -239,7 +250,7 @@ mod tests {
         let panic = ["thread 'main' (7) panicked at a.rs:1:5:", "index 9", "note: error"];
         for (lines, expected) in [
             (&["fatal: bad record at 0x1f in log-7", "bye"][..], "fatal bad record at in log"),
-            (&panic, "thread panicked at a rs 1 index"),
+            (&panic, "thread panicked at a rs index"),
             (&["panic: nil map", "...", "errors.go:7"], "panic nil map"),
             (&["serving", "the log ends at 7"], "the log ends at"),
             (&["cannot open my store/run/nodes/1/wal"], "cannot open wal"),

@@ -44,7 +44,7 @@ impl Output<'_> {
             match &finding.evidence {
                 Evidence::History => continue,
                 Evidence::Fact(fact @ Fact::NodeExited { node, .. }) => {
-                    let exit = (*node, cause_of_fact(finding.rule, fact, self.dir.path()).name);
+                    let exit = (*node, cause_of_fact(finding.rule, fact, self.dir.path()));
                     if exited.contains(&exit) {
                         let again = format!("node {node} also ended at its next start");
                         if !reasons.contains(&again) {

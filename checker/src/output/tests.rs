@@ -179,12 +179,8 @@ fn outage_has_its_start_and_its_fault_even_if_it_has_ended() {
 
 #[test]
 fn log_of_a_crashed_node_is_not_part_of_the_main_reason() {
-    let exit = Fact::NodeExited {
-        node: 2,
-        exit: Default::default(),
-        log_tail: String::from("a\nb"),
-        former_error: None,
-    };
+    let exit =
+        Fact::NodeExited { node: 2, exit: Default::default(), log_tail: String::from("a\nb") };
     let lines = lines(&record(&[(5, exit)]));
     assert_eq!(lines[0].lines().count(), 1);
     assert_eq!(lines[1], "the last lines of nodes/2/node.log:\na\nb");

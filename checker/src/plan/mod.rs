@@ -51,7 +51,7 @@ pub(crate) use faults::{
 use faults::{draw, selection};
 pub(crate) use load::{AsMaelstrom, Endings, Load, LoadKind, is_pinned};
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
-pub(crate) use policy::known::{CauseName, KnownCauses};
+pub(crate) use policy::known::KnownCauses;
 pub(crate) use policy::parts::*;
 pub(crate) use policy::{FinalOperations, Policy, Probes, VIOLATION_RULE};
 pub use properties::DEFAULT_STORE;

@@ -148,9 +148,9 @@ impl Expectation {
 pub(crate) struct Cause {
     /// Runs with the same kind of failure share it.
     pub name: String,
-    /// See [`CauseName::former`](crate::plan::CauseName::former). Only a run that has just ended has it.
-    #[serde(skip)]
-    pub former_name: Option<String>,
+    /// The lines of source code in the report of a crash. They distinguish bugs only within one build.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lines: Vec<u32>,
     pub verdict: Verdict,
     pub reason: String,
     /// `None` if the cause is accepted. Releases before 0.8 did not store it.
@@ -159,17 +159,24 @@ pub(crate) struct Cause {
     /// The entry of `documented` that covers it, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known: Option<String>,
-    /// What to change in that entry.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub advice: Option<String>,
     #[serde(rename = "accepted", default)]
     pub is_accepted: bool,
 }
 
 impl Cause {
     /// `stored`: the name of a cause in the results of any release.
-    pub fn has_name(&self, stored: &String) -> bool {
-        self.name == *stored || self.former_name.as_ref() == Some(stored)
+    pub fn has_name(&self, stored: &str) -> bool {
+        // Releases up to 0.8 put lines of source code among the words, and up to 0.7 no full stop.
+        let own = self.name.trim_end_matches('.');
+        let stored = stored.trim_end_matches('.');
+        let (status, report) = stored.split_at(stored.rfind(": ").unwrap_or(0));
+        let words = report.split(' ').filter(|word| word.parse::<u32>().is_err());
+        let without_lines = format!("{status}{}", Vec::from_iter(words).join(" "));
+        match without_lines.rsplit_once(" #") {
+            // Those lines were also a part of the hash of a long report.
+            Some((start, _)) if !self.lines.is_empty() => own.starts_with(start),
+            _ => own == stored || own == without_lines,
+        }
     }
 }
 

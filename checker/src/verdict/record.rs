@@ -11,7 +11,7 @@ use quorate_harness::internal::assertions::Assertion;
 use quorate_harness::internal::client::Mistake;
 use quorate_harness::internal::faults::{Effect, Fault, Idle, Kind, Step, Struck};
 use quorate_harness::internal::load::{Availability, FaultRecord, Tally, Totals};
-use quorate_harness::internal::nodes::{CommandKind, Exit, LogEnd, Messages, error_in_tail};
+use quorate_harness::internal::nodes::{CommandKind, Exit, Messages, error_in_tail};
 use quorate_harness::internal::service::{ClaimedOutage, ListedOutage};
 use quorate_lab::internal::{Bottleneck, MessageEvent};
 use quorate_scheduler::connections::End;
@@ -127,9 +127,6 @@ pub(crate) enum Fact {
         #[serde(flatten)]
         exit: Exit,
         log_tail: String,
-        /// See [`LogEnd::former_error`].
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        former_error: Option<String>,
     },
     /// A node has exited in a way that the field `restart` of its description allows.
     SupervisedExit {
@@ -200,8 +197,6 @@ pub(crate) enum Fact {
     NodeNotReady {
         node: u16,
         fatal_message: Option<String>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        former_error: Option<String>,
         error: String,
     },
     NodeGivenUp {
@@ -364,9 +359,8 @@ pub(crate) enum Fact {
 }
 
 impl Fact {
-    pub fn exit(id: NodeId, status: ExitStatus, log: LogEnd) -> Fact {
-        let LogEnd { tail: log_tail, former_error } = log;
-        Fact::NodeExited { node: id.0, exit: Exit(status), log_tail, former_error }
+    pub fn exit(id: NodeId, status: ExitStatus, log_tail: String) -> Fact {
+        Fact::NodeExited { node: id.0, exit: Exit(status), log_tail }
     }
 
     /// Whether one of the user's commands has reached no result.

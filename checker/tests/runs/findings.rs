@@ -189,7 +189,7 @@ fn full_store_is_named_with_its_remedy() {
 
 #[test]
 #[ignore = "slow"]
-fn accepted_crash_covers_no_other_below_its_banner_and_a_former_name_still_matches() {
+fn accepted_crash_covers_no_other_below_its_banner() {
     let Some(project) = Project::with_python(&[Feature::Scheduler]) else { return };
     project.write("compacting.py", include_str!("../../../scripts/calibration/compacting.py"));
     let run = |bug: &str, entries: &str, code| {
@@ -203,17 +203,57 @@ fn accepted_crash_covers_no_other_below_its_banner_and_a_former_name_still_match
     run("two-leaders", "", 4);
     let cause = format!("{start}STORE PANIC two leaders have one ballot {footer}.");
     assert_eq!(causes(&project)[0].0, cause);
-    run("two-leaders", &entry("x", &cause, "accept = true"), 0).lacks(&["names only one line"]);
+    run("two-leaders", &entry("x", &cause, "accept = true"), 0);
     run("two-leaders", &entry("x", &cause.replace("ballot", "log"), "accept = true"), 4);
     run("two-leaders", &entry("x", &format!("{start}{footer}."), "accept = true"), 4);
+}
 
-    let former = entry("x", &format!("{start}{footer}"), "accept = true");
-    run("two-leaders", &former, 0).has(&["names only one line of this crash"]);
+/// Writes a store that prints this report, in the notation of Python, at its 21st request.
+fn write_crashing_store(project: &Project, report: &str, lines: &str) {
+    write_store(project, "", "crashes", lines);
+    let program = project.read("flawed.py");
+    project.write("flawed.py", program.replace("\"fatal: the table of sessions is full\"", report));
+}
+
+#[test]
+fn accepted_crash_stays_accepted_in_another_line() {
+    let Some(project) = with_store("", "", "") else { return };
+    let line = format!("run db.toml {SHORT} --nemesis none");
+    let panic = |line| format!(r#""thread 'main' panicked at src/disk.rs:{line}:5:\nold log""#);
+    write_crashing_store(&project, &panic(40), "");
+    project.expect(&line, 4, &[]);
+    assert_eq!(project.results()["causes"][0]["lines"][0], 40);
+
+    let accepted = entry("x", &causes(&project)[0].0, "accept = true");
+    write_crashing_store(&project, &panic(42), &accepted);
+    project.expect(&line, 0, &["known and accepted"]);
+}
+
+#[test]
+fn entry_with_only_a_banner_accepts_no_crash_below_it() {
+    let Some(project) = with_store("", "", "") else { return };
+    let banner = entry("x", "node-exited exit status: 1: DB PANIC", "accept = true");
+    write_crashing_store(&project, r#""DB PANIC\nTwo leaders have one term, aborting.""#, &banner);
+    project.expect(&format!("run db.toml {SHORT} --nemesis none"), 4, &["matched nothing"]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn finding_with_a_former_name_is_known_in_its_replay_and_is_shrunk() {
+fn search_separates_equal_crashes_in_two_lines() {
+    let Some(project) = with_store("", "", "") else { return };
+    write_crashing_store(
+        &project,
+        r#"f"fatal: db.c:{__import__('os').urandom(1)[0] % 2} bad sum""#,
+        "",
+    );
+    let line =
+        "search db.toml --seed 1 --seeds 6 --no-shrink --nemesis pause --time-limit 3 --rate 30";
+    project.expect(line, 4, &["db.c:0 bad sum", "db.c:1 bad sum"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn finding_with_a_name_of_0_7_is_known_in_its_replay_and_is_shrunk() {
     let Some(project) = with_store("", "crashes", "") else { return };
     project.expect(&format!("run db.toml {SHORT} --nemesis none"), 4, &["sessions is full.\"]"]);
     let results = project.latest().join("results.json");

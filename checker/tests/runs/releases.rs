@@ -447,11 +447,10 @@ fn seed_of_0_8_is_replayed_with_its_patient_clients_and_its_cause() {
     if Project::with_python(FOR_SEARCH).is_none() {
         return;
     }
-    let crash = ["known bug: the store panics [node-exited exit status: 1: STORE PANIC two"];
+    let crash = ["causes = [\"node-exited exit status: 1: STORE PANIC two"];
     let of_test = ["/has_probes", "/search/patient/clients", "/search/patient/wait_ms"];
-    let of_results =
-        ["/causes/advice", "/causes/remedy", "/causes/rule", "/findings/remedy", "/has_compacted"];
-    let of_record = ["/record/disks/has_compacted", "/record/events/former_error"];
+    let of_results = ["/causes/remedy", "/causes/rule", "/findings/remedy", "/has_compacted"];
+    let of_record = ["/record/disks/has_compacted"];
     let kept =
         [("test.json", &of_test[..]), ("results.json", &of_results), ("record.json", &of_record)];
     assert_replay_keeps_the_plan_and_keys("0.8/crash", 4, &crash, &kept);

@@ -19,7 +19,7 @@
 //! Erlang, Go, Java, Node.js, Python, Rust and Redis.
 //!
 //! One bug can have several causes, for example if the node has handled another error just before.
-//! Two bugs share a cause if their messages differ only in directories, or in numbers other than
+//! Two bugs share a cause if their messages differ only in directories, or in numbers, such as
 //! lines of source code. They may also share one if their messages have none of those words, and
 //! stand beside a line that has.
 

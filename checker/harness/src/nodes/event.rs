@@ -5,7 +5,6 @@ use std::time::Instant;
 
 use quorate_client::wire::NodeId;
 
-use super::LogEnd;
 use crate::faults::Kind;
 
 /// An event of the nodes.
@@ -20,7 +19,7 @@ pub enum NodeEvent {
     /// The node has exited after a failure of its disk.
     Exited(NodeId, ExitStatus),
     /// The node has exited, and its supervisor will start it again.
-    SupervisedExit(NodeId, ExitStatus, LogEnd),
+    SupervisedExit(NodeId, ExitStatus, String),
     /// The node runs, but does not serve after a failure of its disk.
     Unresponsive(NodeId),
     /// The node keeps failing after a fault of this kind, and is not started again.

@@ -14,7 +14,7 @@ use quorate_terminal::printable::is_unprintable;
 
 use super::crash_report::{self, TAIL_LINES};
 use super::log_entries::Line;
-use super::{Error, FailedStart, Nodes, System, files, former_error};
+use super::{Error, FailedStart, Nodes, System, files};
 use crate::lock::lock;
 
 const LINE_CHARS_MAX: usize = 2_000;
@@ -29,15 +29,6 @@ const GAP: &str = "...";
 /// Separates the lines of a log from its path, in the one field that the released [`Error`] has for both.
 const WHOLE_LOG: &str = "\n  whole log: ";
 
-/// The end of the log of a node that has failed.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct LogEnd {
-    /// See [`Nodes::log_tail`].
-    pub tail: String,
-    /// See [`former_error_of_log`].
-    pub former_error: Option<String>,
-}
-
 impl Error {
     /// The message that most likely says why a node did not start.
     #[doc(hidden)]
@@ -51,12 +42,6 @@ impl Error {
         error_in_tail(tail, has_exit_code && tail != "none")
             .or_else(|| error_in_tail(&self.headline(), false))
     }
-
-    /// The one error by which releases up to 0.7 named a failed start. `end`: that of the node's log.
-    #[doc(hidden)]
-    pub fn former_error(&self, end: LogEnd) -> Option<String> {
-        end.former_error.or_else(|| former_error_of_log(&self.headline(), false))
-    }
 }
 
 impl<S: System + ?Sized> Nodes<S> {
@@ -65,15 +50,11 @@ impl<S: System + ?Sized> Nodes<S> {
         tail_of_log(&self.log_of_process(id), false)
     }
 
-    /// `status`: that of the node, if it has ended.
+    /// As [`Nodes::log_tail`]. `status`: that of the node, if it has ended.
     #[doc(hidden)]
-    pub fn log_end(&self, id: NodeId, status: Option<ExitStatus>) -> LogEnd {
-        let log = self.log_of_process(id);
+    pub fn log_end(&self, id: NodeId, status: Option<ExitStatus>) -> String {
         let has_exit_code = status.is_some_and(|status| status.code().is_some());
-        LogEnd {
-            tail: tail_of_log(&log, has_exit_code),
-            former_error: former_error_of_log(&log, has_exit_code),
-        }
+        tail_of_log(&self.log_of_process(id), has_exit_code)
     }
 
     fn log_of_process(&self, id: NodeId) -> String {
@@ -121,7 +102,7 @@ impl<S: System + ?Sized> Nodes<S> {
         status: Option<ExitStatus>,
         advice: Option<String>,
     ) -> String {
-        let tail = self.log_end(id, status).tail;
+        let tail = self.log_end(id, status);
         let tail = if tail.is_empty() { "none" } else { &tail };
         let advice = advice.map_or(String::new(), |advice| format!("\n  {advice}"));
         format!("{tail}{advice}{WHOLE_LOG}{}", files::log(&self.dir, id).display())
@@ -156,12 +137,6 @@ pub fn tail_of_log(log: &str, has_exit_code: bool) -> String {
     } else {
         with_error
     }
-}
-
-/// The one error by which releases up to 0.7 named the end of a log. `has_exit_code`: see [`error_in_tail`].
-pub fn former_error_of_log(log: &str, has_exit_code: bool) -> Option<String> {
-    let escaped = Vec::from_iter(lines_of_ended_process(log).into_iter().map(escape));
-    former_error::find(&Vec::from_iter(escaped.iter().map(String::as_str)), has_exit_code)
 }
 
 /// If one of several processes has ended, only its lines: the others go on logging, also about its end.

@@ -45,7 +45,6 @@ mod event;
 mod exit;
 mod faults;
 pub mod files;
-mod former_error;
 mod hosts;
 mod lifecycle;
 mod log_entries;
@@ -77,7 +76,7 @@ pub use hosts::create_hosts;
 pub use lifecycle::RestartPolicy;
 #[doc(hidden)]
 pub use log_words::is_date_word;
-pub use logs::{LogEnd, error_in_tail, former_error_of_log, tail_of_log};
+pub use logs::{error_in_tail, tail_of_log};
 pub use quorate_lab::clocks;
 pub use stack_traces::{StackTrace, most_frequent_trace};
 use state::NodeState;

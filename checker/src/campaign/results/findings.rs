@@ -20,9 +20,9 @@ const KEPT_MAX: usize = 3;
 /// Further causes of one verdict count as one. An assertion may have a new message in each seed.
 const CAUSES_MAX: usize = 50;
 
-/// The verdict and the name of a cause, and its entry of `documented`.
+/// The verdict, the name and the lines of a cause, and its entry of `documented`.
 /// The worst is the least, and runs without a verdict come last.
-type Key = (Reverse<RunResult>, Option<String>, Option<String>);
+type Key = (Reverse<RunResult>, Option<(String, Vec<u32>)>, Option<String>);
 
 #[derive(Default)]
 pub(crate) struct Findings {
@@ -60,7 +60,7 @@ impl Findings {
             let cause = self.causes.entry(self.key(&row)).or_default();
             cause.count += 1;
             if cause.rows.is_empty() {
-                cause.remarks.extend(row.remarks().chain(&remark).cloned());
+                cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
             }
             if cause.keeps(&row) {
                 cause.rows.push(row);
@@ -78,7 +78,7 @@ impl Findings {
                         "the seed 0 stands for the survey, which runs before the first seed",
                     ));
                 }
-                cause.remarks.extend(row.remarks().chain(&remark).cloned());
+                cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
                 cause.rows.push(row);
             }
         }
@@ -168,7 +168,8 @@ impl Findings {
     fn key(&self, row: &Row) -> Key {
         let result = Reverse(row.state.result());
         let known = row.known().cloned();
-        let key = (result, row.finished().and_then(|run| run.cause.clone()), known.clone());
+        let name = row.finished().and_then(|run| run.cause.clone());
+        let key = (result, name.map(|name| (name, row.lines().to_vec())), known.clone());
         let similar =
             self.causes.keys().filter(|(other, _, entry)| *other == result && *entry == known);
         if self.causes.contains_key(&key) || similar.count() < CAUSES_MAX {

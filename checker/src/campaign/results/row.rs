@@ -172,9 +172,9 @@ impl Row {
         self.own_cause()?.known.as_ref()
     }
 
-    /// That entry, and what to change in it.
-    pub fn remarks(&self) -> impl Iterator<Item = &String> {
-        self.own_cause().into_iter().flat_map(|cause| cause.known.iter().chain(&cause.advice))
+    /// See [`Cause::lines`].
+    pub fn lines(&self) -> &[u32] {
+        self.own_cause().map_or(&[], |cause| &cause.lines)
     }
 
     /// The rule of its cause, with the remedy.

@@ -67,7 +67,14 @@ impl Shrinker {
             })
         };
         let is_alike = [&self.cause, &run.cause].into_iter().all(is_listed);
-        let is_same = |name| run.results.causes.first().is_some_and(|cause| cause.has_name(name));
+        // The stored run may be of another build, whose lines of source code say nothing.
+        let smallest = self.smallest.as_ref().and_then(|known| known.run.results.causes.first());
+        let is_same = |name: &String| {
+            run.results.causes.first().is_some_and(|cause| match smallest {
+                Some(known) => (&known.name, &known.lines) == (&cause.name, &cause.lines),
+                None => cause.has_name(name),
+            })
+        };
         let rule = run.results.findings.first().map(|finding| &finding.rule);
         run.results.verdict == self.verdict
             && (self.rule.is_none() || self.rule.as_ref() == rule)

@@ -8,28 +8,6 @@ use quorate_systems::described::{Documented, Source};
 
 use crate::plan::Plan;
 
-/// The name that runs with the same kind of failure share.
-#[derive(Clone, Default)]
-pub(crate) struct CauseName {
-    pub name: String,
-    /// The name that releases up to 0.7 gave this failure, if that differs. Descriptions and stored runs may have it.
-    /// No failure has such a name today, so a name of today matches no other failure.
-    pub former: Option<String>,
-}
-
-impl CauseName {
-    /// The name of today, and then the former one.
-    pub fn all(&self) -> impl Iterator<Item = &String> {
-        [&self.name].into_iter().chain(&self.former)
-    }
-}
-
-impl From<String> for CauseName {
-    fn from(name: String) -> CauseName {
-        CauseName { name, former: None }
-    }
-}
-
 /// The field `documented` of a description, as it applies to one run.
 pub(crate) struct KnownCauses<'a> {
     description: Option<&'a Source>,
@@ -49,13 +27,13 @@ impl KnownCauses<'_> {
     /// have started before it showed. A later one cannot explain it.
     pub fn entry_for<'a>(
         &self,
-        cause: &CauseName,
+        cause: &str,
         earlier: impl Iterator<Item = &'a FaultRecord>,
     ) -> Option<Documented> {
         let kinds = Vec::from_iter(BTreeSet::from_iter(earlier.map(|fault| fault.kind)));
         self.documented(&kinds)
             .into_iter()
-            .filter(|entry| cause.all().any(|name| entry.covers(name)))
+            .filter(|entry| entry.covers(cause))
             .min_by_key(|entry| !entry.accept)
     }
 }

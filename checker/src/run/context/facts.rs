@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use quorate_harness::internal::load::Recorder;
-use quorate_harness::internal::nodes::{Exit, LogEnd, NodeEvent, error_in_tail};
+use quorate_harness::internal::nodes::{Exit, NodeEvent, error_in_tail};
 use quorate_lab::internal::lock::lock;
 
 use crate::verdict::record::{Event, Fact};
@@ -85,11 +85,11 @@ impl Facts {
             NodeEvent::Note(sentence) => self.recorder.note(&sentence),
             NodeEvent::DiskFailed(id, cause) => self.add(Fact::DiskFailed { node: id.0, cause }),
             NodeEvent::DiskRecovered(id) => self.add(Fact::DiskRecovered { node: id.0 }),
-            NodeEvent::Exited(id, status) => self.add(Fact::exit(id, status, LogEnd::default())),
+            NodeEvent::Exited(id, status) => self.add(Fact::exit(id, status, String::new())),
             NodeEvent::SupervisedExit(id, status, log) => {
                 self.recorder
                     .note(&format!("{id} has ended with {status}; its supervisor starts it again"));
-                let fatal_message = error_in_tail(&log.tail, !status.success());
+                let fatal_message = error_in_tail(&log, !status.success());
                 self.add(Fact::SupervisedExit { node: id.0, exit: Exit(status), fatal_message });
                 if !status.success() && !self.explain_exit(id.0, recovery_timeout) {
                     self.add_once(Fact::ExitUnexplained { node: id.0 });

@@ -9,7 +9,6 @@ use quorate_lab::internal::lock::lock;
 
 use super::RunContext;
 use crate::output::cause_so_far;
-use crate::plan::CauseName;
 use crate::verdict::record::Fact;
 
 /// A node that has served nothing through this many restarts stays down, and the load ends.
@@ -21,7 +20,7 @@ const FRUITLESS_RESTARTS_MAX: u32 = 3;
 pub(crate) struct AcceptedExits(BTreeMap<NodeId, (u64, u32)>);
 
 impl RunContext<'_> {
-    pub fn accepts(&self, cause: &CauseName) -> bool {
+    pub fn accepts(&self, cause: &str) -> bool {
         self.policy.accepts_causes
             && self
                 .known_causes
@@ -29,7 +28,7 @@ impl RunContext<'_> {
                 .is_some_and(|entry| entry.accept)
     }
 
-    pub fn cause_of(&self, fact: &Fact) -> CauseName {
+    pub fn cause_of(&self, fact: &Fact) -> String {
         cause_so_far(
             fact,
             self.policy,

@@ -261,7 +261,6 @@ impl FinalChecks<'_> {
                 self.context.add_failure(Fact::NodeNotReady {
                     node: id.0,
                     fatal_message: error.fatal_message(),
-                    former_error: error.former_error(self.context.nodes.log_end(id, None)),
                     error: error.to_string(),
                 });
             }

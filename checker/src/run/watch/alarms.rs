@@ -75,12 +75,12 @@ impl Log {
     fn record(&mut self, line: String, context: &RunContext<'_>) {
         let fact = Fact::Alarm { node: self.node, line };
         let cause = context.cause_of(&fact);
-        if self.causes.contains_key(&cause.name) {
+        if self.causes.contains_key(&cause) {
             return;
         }
         let is_accepted = context.accepts(&cause);
         if self.causes.values().filter(|other| **other == is_accepted).count() < CAUSES_MAX {
-            self.causes.insert(cause.name, is_accepted);
+            self.causes.insert(cause, is_accepted);
             context.facts.add(fact);
         }
     }

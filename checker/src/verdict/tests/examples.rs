@@ -21,10 +21,7 @@ pub(crate) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (exited(node), Crashed),
         (Fact::NodeUnresponsive { node }, Crashed),
         (Fact::NodeSilent { node, since_ns: 0, error: text(), log_tail: text() }, Crashed),
-        (
-            Fact::NodeNotReady { node, fatal_message: None, former_error: None, error: text() },
-            Crashed,
-        ),
+        (Fact::NodeNotReady { node, fatal_message: None, error: text() }, Crashed),
         (Fact::WritesStalled { since_ns: 0, error: text() }, Crashed),
         (congested, Crashed),
         (Fact::ProtocolError { error: text() }, Crashed),

@@ -221,7 +221,7 @@ impl Tester<'_> {
         let nodes = self.context.nodes;
         let symptom = match nodes.start_on(id, state, START_TIME_MAX)? {
             LoneStart::Exited(status) => {
-                Some(self.context.cause_of(&self.context.exit_of(id, status)).name)
+                Some(self.context.cause_of(&self.context.exit_of(id, status)))
             }
             LoneStart::Silent => Some(format!("no answer within {} s", START_TIME_MAX.as_secs())),
             LoneStart::Runs => match self.reads.as_ref().zip(events) {
