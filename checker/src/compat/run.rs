@@ -243,6 +243,7 @@ impl Replay {
             stop_at_first,
             node_bin,
             command,
+            is_of_user: true,
             ..plan::Replay::of(&dir)
         })
     }

@@ -113,7 +113,6 @@ impl Output<'_> {
                 String::from("install that program, or correct the command")
             }
             Fact::NeverWritten if self.may_need_longer_timeout() => String::from(RAISE_TIMEOUT),
-            Fact::OtherCheckout { .. } => String::from("name the system before --replay"),
             Fact::CommandFailed { .. } => String::from("correct the command of that fault"),
             Fact::FunctionStalled { function } => {
                 format!("read the errors of `{function}` in the history")

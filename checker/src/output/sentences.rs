@@ -154,9 +154,6 @@ impl Output<'_> {
                 "the command {name} did not end within {} s without a fault, and was killed",
                 *timeout_ms as f64 / 1e3
             ),
-            Fact::OtherCheckout { file } => {
-                format!("the replay has not tested {file}, so it does not show a repair there")
-            }
             Fact::CommandFailed { error } => format!("the load ended early, because {error}"),
             Fact::MemberChangeUnfinished { node } => {
                 format!("the change of member {node} has failed, although all is healed")

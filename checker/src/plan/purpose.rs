@@ -58,9 +58,6 @@ pub struct OriginalRun {
     pub programs: BTreeSet<String>,
     /// Its copy of the description's files, if their own directory no longer exists.
     pub description: Option<PathBuf>,
-    /// Of a finding: the file in the present checkout that the user evidently means, although the replay
-    /// tests another.
-    pub namesake: Option<PathBuf>,
     /// If its results were kept: the causes of its findings, and the calls that its faults have hit.
     pub causes: Option<Vec<String>>,
     pub hits: Vec<CrashHit>,

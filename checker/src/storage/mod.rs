@@ -31,6 +31,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::{self, Plan};
 
+mod checkout;
 mod copy;
 mod determinism;
 mod final_restarts;

@@ -24,10 +24,9 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::error::Error;
-use crate::plan::{self, Deployment, Derived, Machine, OriginalRun, Plan, Planned, Replay};
+use crate::plan::{self, Derived, Machine, OriginalRun, Plan, Planned, Replay};
 use crate::storage;
-use crate::storage::{Calls, ISSUE, RunDir, passwords};
-use crate::terminal::typed;
+use crate::storage::{Calls, ISSUE, RunDir, checkout, passwords};
 use crate::verdict::disks::Disks;
 
 /// The fields of an invocation that a replay needs.
@@ -49,20 +48,15 @@ pub(crate) fn plan_replay(
     let mut plan = Plan::read(dir).map_err(Error::Replay)?.derive(Derived::Replay(replay));
     let mut original = plan.original.clone();
 
-    let mut remarks = Vec::from_iter(find_namesake(&plan, &mut original, dir));
+    let mut remarks = Vec::from_iter(restore_passwords(&mut plan, dir)?);
+    if replay.is_of_user {
+        checkout::check(&plan, replay).map_err(|why| refused(dir, &why))?;
+    }
     remarks.extend(find_description(&mut plan, &mut original, dir)?);
-    remarks.extend(restore_passwords(&mut plan, dir)?);
     remarks.extend(take_edits_of_bundle(&mut plan, dir));
     if replay.node_bin.as_deref().is_some_and(|program| plan.target.node_bin() != Some(program)) {
         remarks.push(String::from(
             "--node-bin has no effect: that run has not started nodes of Quorate",
-        ));
-    }
-    if let Some(system) = plan.target.description().filter(|system| system.was_edited()) {
-        remarks.push(format!(
-            "{0} has changed, but the replay uses its stored text; to test the new one: checker run {0} --replay {1}",
-            typed(&system.name),
-            typed(&dir.to_string_lossy())
         ));
     }
     let checked = plan.subject().check().and_then(|()| plan::check_bounds(&plan));
@@ -116,28 +110,6 @@ fn read_results(original: &mut OriginalRun, dir: &Path) {
 fn with_stored_crash_points(plan: Plan, dir: &Path) -> Plan {
     let hits = Disks::read(dir).hits;
     plan.with_crash_points((!hits.is_empty()).then_some(hits))
-}
-
-/// If the user is in another checkout than the run in `dir` was, says that the replay does not test it.
-fn find_namesake(plan: &Plan, original: &mut OriginalRun, dir: &Path) -> Option<String> {
-    let Deployment::Described { source: system, .. } = &plan.target.deployment else { return None };
-    if dir.join("..").join(ISSUE).is_file() {
-        return None;
-    }
-    let namesake = system.namesake(dir)?;
-    let file = typed(&namesake.to_string_lossy());
-    let name = if namesake.extension().is_some_and(|end| end == "toml") {
-        file.clone()
-    } else {
-        typed(&system.name)
-    };
-    if storage::Results::read(dir).map_or(true, |results| results.exit_code != 0) {
-        original.namesake = Some(namesake);
-    }
-    Some(format!(
-        "the replay tests the files of its run, and not {file}; to test that: checker run {name} --replay {}",
-        typed(&dir.to_string_lossy())
-    ))
 }
 
 /// Nodes that the checker starts may also work with a placeholder as their password, as they do in a bundle.

@@ -14,8 +14,7 @@ struct Consequence {
     effect: fn(&Finding) -> bool,
 }
 
-const ALL: [Consequence; 9] = [
-    Consequence { cause: is_accusation, effect: is_of_other_checkout },
+const ALL: [Consequence; 8] = [
     Consequence { cause: is_accusation, effect: is_missing_coverage },
     Consequence { cause: is_accusation, effect: is_final_failure_of_client },
     Consequence { cause: is_outage, effect: is_untested_claim },
@@ -38,10 +37,6 @@ pub(super) fn causes(findings: &[Finding]) -> Vec<&Finding> {
 
 fn is_accusation(finding: &Finding) -> bool {
     finding.rule.verdict.is_accusation()
-}
-
-fn is_of_other_checkout(finding: &Finding) -> bool {
-    matches!(finding.fact(), Some(Fact::OtherCheckout { .. }))
 }
 
 fn is_over_budget(finding: &Finding) -> bool {

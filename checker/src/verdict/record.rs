@@ -344,10 +344,6 @@ pub(crate) enum Fact {
     PacketsDropped {
         what: String,
     },
-    /// The replay of a finding has not tested this file, which its user evidently means.
-    OtherCheckout {
-        file: String,
-    },
     /// The scheduler could not imitate something, so a sound program may fail or be late.
     SchedulerLimit {
         what: String,

@@ -50,8 +50,8 @@ fn kept_finding_tests_the_checkout_that_is_named() {
     project.shell(line, 0, &[]);
     write_store(&project, "main", "", "");
 
-    let advice = ["to test that: checker run ", "branch/db.toml --replay finding", "vacuous · "];
-    project.shell("cd branch && checker run --replay finding", 3, &advice);
+    let advice = ["to test it: checker run db.toml --replay finding"];
+    project.shell("cd branch && checker run --replay finding", 254, &advice);
     project.shell("cd branch && checker run db.toml --replay finding", 1, &["lost-data"]);
 
     // In CI, the repaired checkout has another path, and only the plan was committed.
@@ -69,6 +69,50 @@ fn kept_finding_tests_the_checkout_that_is_named() {
         write_store(&project, "ci", "", lines);
         project.shell(line, 254, &["cannot run it", words]).has_one_line();
     }
+}
+
+#[test]
+fn replay_is_refused_in_another_checkout_and_after_an_edit_of_the_description() {
+    let Some(project) = with_store("one", "", "") else { return };
+    write_store(&project, "two", "forgets", "");
+    let line = format!("mkdir two/src empty; cd one; checker run db.toml {SHORT} --nemesis none");
+    project.shell(&line, 0, &[]);
+    let replay = |dir: &str, options: &str, code, part: &str| {
+        let run = project.path("one/store/latest");
+        let line = format!("cd {dir}; checker run --replay {} {options}", run.display());
+        project.shell(&line, code, &[part])
+    };
+    replay("two", "", 254, "to test it: checker run db.toml --replay /").has_one_line();
+    replay("two/src", "--shrink", 254, "two/db.toml --replay /").has_one_line();
+    replay("empty", "", 0, "valid · ");
+
+    write_store(&project, "one", "", "# A comment.");
+    replay("one", "", 0, "valid · ");
+    write_store(&project, "one", "", "unfair = 'pause'");
+    replay("one", "", 254, "to test it: checker run db.toml --replay /").has_one_line();
+
+    // The copies in the run stand for a checkout that has moved, until a file differs.
+    write_store(&project, "one", "", "");
+    project.rename("one", "moved");
+    let line = "cd moved; checker run --replay store/latest";
+    project.shell(line, 0, &["the copies of its files"]);
+    write_store(&project, "moved", "forgets", "");
+    project.shell(line, 254, &["checker run db.toml --replay store/latest"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn finding_is_bundled_after_an_edit_but_an_edited_bundle_is_not_replayed() {
+    let Some(project) = with_store("", "crashes", "") else { return };
+    project.expect(&format!("run db.toml {SHORT} --nemesis none"), 4, &[]);
+    write_store(&project, "", "crashes", "unfair = 'pause'");
+    project.expect("bundle store/latest --no-shrink --to bundle", 0, &["repeated exactly"]);
+    project.expect("run --replay bundle/run", 4, &["repeated exactly"]);
+
+    write_store(&project, "bundle", "crashes", "unfair = 'pause'");
+    let command = "checker run bundle/db.toml --replay bundle/run";
+    project.expect("run --replay bundle/run", 254, &[command]).has_one_line();
+    project.shell(command, 4, &[]);
 }
 
 #[test]

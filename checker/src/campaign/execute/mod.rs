@@ -177,10 +177,6 @@ fn conclude(
     // In real time, the nodes have written their logs until now.
     mask_passwords(plan, dir);
 
-    if let Some(file) = &plan.original.namesake {
-        run.record.add_at_end(Fact::OtherCheckout { file: file.to_string_lossy().into_owned() });
-    }
-
     let policy = &Policy::of(plan);
     let record = &run.record;
     let shows_at_ns = checked.shows_at_ns();

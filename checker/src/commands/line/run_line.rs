@@ -204,6 +204,7 @@ impl RunLine {
             let replay = Replay {
                 accepted_risks: self.running.accept_risk,
                 dir,
+                is_of_user: true,
                 command: [before, without(&["shrink", "tries"])].concat().join(" "),
                 stop_at_first: self.stop_at_first,
                 node_bin: self.node_bin,

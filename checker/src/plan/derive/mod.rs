@@ -55,6 +55,8 @@ pub(crate) enum Derived<'a> {
 pub struct Replay {
     pub dir: PathBuf,
     pub command: String,
+    /// Whether the user has asked for it, and so means the files of the present checkout.
+    pub is_of_user: bool,
     pub stop_at_first: bool,
     pub node_bin: Option<PathBuf>,
     /// Present to repeat a run from real time in virtual time.
@@ -85,7 +87,6 @@ impl Plan {
                 plan.purpose = Purpose::Try;
                 // In real time, frozen nodes end a run at once.
                 plan.stop_at_first = !plan.time.is_virtual();
-                plan.original.namesake = None;
                 plan.reorder(order);
             }
             Derived::OtherCalls(earlier) => {

@@ -112,7 +112,6 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::CommandFailed { .. }
         | Fact::TestCommandNotStarted { .. }
         | Fact::FunctionStalled { .. }
-        | Fact::OtherCheckout { .. }
         | Fact::FinalChecksInterrupted
         | Fact::CheckerFailed { .. } => INCOMPLETE,
 

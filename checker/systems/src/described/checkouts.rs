@@ -1,42 +1,71 @@
 //! Notices that the system of a stored run is not the one in the user's present checkout.
 //!
 //! A plain replay uses the stored description, and the files in the directory that its run used. In
-//! another checkout of those files, it would not test the user's changes. So it warns, and is at
-//! best vacuous.
+//! another checkout, or after an edit of the description, it would not test the user's changes.
 
-use std::env;
-use std::fs;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
-use super::{Source, decode};
+use super::{Omission, Source, decode, parse_toml};
+
+/// The files that the present checkout has in place of those of a stored run.
+#[derive(Default)]
+pub struct Namesakes {
+    /// The one of the description.
+    pub description: Option<PathBuf>,
+    /// Those of the programs in settings, by the names of these settings.
+    pub settings: BTreeMap<String, PathBuf>,
+}
 
 #[doc(hidden)]
 impl Source {
-    /// A file that has the place of the description or of a setting's program here, although a replay would
-    /// use another one. `run`: the directory of the stored run, which may lie in a checkout.
-    pub fn namesake(&self, run: &Path) -> Option<PathBuf> {
-        let mut dirs = vec![env::current_dir().ok()?];
-        dirs.extend(run.canonicalize().ok()?.ancestors().skip(1).map(Path::to_path_buf));
+    /// `run`: the directory of the stored run, which may lie in a checkout.
+    pub fn namesakes(&self, run: &Path) -> Namesakes {
+        let Some(here) = env::current_dir().ok().filter(|here| *here != self.cwd) else {
+            return Namesakes::default();
+        };
+        // The user may be in a subdirectory. A directory above both checkouts belongs to neither.
+        let above = here.ancestors().skip(1).take_while(|dir| !self.cwd.starts_with(dir));
+        let run = run.canonicalize().unwrap_or_default();
+        let dirs = Vec::from_iter([&*here].into_iter().chain(above).chain(run.ancestors().skip(1)));
 
-        let settings =
-            self.set.values().filter(|value| value.contains('/') || self.cwd.join(value).is_file());
-        let description = self.own_directory().map(|_| &self.name);
-        description.into_iter().chain(settings).find_map(|name| {
-            let used = self.cwd.join(name);
-            let mut relative = used.strip_prefix(&self.cwd).ok();
-            if *name == self.name {
-                relative = relative.or(used.file_name().map(Path::new));
-            }
-            let relative = relative?;
-            let found = dirs.iter().map(|dir| dir.join(relative)).find(|file| file.is_file())?;
-            (found.canonicalize().ok() != used.canonicalize().ok()).then_some(found)
-        })
+        let find = |used: &Path, names: &[&Path]| {
+            let mut files = dirs.iter().flat_map(|dir| names.iter().map(|name| dir.join(name)));
+            let found = files.find(|file| file.is_file())?;
+            let is_other = found.canonicalize().ok() != used.canonicalize().ok();
+            is_other.then(|| found.strip_prefix(&here).unwrap_or(&found).to_path_buf())
+        };
+        let description = self.original_file().and_then(|used| {
+            let relative = used.strip_prefix(&self.cwd).ok().into_iter();
+            find(&used, &Vec::from_iter(relative.chain(used.file_name().map(Path::new))))
+        });
+        let settings = self.set.iter().filter_map(|(name, value)| {
+            let used =
+                Some(self.cwd.join(value)).filter(|used| value.contains('/') || used.is_file())?;
+            Some((name.clone(), find(&used, &[used.strip_prefix(&self.cwd).ok()?])?))
+        });
+        Namesakes { description, settings: settings.collect() }
     }
 
-    /// Whether its file now has another text than the stored one.
-    pub fn was_edited(&self) -> bool {
-        let file = self.original_file().filter(|file| file.is_file());
-        file.is_some_and(|file| fs::read(file).and_then(decode).is_ok_and(|text| text != self.text))
+    /// Whether `file` has other fields than this description. Comments and layout do not count.
+    pub fn differs_from(&self, file: &Path) -> bool {
+        let fields = |text: &str| parse_toml::<toml::Table>(&self.name, text).ok();
+        file.is_file()
+            && fs::read(file).and_then(decode).is_ok_and(|text| fields(&text) != fields(&self.text))
+    }
+
+    /// Whether the files in `copies` are all that the description in `file` uses, with the same text.
+    pub fn has_copies_of(&self, file: &Path, copies: &Path) -> bool {
+        let select = |dir: &Path| {
+            Source { here: dir.to_path_buf(), ..self.clone() }.select_files(&[]).unwrap_or_default()
+        };
+        let present = select(Path::new(".").join(file).parent().unwrap_or(file));
+        let stored = select(copies);
+        copies.is_dir()
+            && !self.differs_from(file)
+            && present.files.iter().all(|(name, text)| stored.files.get(name) == Some(text))
+            && present.omitted.values().all(|why| *why == Omission::Undeclared)
     }
 
     /// Whether a value names the directory in which the run was started, and the user is not there.

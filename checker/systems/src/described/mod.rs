@@ -56,6 +56,8 @@ mod workloads;
 
 #[doc(hidden)]
 pub use catalogue::UNPACKED;
+#[doc(hidden)]
+pub use checkouts::Namesakes;
 pub(crate) use clients::PROBED_KEY;
 use commands::{Failure, Hook, NOT_EXECUTABLE, NOT_FOUND};
 pub use description::Source;

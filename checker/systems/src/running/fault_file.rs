@@ -93,6 +93,13 @@ impl FaultFile {
         FaultFile::read(self.file.as_ref().filter(|file| file.is_file())?).ok()
     }
 
+    /// Its file, if that now has other faults.
+    pub fn edited_file(&self) -> Option<&Path> {
+        let values = |file: &FaultFile| serde_json::json!([&file.leader, &file.faults]);
+        let present = self.read_again()?;
+        self.file.as_deref().filter(|_| values(&present) != values(self))
+    }
+
     /// Takes the aliases that an earlier release has not stored from its file, for the commands that are unchanged.
     #[doc(hidden)]
     pub fn restore_aliases(&mut self) {
