@@ -34,6 +34,10 @@ pub mod lock {
     pub use crate::lock::*;
 }
 
+pub mod masking {
+    pub use crate::masking::*;
+}
+
 pub mod scratch {
     pub use crate::scratch::*;
 }

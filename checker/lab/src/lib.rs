@@ -18,6 +18,7 @@ pub mod guard;
 #[doc(hidden)]
 pub mod internal;
 mod lock;
+mod masking;
 mod processes;
 pub mod proxy;
 pub mod sandbox;

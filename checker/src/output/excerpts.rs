@@ -5,7 +5,7 @@ use std::time::SystemTime;
 
 use quorate_harness::internal::nodes::is_date_word;
 
-use crate::storage::dated;
+use crate::storage::{dated, passwords};
 
 /// The most characters of a message that a sentence quotes.
 const QUOTED_CHARS_MAX: usize = 300;
@@ -52,8 +52,8 @@ fn with_short_places(report: &str) -> String {
     })
 }
 
-/// The words of a message, without directories, the name of a thread, and numbers. These differ between two
-/// crashes with one cause, and a line of source code moves with each edit above it.
+/// The words of a message, without directories, passwords, the name of a thread, and numbers. These differ
+/// between two crashes with one cause, and a line of source code moves with each edit above it.
 /// `run`: the directory of the run, whose name may have spaces.
 pub(super) fn stable_words(message: &str, run: &Path) -> String {
     let mut words = all_stable_words(message, run);
@@ -62,7 +62,7 @@ pub(super) fn stable_words(message: &str, run: &Path) -> String {
 }
 
 fn all_stable_words(message: &str, run: &Path) -> Vec<String> {
-    let mut message = without_thread(message);
+    let mut message = without_thread(&passwords::remove(message));
     for dir in run.canonicalize().ok().as_deref().into_iter().chain([run]) {
         message = message.replace(&*dir.to_string_lossy(), "");
     }

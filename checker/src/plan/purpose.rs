@@ -43,7 +43,7 @@ pub struct Determinism {
     pub date_s: u64,
     /// Whether clock faults change the monotonic clock, whatever the system.
     pub sets_monotonic_clock: bool,
-    /// With `--clean-env`: the variables of the run, except for secret ones.
+    /// With `--clean-env`: the variables of the run, except for those that its description names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub environment: Option<BTreeMap<String, String>>,
 }

@@ -40,6 +40,7 @@ mod label;
 pub(crate) mod passwords;
 mod replay;
 mod results;
+pub(crate) mod variables;
 
 pub(crate) use copy::copy;
 pub(crate) use determinism::{CHECKPOINTS, Calls, TRACE};
@@ -157,9 +158,9 @@ impl RunDir {
         self.0.join(LEADERS)
     }
 
-    /// Writes the plan of the run, without its passwords.
+    /// Writes the plan of the run, without its passwords and the values of its variables.
     pub(crate) fn write_plan(&self, plan: &Plan) -> io::Result<()> {
-        let mut stored = plan.json();
+        let mut stored = variables::without_values(plan);
         passwords::mask_plan_json(&mut stored);
         replace_file(&self.0.join(TEST), &format!("{stored:#}\n"))
     }

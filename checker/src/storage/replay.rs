@@ -26,7 +26,7 @@ use serde_json::Value as Json;
 use crate::error::Error;
 use crate::plan::{self, Derived, Machine, OriginalRun, Plan, Planned, Replay};
 use crate::storage;
-use crate::storage::{Calls, ISSUE, RunDir, checkout, passwords};
+use crate::storage::{Calls, ISSUE, RunDir, checkout, passwords, variables};
 use crate::verdict::disks::Disks;
 
 /// The fields of an invocation that a replay needs.
@@ -61,6 +61,7 @@ pub(crate) fn plan_replay(
     }
     let checked = plan.subject().check().and_then(|()| plan::check_bounds(&plan));
     checked.map_err(|why| refused(&dir.join(storage::TEST), &why))?;
+    variables::check(&plan, plan.target.description()).map_err(|why| refused(dir, &why))?;
     if plan.target.is_running() && (replay.deterministic.is_some() || replay.stop_at_first) {
         return Err(refused(
             dir,

@@ -36,7 +36,7 @@ fn replay_drops_the_variables_that_its_run_did_not_have() {
 
 #[test]
 #[ignore = "slow"]
-fn clean_environment_has_and_stores_only_named_variables() {
+fn clean_environment_has_only_named_variables_and_stores_their_hashes() {
     let Some(project) = moody_store() else { return };
     let variables = "OTHER=private-value COLOUR=red WINDOW_SIZE=round DB_PASSWORD=private-value";
     find(&project, variables, " --clean-env");
@@ -44,9 +44,11 @@ fn clean_environment_has_and_stores_only_named_variables() {
     log.has(&["'DB_PASSWORD'", "'WINDOW_SIZE'"]).lacks(&["OTHER"]);
     let test = project.plan();
     let stored = test["deterministic"]["environment"].as_object().expect("a map");
-    let names = ["COLOUR", "HOME", "LANG", "PATH", "TZ", "WINDOW_SIZE"];
-    assert_eq!(Vec::from_iter(stored.keys()), names);
-    checker_with(&project, "COLOUR=wrong HOME=/ DB_PASSWORD=another", REPLAY).expect(1, EXACT);
+    assert_eq!(Vec::from_iter(stored.keys()), ["HOME", "LANG", "PATH", "TZ"]);
+    let hashes = test["system"]["variables"].as_object().expect("a map");
+    assert_eq!(Vec::from_iter(hashes.keys()), ["COLOUR", "DB_PASSWORD", "WINDOW_SIZE"]);
+    let variables = "COLOUR=red WINDOW_SIZE=round HOME=/ DB_PASSWORD=another";
+    checker_with(&project, variables, REPLAY).expect(1, EXACT);
 }
 
 #[test]
@@ -80,6 +82,7 @@ fn run_and_bundle_repeat_without_the_directory_of_the_description() {
     project.write("store/latest/test.json", test.to_string());
     project.write("store/latest/history.jsonl", "");
     project.remove("store/latest/description");
+    project.remove("db.toml");
     project.expect(REPLAY, 254, &["/missing-on-this-machine/project, is missing"]).has_one_line();
 }
 

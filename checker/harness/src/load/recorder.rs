@@ -9,6 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::masking;
 use serde_json::{Value as Json, json};
 
 use super::LastWrites;
@@ -242,7 +243,8 @@ impl Recorder {
     ) -> u64 {
         let time = self.started.elapsed().as_nanos() as u64;
         let index = records.index.fetch_add(1, Ordering::Relaxed);
-        let extra = extra.map_or(String::new(), |(name, value)| format!(",\"{name}\":{value}"));
+        let extra = extra
+            .map_or(String::new(), |(name, value)| masking::text(&format!(",\"{name}\":{value}")));
         let node = process.as_u64().and_then(|process| records.nodes.get(&process));
         let node = node.map_or(String::new(), |node| format!(",\"node\":{}", node.0));
 

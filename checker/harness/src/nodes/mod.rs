@@ -23,6 +23,7 @@ use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 use quorate_lab::internal::PowerSwitch;
+use quorate_lab::internal::masking;
 use quorate_scheduler::guest;
 use rustix::process::{Pid, Signal, kill_process_group};
 
@@ -319,7 +320,10 @@ impl<S: System + ?Sized> Nodes<S> {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log_file);
         let program = PathBuf::from(command.get_program());
         let child = match self.system.host(id) {
-            Some(host) => host.spawn(&mut command),
+            Some(host) => {
+                masking::pass_on(&mut command);
+                host.spawn(&mut command)
+            }
             None => {
                 guest::set_group_of_children(self.host_number(id));
                 let child = command.spawn();

@@ -26,6 +26,7 @@ use rustix::thread::UnshareFlags;
 use super::buffering::{LINE_BUFFERED, flush_each_line};
 use super::error::MaskedProc;
 use super::{enter_user_namespace, root, unshare};
+use crate::masking;
 use crate::processes::{descendants, kill_descendants};
 
 /// The hidden subcommand of the checker that calls [`become_init`].
@@ -148,6 +149,9 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
             flush_each_line(&mut shell, preload, std::env::var_os(WITHOUT_NAMESPACES).is_none());
         }
         shell.env_remove(OUTPUT_BYTES).env_remove(WITHOUT_NAMESPACES).env_remove(IS_JOB);
+        for name in masking::passed_variables() {
+            shell.env_remove(name);
+        }
         if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
             // If the checker ends while a process is paused, Linux sends SIGHUP to its whole group.
             shell.process_group(0);
@@ -262,6 +266,8 @@ fn start_copier(output: PipeReader, prefix: String, limit_bytes: u64, is_open: S
 fn copy_output(output: PipeReader, prefix: &str, limit_bytes: u64, is_on_time: bool) {
     let mut output = BufReader::new(output);
     let mut copied_bytes = 0;
+    // The output of other commands is no log, but an answer to the checker.
+    let masks = masking::passed_variables().next().is_some();
     while copied_bytes <= limit_bytes {
         let Some(lines) = next_lines(&mut output) else { return };
         let now = SystemTime::now();
@@ -277,6 +283,9 @@ fn copy_output(output: PipeReader, prefix: &str, limit_bytes: u64, is_on_time: b
             }
             text += line.trim_end();
             text.push('\n');
+        }
+        if masks {
+            text = masking::text(&text);
         }
         // One write, so that lines of different commands do not mix.
         let _ = io::Write::write_all(&mut io::stderr(), text.as_bytes());

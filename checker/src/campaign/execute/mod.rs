@@ -86,7 +86,6 @@ pub(super) fn execute(plan: Plan, options: &RunOptions) -> Result<FinishedRun, E
     let dir = RunDir::create(&options.store, &plan.name()).map_err(Error::of_new_store)?;
     *lock(&options.newest_dir) = Some(dir.path().to_path_buf());
     store_description(&plan, &dir)?;
-    mask_passwords(&plan, &dir);
 
     let performed = run::perform(&plan, &dir, options);
     mask_passwords(&plan, &dir);
@@ -149,7 +148,7 @@ fn mask_passwords(plan: &Plan, dir: &RunDir) {
 fn store_description(plan: &Plan, dir: &RunDir) -> Result<(), Error> {
     match (&plan.original.description, plan.target.description()) {
         (Some(stored), _) => {
-            storage::copy(stored, &dir.description()).map_err(Error::io("the store"))
+            passwords::copy_masked(stored, &dir.description(), &[]).map_err(Error::io("the store"))
         }
         (None, Some(system)) => Ok(system.store_files(&dir.description())?),
         (None, None) => Ok(()),

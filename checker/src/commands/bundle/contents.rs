@@ -197,12 +197,14 @@ impl Contents {
         if !self.description.files.is_empty() {
             text += "\nrun/test.json has a second copy of the description and its files.\n";
         }
-        if let Some(values) = plan.time.stored_environment() {
-            let names = Vec::from_iter(values.keys().map(String::as_str)).join(", ");
-            text += &format!(
-                "\nrun/test.json has the values of these variables: {}.\n",
-                printable(&names)
-            );
+        if plan.time.stored_environment().is_some() {
+            text += "\nrun/test.json has the values of HOME and PATH.\n";
+        }
+        if let Some(system) =
+            plan.target.description().filter(|system| !system.variables.is_empty())
+        {
+            let names = Vec::from_iter(system.variables.keys().map(String::as_str)).join(", ");
+            text += &format!("\nA replay needs these variables: {}.\n", printable(&names));
         }
         if !self.omitted.is_empty() {
             text += "\nThese files are left out. To add one, repeat `checker bundle` with `--include PATH`:\n\n";

@@ -8,7 +8,8 @@ use quorate_systems::described::Source;
 use crate::campaign::{find_again, plan_replay, replay_quietly};
 use crate::exit_code::Verdict;
 use crate::plan::{Derived, Replay};
-use crate::run::{RunOptions, deterministic};
+use crate::run::RunOptions;
+use crate::storage::variables;
 
 /// The most orders of threads with which a finding is tried in its new environment.
 const ORDERS_MAX: u64 = 20;
@@ -22,7 +23,7 @@ pub(super) fn repeat(
     store: &Path,
 ) -> Result<PathBuf, String> {
     let plan = plan_replay(&Replay::of(dir)).map_err(|error| error.to_string())?;
-    let variables = deterministic::clean_values(system.as_ref());
+    let variables = variables::clean_values(system.as_ref());
     let plan = plan.derive(Derived::Portable { system, variables });
     let mut options = RunOptions::new(store).map_err(|error| error.to_string())?;
     options.captures = true;

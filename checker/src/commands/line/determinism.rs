@@ -15,8 +15,8 @@ pub(super) struct DeterminismLine {
     #[arg(long)]
     pub deterministic: bool,
 
-    /// Give the programs only PATH, HOME, LANG, TZ and the variables that the description names, and store
-    /// these, so that the run repeats in any environment
+    /// Give the programs only PATH, HOME, LANG, TZ and the variables that the description names, so that
+    /// the run repeats wherever those of the description are set
     #[arg(long, requires = "deterministic", conflicts_with = "replay")]
     pub clean_env: bool,
 

@@ -16,7 +16,7 @@ use crate::plan::{
     BudgetOption, Deployment, Determinism, Mode, RequestedFaults, SeedCommand, Selection, Target,
     Test, with_schedule_name,
 };
-use crate::run::deterministic::{clean_values, named_values};
+use crate::storage::variables;
 
 pub(super) const NEMESIS: &str = "kill,pause,partition";
 pub(super) const NEMESIS_EMBEDDED: &str = "kill,power-loss,disk-full,disk-error";
@@ -71,10 +71,9 @@ impl TestOptions {
         }
 
         let description = system.description();
-        let environment = self.clean_env.then(|| clean_values(description));
+        let environment = self.clean_env.then(|| variables::clean_values(description));
         Ok(Test {
             finding: None,
-            variables: named_values(description),
             time: self.deterministic.map(|mode| Determinism { environment, ..mode }).into(),
             needs_disk: self.disk.is_some(),
             has_phases,
@@ -108,8 +107,9 @@ impl TestOptions {
         }
         crate::storage::passwords::learn_from_file(Path::new(name));
         let read = if self.running.is_given() { Source::read_client } else { Source::read };
-        let source = read(name, &self.set).map_err(|why| misplaced(name).unwrap_or(why))?;
+        let mut source = read(name, &self.set).map_err(|why| misplaced(name).unwrap_or(why))?;
         super::causes::check(&source)?;
+        source.variables = variables::hashes(&source);
         Ok(Some(source))
     }
 

@@ -39,7 +39,7 @@ impl Test {
             "running": self.target.running().map(|cluster| cluster.values()),
             "written": written,
             "budgets": BTreeMap::from_iter(self.budgets.iter().map(BudgetOption::name_and_value)),
-            "variables": self.variables,
+            "variables": self.target.description().map(|system| &system.variables),
             "files": files,
             "machine": [
                 outline.faults.kinds,

@@ -1,6 +1,6 @@
 //! A test: what the user has asked for, with all defaults. It has no seed, knows no machine, and never changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use quorate_harness::internal::faults::written::WrittenSchedule;
 use quorate_harness::internal::faults::{FaultRequest, Kind};
@@ -31,8 +31,6 @@ pub(crate) struct Test {
     pub time: Time,
     /// The values of `--budget`.
     pub budgets: Vec<BudgetOption>,
-    /// The values of the environment variables that the description names.
-    pub variables: BTreeMap<String, String>,
     pub stop_at_first: bool,
     pub command: SeedCommand,
     /// Of a regression test: the plan whose load and faults replace those above. Its seeds, from 1 on, are

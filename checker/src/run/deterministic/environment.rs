@@ -13,32 +13,11 @@ use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
-use quorate_systems::described::{Omission, Source};
-
 use super::inputs;
 use crate::plan::Plan;
+use crate::storage::variables;
 
 pub(super) type Environment = BTreeMap<OsString, OsString>;
-
-/// Variables that describe a shell, a terminal or a login, and the beginnings of the names of more. A run gets
-/// them only if the field `env` lists them, so that it repeats in another terminal.
-const OF_SESSION: [&str; 11] = [
-    "_",
-    "PWD",
-    "OLDPWD",
-    "SHLVL",
-    "TMPDIR",
-    "DISPLAY",
-    "COLORTERM",
-    "COLUMNS",
-    "LINES",
-    "STY",
-    "LS_COLORS",
-];
-const SESSION_PREFIXES: [&str; 15] = [
-    "TERM", "TMUX", "SSH_", "XDG_", "DBUS_", "WINDOW", "WAYLAND_", "VSCODE_", "VTE_", "GNOME_",
-    "KONSOLE_", "GPG_", "GITHUB_", "RUNNER_", "CI_",
-];
 
 /// The variables that every run has, unless its user has set them.
 const DEFAULTS: [(&str, &str); 2] = [
@@ -48,89 +27,35 @@ const DEFAULTS: [(&str, &str); 2] = [
     ("LSAN_OPTIONS", "detect_leaks=0"),
 ];
 
-/// A clean environment takes these variables from the user, and has these others with fixed values.
-const KEPT: [&str; 2] = ["HOME", "PATH"];
-const FIXED: [(&str, &str); 2] = [("LANG", "C.UTF-8"), ("TZ", "UTC")];
-
-/// The values that a run with `--clean-env` stores.
-pub(crate) fn clean_values(system: Option<&Source>) -> BTreeMap<String, String> {
-    let mut values =
-        BTreeMap::from(FIXED.map(|(name, value)| (name.to_string(), value.to_string())));
-    for name in named_variables(system).into_iter().chain(KEPT.map(String::from)) {
-        if !is_secret(&name)
-            && let Ok(value) = env::var(&name)
-        {
-            values.insert(name, value);
-        }
-    }
-    values
-}
-
-/// Those of [`clean_values`] that are the same for a test on any machine.
-pub(crate) fn named_values(system: Option<&Source>) -> BTreeMap<String, String> {
-    let mut values = clean_values(system);
-    values.retain(|name, _| !KEPT.contains(&name.as_str()));
-    values
-}
-
 /// The variables that the guest of a run gets.
 pub(super) fn of(plan: &Plan) -> Environment {
+    let named = variables::named(plan.target.description());
+    let stored = plan.time.stored_environment();
+    let is_passed = |name: &str| {
+        let is_wanted =
+            named.contains(name) || (stored.is_none() && !variables::is_of_session(name));
+        is_wanted && plan.original.variables.as_ref().is_none_or(|names| names.contains(name))
+    };
+
     let mut variables =
         Environment::from_iter(DEFAULTS.map(|(name, value)| (name.into(), value.into())));
-    let named = named_variables(plan.target.description());
-    let of_user = env::vars_os().filter(|(name, _)| {
-        let name = name.to_string_lossy();
-        !is_of_session(&name) || named.contains(&*name)
-    });
-
-    let Some(stored) = plan.time.stored_environment().cloned() else {
-        let is_kept = |name: &OsString| {
-            plan.original
-                .variables
-                .as_ref()
-                .is_none_or(|names| names.contains(&*name.to_string_lossy()))
-        };
-        variables.extend(of_user.filter(|(name, _)| is_kept(name)));
-        return variables;
-    };
-    let secrets = Vec::from_iter(named.iter().filter(|name| is_secret(name)));
-    variables
-        .extend(of_user.filter(|(name, _)| secrets.iter().any(|secret| name == secret.as_str())));
-    for (name, value) in stored {
+    variables.extend(env::vars_os().filter(|(name, _)| is_passed(&name.to_string_lossy())));
+    for (name, value) in stored.into_iter().flatten() {
         let is_usable = match name.as_str() {
-            "HOME" => Path::new(&value).is_dir(),
-            "PATH" => finds_same_programs(&value, &plan.original.programs),
+            "HOME" => Path::new(value).is_dir(),
+            "PATH" => finds_same_programs(value, &plan.original.programs),
             _ => true,
         };
-        let own = if is_usable { None } else { env::var_os(&name) };
+        let own = if is_usable { None } else { env::var_os(name) };
         variables.insert(name.into(), own.unwrap_or(value.into()));
     }
     variables
 }
 
-/// Two bytes of a hash of each value, so that no secret is stored.
-pub(super) fn hashes(variables: &Environment) -> BTreeMap<String, String> {
-    let hash = |value: &OsString| blake3::hash(value.as_encoded_bytes()).to_hex()[..4].to_string();
-    variables
-        .iter()
-        .map(|(name, value)| (name.to_string_lossy().into_owned(), hash(value)))
+pub(super) fn hashes(all: &Environment) -> BTreeMap<String, String> {
+    all.iter()
+        .map(|(name, value)| (name.to_string_lossy().into_owned(), variables::hash(value)))
         .collect()
-}
-
-fn is_of_session(name: &str) -> bool {
-    OF_SESSION.contains(&name) || SESSION_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
-}
-
-fn is_secret(name: &str) -> bool {
-    Omission::of_name(Path::new(name)) == Some(Omission::Secret)
-}
-
-fn named_variables(system: Option<&Source>) -> BTreeSet<String> {
-    let Some(system) = system else { return BTreeSet::new() };
-    let mut names = system.used_variables();
-    names.retain(|name| !is_of_session(name));
-    names.extend(system.listed_variables());
-    names
 }
 
 /// Whether a stored `PATH` leads to those `programs` of a run that the user's own would find. If not, the

@@ -27,7 +27,7 @@ use crate::plan::Plan;
 use crate::run::disks::copies;
 use crate::run::local::budgets;
 use crate::run::{CopyReport, FailedRun, RunOptions, local};
-use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy};
+use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy, passwords, variables};
 use crate::verdict::record::RunRecord;
 
 pub const SCHEDULE: &str = "schedule";
@@ -139,10 +139,10 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     })?;
     let subject = plan.as_ref().map(Plan::subject);
     let recorder = Rc::new(RefCell::new(None));
-    if let Some((plan, dir)) = plan.zip(line.dir.as_deref()) {
+    if let Some((plan, dir)) = plan.as_ref().zip(line.dir.as_deref()) {
         if line.capture {
-            recorder.replace(Some(Recorder::new(&plan, line.violation_ns)));
-            options.capture = Some(capture(recorder.clone(), &plan));
+            recorder.replace(Some(Recorder::new(plan, line.violation_ns)));
+            options.capture = Some(capture(recorder.clone(), plan));
         }
         if line.restore_description
             && let Some(original) = plan.target.description().and_then(Source::own_directory)
@@ -155,29 +155,39 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         options.date_s = own.date_s;
         options.has_dead_peers = plan.target.hosts().has_dead_peers;
         options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
-        budgets::create_limited_dirs(&plan, &RunDir::at(inside))?;
+        budgets::create_limited_dirs(plan, &RunDir::at(inside))?;
         let request = read_text()?;
         if !plan.faults.copied_crashes().is_empty() {
             fs::write(inside.join(copies::REQUEST), request)?;
         }
-        fs::write(inside.join(TEST), plan.for_guest().json().to_string())?;
+        fs::write(
+            inside.join(TEST),
+            variables::without_values(&plan.clone().for_guest()).to_string(),
+        )?;
     }
     let log = File::create(inside.join(LOG))?;
     command.arg(GUEST);
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
     let summary = quorate_scheduler::run(command, options)?;
     print_byte(RUN_OVER);
-    if let Some(dir) = &line.dir {
+    if let Some((plan, dir)) = plan.as_ref().zip(line.dir.as_deref()) {
+        // The checker may have been killed, and then masks nothing.
+        passwords::learn_from_plan(plan);
+        let data = passwords::data_of_nodes(plan, &RunDir::at(inside));
         fs::write(dir.join(CHECKPOINTS), &summary.checkpoints).map_err(located(dir))?;
         for name in
             [HISTORY, LEADERS, "nodes"].into_iter().filter(|name| inside.join(name).exists())
         {
-            copy(&inside.join(name), &dir.join(name)).map_err(located(dir))?;
+            passwords::copy_masked(&inside.join(name), &dir.join(name), &data)
+                .map_err(located(dir))?;
         }
         let reader = || subject?.packet_reader(&RunDir::at(inside).nodes());
         // The verdict stands without a capture.
         if let Some(Err(error)) = recorder.take().map(|recorder| recorder.finish(dir, reader())) {
             stdio::print_error(format_args!("checker: the capture is incomplete: {error}"));
+        }
+        if line.capture {
+            passwords::mask_run(plan, &RunDir::at(dir))?;
         }
     }
     let seen =
@@ -237,6 +247,10 @@ pub fn guest() -> Result<(), String> {
         });
     }
     let plan = Plan::read(dir.path()).map_err(|error| error.to_string())?;
+    // Causes lack these values. To read further files for them would make the run depend on those.
+    if let Some(system) = plan.target.description() {
+        passwords::learn_variables(system, &[]);
+    }
     let options = RunOptions::new(dir.path()).map_err(|error| error.to_string())?;
     let run = local::perform(&plan, &dir, &options);
     guest::end_record();

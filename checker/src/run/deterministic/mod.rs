@@ -37,7 +37,6 @@ mod watchdog;
 
 use comparison::{Comparison, Original};
 use environment::Environment;
-pub(crate) use environment::{clean_values, named_values};
 pub(crate) use frozen::Frozen;
 pub(crate) use inputs::{changed_files, hash as hash_of_file};
 use inside::{Ended, Seen};

@@ -9,12 +9,13 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 
 use quorate_harness::internal::nodes;
+use quorate_lab::internal::masking;
 use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::plan::Plan;
 use crate::run::RunOptions;
-use crate::storage::{HISTORY, RunDir, copy};
+use crate::storage::{HISTORY, RunDir, passwords};
 
 /// Before its line of JSON, the scheduler prints one of these bytes whenever it is alive, and the other
 /// one when its run is over. Both are white space.
@@ -116,7 +117,7 @@ fn save_logs(scheduler: &Child, plan: &Plan, dir: &RunDir) {
     for id in plan.target.ids() {
         let log = nodes::log(&dir.nodes(), id);
         let _ = fs::create_dir_all(log.parent().expect("a log is in a directory"));
-        let _ = copy(&nodes::log(&inside.nodes(), id), &log);
+        let _ = passwords::copy_masked(&nodes::log(&inside.nodes(), id), &log, &[]);
     }
 }
 
@@ -124,5 +125,5 @@ fn save_logs(scheduler: &Child, plan: &Plan, dir: &RunDir) {
 fn copy_whole_lines(from: &Path, to: &Path) -> io::Result<()> {
     let bytes = fs::read(from)?;
     let end = bytes.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
-    fs::write(to, &bytes[..end])
+    fs::write(to, masking::bytes(&bytes[..end]))
 }

@@ -15,6 +15,7 @@ use quorate_lab::internal::Job;
 use quorate_scheduler::guest;
 
 use super::{CommandRunner, State};
+use crate::storage::passwords;
 use crate::verdict::record::Fact;
 
 /// The end of the output that a finding shows.
@@ -109,7 +110,7 @@ impl CommandRunner<'_> {
 
         let mut tail = VecDeque::new();
         for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
-            let line = String::from_utf8_lossy(&line);
+            let line = passwords::mask(&String::from_utf8_lossy(&line));
             let (time, text) = line.split_once(' ').unwrap_or((&line, ""));
             if let Some(log) = &mut log {
                 // A full disk ends the run through its history.

@@ -5,8 +5,8 @@
 //!
 //! That covers messages, results, pages, journals and logs. A replay takes the passwords from the
 //! original files and from the environment, for example from `CHECKER_PASSWORD`. Without them, and
-//! in a bundle, nodes and clients use the placeholder as their password. A variable with the name
-//! of a secret is not stored at all.
+//! in a bundle, nodes and clients use the placeholder as their password. The value of each variable
+//! that a description names counts as a password.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -18,6 +18,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::workloads::Workload;
 use quorate_lab::internal::lock::lock;
+use quorate_lab::internal::masking::{self, Masker};
 use quorate_systems::described::Source;
 use serde_json::Value as Json;
 
@@ -26,12 +27,14 @@ mod plans;
 
 use patterns::Syntax;
 pub(crate) use plans::{
-    learn_from_description, learn_from_plan, mask_plan, mask_plan_json, mask_run, restore_plan,
+    copy_masked, data_of_nodes, learn_from_description, learn_from_plan, learn_variables,
+    mask_plan, mask_plan_json, mask_run, restore_plan,
 };
 
 /// The start of a placeholder. Two bytes of a hash follow: enough to tell a few passwords apart, but not to
 /// guess one. It needs no quotes in any language.
 pub(crate) const PLACEHOLDER: &str = "HIDDEN_PASSWORD_";
+const HASH_DIGITS: usize = 4;
 
 /// A shorter password, a number, or a word of the checker or of the test may also occur by chance. It is masked only
 /// where it stands as a password.
@@ -51,8 +54,9 @@ static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 /// The names and paths of the descriptions.
 static PUBLIC: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-/// Learns the passwords in the arguments and the environment of this process.
+/// Learns the passwords in the arguments and the environment of this process, and lets all logs be masked.
 pub(crate) fn learn_from_process() {
+    masking::install(Masker { mask, passwords: || lock(&KNOWN).iter().cloned().collect() });
     let arguments =
         Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned()));
     for pair in arguments.windows(2) {
@@ -91,6 +95,14 @@ pub(crate) fn mask(text: &str) -> String {
         }
     }
     masked
+}
+
+/// Removes each known password, and each placeholder.
+pub(crate) fn remove(text: &str) -> String {
+    let masked = mask(text);
+    let mut parts = masked.split(PLACEHOLDER);
+    let start = parts.next().unwrap_or_default().to_string();
+    parts.fold(start, |text, part| text + part.get(HASH_DIGITS..).unwrap_or_default())
 }
 
 /// As [`mask`], for all texts in a value, except for the paths by which the checker finds its runs.
@@ -195,7 +207,7 @@ fn learn_from_text(text: &str, syntax: Syntax) {
 }
 
 fn placeholder(password: &str) -> String {
-    format!("{PLACEHOLDER}{}", &blake3::hash(password.as_bytes()).to_hex()[..4])
+    format!("{PLACEHOLDER}{}", &blake3::hash(password.as_bytes()).to_hex()[..HASH_DIGITS])
 }
 
 fn is_distinctive(password: &str) -> bool {
@@ -247,24 +259,23 @@ fn overwrite_in_file(path: &Path) -> io::Result<()> {
     if has_changed { std::fs::write(path, bytes) } else { Ok(()) }
 }
 
-/// Replaces a file that has a password.
-fn mask_file(path: &Path) -> io::Result<()> {
-    let lines = || File::open(path).map(|file| BufReader::new(file).split(b'\n'));
+/// Writes `from` without its passwords to `to`, if it has any. Returns whether it has.
+fn mask_file(from: &Path, to: &Path) -> io::Result<bool> {
+    let lines = || File::open(from).map(|file| BufReader::new(file).split(b'\n'));
     if !lines()?.map_while(Result::ok).any(|line| occur_in(&String::from_utf8_lossy(&line))) {
-        return Ok(());
+        return Ok(false);
     }
-    let masked = tempfile::NamedTempFile::new_in(path.parent().expect("a file is in a directory"))?;
-    masked.as_file().set_permissions(path.metadata()?.permissions())?;
-    let mut output = BufWriter::new(masked);
+    // Not through a whole path, which has another mount in the scheduler.
+    let new = to.with_added_extension("masked");
+    let mut output = BufWriter::new(File::create(&new)?);
+    output.get_ref().set_permissions(from.metadata()?.permissions())?;
     for line in lines()? {
-        for part in line?.utf8_chunks() {
-            output.write_all(mask(part.valid()).as_bytes())?;
-            output.write_all(part.invalid())?;
-        }
+        output.write_all(&masking::bytes(&line?))?;
         writeln!(output)?;
     }
-    output.into_inner()?.persist(path)?;
-    Ok(())
+    output.flush()?;
+    fs::rename(&new, to)?;
+    Ok(true)
 }
 
 #[cfg(test)]

@@ -88,7 +88,7 @@ pub(super) fn is_secret_setting(name: &str, value: &str) -> bool {
         && (names_password(name) || (names_secret(name) && !is_word))
 }
 
-fn is_switch_or_path(value: &str) -> bool {
+pub(super) fn is_switch_or_path(value: &str) -> bool {
     let is_switch = ["yes", "no", "on", "off", "true", "false", "none", "0", "1"]
         .contains(&value.to_lowercase().as_str());
     let is_path = value.starts_with('/') && std::path::Path::new(value).exists();

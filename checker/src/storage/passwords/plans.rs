@@ -1,7 +1,7 @@
 //! The passwords in the inputs of a plan, and in the directory of its run.
 
 use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::{env, fs, io};
 
 use quorate_harness::internal::nodes;
 use quorate_lab::internal::lock::lock;
@@ -16,7 +16,7 @@ use super::{
     mask_file, mask_json, read_small, restore,
 };
 use crate::plan::Plan;
-use crate::storage::{CHECKPOINTS, RunDir, TEST};
+use crate::storage::{CHECKPOINTS, RunDir, TEST, copy, variables};
 
 /// The fields of a stored plan that have the user's own text.
 const USER_FIELDS: [&str; 8] = [
@@ -36,10 +36,34 @@ const CODE_EXTENSIONS: [&str; 11] =
 
 pub(crate) fn learn_from_plan(plan: &Plan) {
     if let Some(system) = plan.target.description() {
-        learn_from_description(system);
+        let files = learn_from_description(system);
+        for (_, value) in variables::stored_values(plan) {
+            learn_value(value, system, &files);
+        }
     }
     if let Some(faults) = plan.target.fault_file() {
         learn_from_faults(faults);
+    }
+}
+
+/// Learns the values of the description's variables. `files`: the texts of its files.
+pub(crate) fn learn_variables(system: &Source, files: &[String]) {
+    for value in variables::named(Some(system)).into_iter().filter_map(|name| env::var(name).ok()) {
+        learn_value(&value, system, files);
+    }
+}
+
+/// Spares paths, and words that the description or one of its `files` has: those are stored anyway, and a
+/// script would not work with a placeholder.
+fn learn_value(value: &str, system: &Source, files: &[String]) {
+    // A log has each line by itself, and a program may split `USER:PASSWORD`.
+    let after_user =
+        value.split_once(':').map(|(_, rest)| rest).filter(|rest| !rest.starts_with('/'));
+    for part in value.lines().chain(after_user).chain([value]).map(str::trim) {
+        let is_public = system.mentions(part) || files.iter().any(|text| text.contains(part));
+        if !is_public && !patterns::is_switch_or_path(part) {
+            learn(part);
+        }
     }
 }
 
@@ -64,6 +88,9 @@ pub(crate) fn restore_plan(plan: &mut Plan) -> bool {
     if !stored.to_string().contains(PLACEHOLDER) {
         return true;
     }
+    if let Some(system) = plan.target.description().filter(|system| system.check_text().is_ok()) {
+        learn_from_description(system);
+    }
     if let Some(file) = plan.target.description().and_then(Source::original_file) {
         learn_from_file(&file);
         if let Ok(original) = Source::read(&file.to_string_lossy(), &[]) {
@@ -86,7 +113,8 @@ pub(crate) fn restore_plan(plan: &mut Plan) -> bool {
 
 /// Masks the history, the logs and the copies of the user's files. The data of the nodes stays as they wrote it.
 pub(crate) fn mask_run(plan: &Plan, dir: &RunDir) -> io::Result<()> {
-    if lock(&KNOWN).is_empty() {
+    // A refused run has no directory.
+    if lock(&KNOWN).is_empty() || !dir.path().exists() {
         return Ok(());
     }
     let capture = dir.path().join(crate::capture::FILE);
@@ -94,42 +122,47 @@ pub(crate) fn mask_run(plan: &Plan, dir: &RunDir) -> io::Result<()> {
         super::overwrite_in_file(&capture).map_err(located(&capture))?;
     }
     let mut spared = vec![dir.path().join(TEST), dir.path().join(CHECKPOINTS), capture];
-    spared.extend(plan.target.ids().into_iter().map(|id| nodes::data(&dir.nodes(), id)));
-    mask_files_below(dir.path(), &spared)
+    spared.extend(data_of_nodes(plan, dir));
+    copy_masked(dir.path(), dir.path(), &spared)
 }
 
-fn mask_files_below(dir: &Path, spared: &[PathBuf]) -> io::Result<()> {
-    // A refused run has no directory.
-    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if spared.contains(&path) {
-            continue;
+pub(crate) fn data_of_nodes(plan: &Plan, dir: &RunDir) -> Vec<PathBuf> {
+    plan.target.ids().into_iter().map(|id| nodes::data(&dir.nodes(), id)).collect()
+}
+
+/// Copies a file or a directory, and masks all but the `spared` paths on the way. `to` may be `from`.
+pub(crate) fn copy_masked(from: &Path, to: &Path, spared: &[PathBuf]) -> io::Result<()> {
+    let kind = from.symlink_metadata()?.file_type();
+    let masks = !lock(&KNOWN).is_empty() && !spared.iter().any(|path| path == from);
+    if masks && kind.is_dir() {
+        fs::create_dir_all(to)?;
+        for entry in Vec::from_iter(fs::read_dir(from)?.flatten()) {
+            copy_masked(&entry.path(), &to.join(entry.file_name()), spared)?;
         }
-        let kind = entry.file_type()?;
-        if kind.is_dir() {
-            mask_files_below(&path, spared)?;
-        } else if kind.is_file() {
-            mask_file(&path).map_err(located(&path))?;
-        }
+        return Ok(());
     }
-    Ok(())
+    let is_written = masks && kind.is_file() && mask_file(from, to).map_err(located(from))?;
+    if is_written || from == to { Ok(()) } else { copy(from, to) }
 }
 
-pub(crate) fn learn_from_description(system: &Source) {
+/// Returns the texts of its files.
+pub(crate) fn learn_from_description(system: &Source) -> Vec<String> {
     let file = system.original_file().map(|file| file.to_string_lossy().to_lowercase());
     lock(&super::PUBLIC).insert(file.unwrap_or_else(|| system.name.to_lowercase()));
     for (name, value) in &system.set {
         learn_from_setting(name, value);
     }
+    let selection = system.select_files(&[]).unwrap_or_default();
+    let files = Vec::from_iter(selection.files.values().cloned());
+    learn_variables(system, &files);
     // The others are built in, or come from a bundle.
-    let Some(dir) = system.own_directory() else { return };
+    let Some(dir) = system.own_directory() else { return files };
     let mut settings = system.defaults();
     settings.extend(system.set.clone());
     for (name, value) in &settings {
         learn_from_setting(name, value);
     }
 
-    let selection = system.select_files(&[]).unwrap_or_default();
     for (name, text) in &selection.files {
         learn_from_text(text, syntax_of(name, text));
         for range in patterns::find(text, Syntax::Shell) {
@@ -148,6 +181,7 @@ pub(crate) fn learn_from_description(system: &Source) {
             learn(text.trim());
         }
     }
+    files
 }
 
 fn syntax_of(name: &str, text: &str) -> Syntax {

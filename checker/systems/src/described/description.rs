@@ -33,6 +33,9 @@ pub struct Source {
     pub name: String,
     /// The settings that differ from their defaults.
     pub set: BTreeMap<String, String>,
+    /// A short hash of each environment variable that it names, and that was set for its test.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub variables: BTreeMap<String, String>,
     pub(super) text: String,
     /// The directory of the description.
     pub(super) here: PathBuf,
@@ -265,6 +268,7 @@ impl Source {
         let companions = built_in.map(catalogue::Entry::companions).unwrap_or_default();
         let cwd = std::env::current_dir().unwrap_or_default();
         Ok(Source {
+            variables: BTreeMap::new(),
             name: name.to_string(),
             set,
             text,
@@ -637,8 +641,18 @@ mod tests {
         let set = set.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
         let (name, here) = ("mydb.toml".to_string(), PathBuf::from("/"));
         let (companions, cwd, ignores_leader, parsed) = Default::default();
-        Source { name, set, text: text.to_string(), here, companions, cwd, ignores_leader, parsed }
-            .check()
+        Source {
+            name,
+            set,
+            variables: BTreeMap::new(),
+            text: text.to_string(),
+            here,
+            companions,
+            cwd,
+            ignores_leader,
+            parsed,
+        }
+        .check()
     }
 
     #[test]

@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use quorate_lab::internal::masking;
+
 use super::{Source, catalogue};
 use crate::nodes::Error;
 
@@ -116,12 +118,17 @@ impl Source {
         edited
     }
 
-    /// Writes the selected files to the new directory `dir`, unless they are inside the description.
+    /// Writes the selected files, without passwords, to the new directory `dir`, unless they are inside the
+    /// description.
     pub fn store_files(&self, dir: &Path) -> Result<(), Error> {
         if self.has_files_inside() {
             return Ok(());
         }
-        catalogue::write_files(dir, &self.select_files(&[]).unwrap_or_default().files)
+        let mut files = self.select_files(&[]).unwrap_or_default().files;
+        for text in files.values_mut() {
+            *text = masking::text(text);
+        }
+        catalogue::write_files(dir, &files)
     }
 
     /// The environment variables in the field `env`.
@@ -133,6 +140,11 @@ impl Source {
     pub fn used_variables(&self) -> BTreeSet<String> {
         let texts = self.set.values().chain([&self.text]);
         texts.flat_map(|text| references::variables(text)).collect()
+    }
+
+    /// Whether its text has this part.
+    pub fn mentions(&self, part: &str) -> bool {
+        self.text.contains(part)
     }
 
     fn declared_files(&self) -> Vec<String> {

@@ -12,6 +12,7 @@ use fastrand::Rng;
 use mio::{Registry, Token};
 use quorate_client::wire::NodeId;
 use quorate_lab::internal::Transport;
+use quorate_lab::internal::masking;
 use quorate_terminal::printable::printable;
 use serde_json::Value as Json;
 
@@ -323,7 +324,7 @@ impl Network {
             }
         }
         // The verdict does not depend on the log.
-        let _ = self.node(id).log.write_all(text.as_bytes());
+        let _ = self.node(id).log.write_all(masking::text(&text).as_bytes());
 
         // In virtual time, a node can print any amount before the next measurement.
         self.node(id).log_bytes += text.len() as u64;

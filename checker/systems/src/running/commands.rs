@@ -4,8 +4,8 @@
 //! when its input ends: because the fault is over, or because the checker has ended, even by SIGKILL.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
@@ -13,6 +13,7 @@ use std::sync::Mutex;
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::masking;
 
 use super::RunningCluster;
 use crate::faults::Kind;
@@ -50,8 +51,38 @@ pub(super) struct ActiveFault {
     timeout_s: f64,
     shell: Child,
     exit_codes: BufReader<ChildStdout>,
-    /// The output of all commands of the run.
-    log: BufReader<File>,
+    output: Output,
+}
+
+/// The output of commands, on its way to a log. It waits in a file without a name, because it may have
+/// passwords, and a pipe would fail the command that heals after the checker has ended.
+struct Output {
+    /// At the position up to which it is in `log`.
+    unmasked: File,
+    log: File,
+}
+
+impl Output {
+    /// Also returns the file to which the commands write.
+    fn create(log: &Path) -> io::Result<(Output, File)> {
+        let own = log.with_extension(format!("{:x}.log", fastrand::u64(..)));
+        let of_commands = File::options().create_new(true).append(true).open(&own)?;
+        let unmasked = File::open(&own)?;
+        fs::remove_file(&own)?;
+        let log = File::options().create(true).append(true).open(log)?;
+        Ok((Output { unmasked, log }, of_commands))
+    }
+
+    /// Copies the new output to the log, and returns its last line.
+    fn copy_to_log(&mut self) -> Option<String> {
+        let mut bytes = Vec::new();
+        // The log is only for people, so the run continues without it.
+        let _ = self.unmasked.read_to_end(&mut bytes);
+        let bytes = masking::bytes(&bytes);
+        let _ = self.log.write_all(&bytes);
+        let mut lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+        lines.rfind(|line| !line.is_empty()).map(printable)
+    }
 }
 
 /// Whether `command` succeeds for a node; `None` if it does not end in time.
@@ -70,25 +101,19 @@ pub(super) fn leads(
 /// Warns if the command that finds the leader succeeds for no node, with its last error.
 pub(super) fn check_leader(cluster: &RunningCluster, log: &Path) -> io::Result<()> {
     let Some(command) = &cluster.faults.leader else { return Ok(()) };
+    let (mut output, errors) = Output::create(log)?;
+    let mut error = None;
     for id in cluster.ids() {
-        if leads(cluster, id, command, File::create(log)?.into()) == Some(true) {
+        if leads(cluster, id, command, errors.try_clone()?.into()) == Some(true) {
             return Ok(());
         }
+        error = output.copy_to_log();
     }
-    let error =
-        last_line(BufReader::new(File::open(log)?)).unwrap_or(String::from("it printed no error"));
+    let error = error.unwrap_or(String::from("it printed no error"));
     stdio::print_error(format_args!(
         "checker: `leader` succeeds for no node: {error}; correct it, or faults miss the leader"
     ));
     Ok(())
-}
-
-fn last_line(log: impl BufRead) -> Option<String> {
-    let lines = log.split(b'\n').map_while(Result::ok);
-    lines
-        .filter(|line| !line.trim_ascii().is_empty())
-        .last()
-        .map(|line| printable(line.trim_ascii()))
 }
 
 /// Fails with the words of the shell if it cannot parse `command`. Executes nothing.
@@ -122,8 +147,8 @@ impl ActiveFault {
 
     /// Runs the second command. Fails with one line.
     pub fn heal(mut self) -> Result<(), String> {
-        // If this fails, an error only quotes an older line.
-        let _ = self.log.seek(SeekFrom::End(0));
+        // An error must not quote an older line.
+        self.output.copy_to_log();
         drop(self.shell.stdin.take());
         self.await_command("heal").map_err(|why| format!("{why}; repair n{} by hand", self.node.0))
     }
@@ -135,15 +160,13 @@ impl ActiveFault {
         log: &Path,
     ) -> io::Result<ActiveFault> {
         let commands = cluster.faults.faults.get(kind.name).ok_or(io::ErrorKind::NotFound)?;
-        let mut output = File::options().create(true).append(true).open(log)?;
+        let (mut output, errors) = Output::create(log)?;
         writeln!(
-            output,
+            output.log,
             "{} {kind} of n{}",
             humantime::format_rfc3339_millis(SystemTime::now()),
             node.0
         )?;
-        let mut log = BufReader::new(File::open(log)?);
-        log.seek(SeekFrom::End(0))?;
 
         // As variables, the commands are not in the arguments of this shell, where their own
         // `pkill -f` would find them.
@@ -151,18 +174,19 @@ impl ActiveFault {
         command.args(["-c", SCRIPT, "sh", &commands.timeout_s.to_string()]);
         command.env("FAULT_RUN", &commands.run).env("FAULT_HEAL", &commands.heal);
         let mut shell =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(output).spawn()?;
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(errors).spawn()?;
         let exit_codes = BufReader::new(shell.stdout.take().expect("it is piped"));
-        Ok(ActiveFault { kind, node, timeout_s: commands.timeout_s, shell, exit_codes, log })
+        Ok(ActiveFault { kind, node, timeout_s: commands.timeout_s, shell, exit_codes, output })
     }
 
     /// Waits for the end of the command in this field of the fault.
     fn await_command(&mut self, field: &str) -> Result<(), String> {
         let line = (&mut self.exit_codes).lines().next().and_then(Result::ok);
+        let last_line = self.output.copy_to_log();
         let mut why = match line.and_then(|line| line.parse().ok()) {
             Some(0) => {
                 // The exit code is only that of the last program of a command.
-                if let Some(last) = last_line(&mut self.log)
+                if let Some(last) = last_line
                     && lock(&SHOWN).insert(format!("{}.{field}", self.kind))
                 {
                     stdio::print_error(format_args!(
@@ -182,7 +206,7 @@ impl ActiveFault {
             None => String::from("its shell was killed"),
         };
 
-        if let Some(last) = last_line(&mut self.log) {
+        if let Some(last) = last_line {
             why += &format!(": {last}");
         }
         Err(format!("`faults.{}.{field}` fails on n{}: {why}", self.kind, self.node.0))
@@ -193,6 +217,7 @@ impl Drop for ActiveFault {
     fn drop(&mut self) {
         // This closes the input first.
         let _ = self.shell.wait();
+        self.output.copy_to_log();
     }
 }
 

@@ -10,6 +10,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_lab::internal::masking;
 use quorate_scheduler::guest;
 use rustix::io::{Errno, ioctl_fionread};
 use rustix::process::{
@@ -172,7 +173,7 @@ impl Process {
         let mut bytes = Vec::new();
         // The log is only for people, so the run continues without it.
         let _ = (&*self.errors).take(COPIED_BYTES_MAX).read_to_end(&mut bytes);
-        let _ = self.log.write_all(&bytes);
+        let _ = self.log.write_all(&masking::bytes(&bytes));
         let text = String::from_utf8_lossy(&bytes);
         let last = text.lines().map(str::trim).rfind(|line| !line.is_empty())?;
         self.last_error = Some(printable(last));
