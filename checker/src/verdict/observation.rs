@@ -113,6 +113,9 @@ impl Observation {
             (_, LineResult::Untested) if self.is_leader_hidden => {
                 String::from("the checker asks who leads as a client does, and got no answer")
             }
+            (_, LineResult::Untested) if expects_new => {
+                String::from("no leader was known before the fault; add a `wait` before that")
+            }
             (_, LineResult::Untested) => String::from("no write was tried in that time"),
             ([None, Some(new)], _) => format!("n{new} took the lead after {lasted}"),
             ([None, None], _) => format!("no node led for {lasted}"),

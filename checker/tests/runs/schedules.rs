@@ -49,6 +49,8 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
         ("kill leader", leaderless, "line 1: kill leader: the checker cannot find"),
         ("kill n1/expect same leader for 1s", leaderless, "line 2: the checker cannot find"),
         ("kill all/heal n4", "", "line 2: there is no such node"),
+        ("partition n1 for 15s/heal", "", "line 2: this heals `partition n1` of line 1 before"),
+        ("expect new leader within 2s/kill n1", "", "line 1: each new leader needs a fault"),
         ("delay n1 400", "", "line 1: wrong strength of delay"),
         ("kill \u{1b}[2J", "", r"\u{1b}[2j"),
         ("kill n1", "--time-limit 5", "end the schedule with a `wait`"),

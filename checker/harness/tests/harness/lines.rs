@@ -59,8 +59,14 @@ fn steps_of(text: &str) -> (Schedule, HealLines) {
         clock: Clock::Monotonic,
     };
     let script = Script { options, seed: 1, failover_ms: 0, durations_ms: Default::default() };
-    let vocabulary =
-        Vocabulary { kinds: words, roles: Default::default(), clock: Clock::Monotonic };
+    // So a heal may directly follow any fault.
+    let instant_commands = kinds::ALL.to_vec();
+    let vocabulary = Vocabulary {
+        kinds: words,
+        instant_commands,
+        roles: Default::default(),
+        clock: Clock::Monotonic,
+    };
     let written = WrittenSchedule::parse(text, &vocabulary).expect(text);
     let (schedule, _) = written.steps(&script);
     serde_json::from_value(serde_json::json!((schedule, written.heal_lines()))).unwrap()

@@ -131,7 +131,12 @@ pub(super) fn parse(
         return Err(LineError { line, message }.to_string());
     }
 
-    let vocabulary = Vocabulary { kinds: words, roles: system.roles(), clock };
+    let is_instant = |kind: &Kind| match system.running() {
+        Some(cluster) => cluster.faults.is_instant(*kind),
+        None => system.description().is_some_and(|source| source.is_fault_instant(*kind)),
+    };
+    let instant_commands = words.values().copied().filter(is_instant).collect();
+    let vocabulary = Vocabulary { kinds: words, instant_commands, roles: system.roles(), clock };
     let schedule = WrittenSchedule::parse(text, &vocabulary).map_err(|error| error.to_string())?;
     check(&schedule, system).map_err(|error| error.to_string())?;
     Ok(schedule)

@@ -1,7 +1,7 @@
 //! Makes smaller plans from that of a run. The faults of a plan are numbered from 0, without the steps that
 //! only wait.
 
-use quorate_harness::internal::faults::{Condition, GAP_MS, Schedule, Step, Trigger};
+use quorate_harness::internal::faults::{GAP_MS, Schedule, Step, Trigger};
 
 use crate::plan::{ClaimTests, FaultSource, Plan};
 
@@ -50,8 +50,11 @@ pub(crate) fn without(plan: &Plan, removed: &[usize]) -> Plan {
             steps.extend(without_effect(step));
             // Without its fault, any system would fail such a line.
             smaller.faults.retain_directives(|directive| {
-                !directive.condition().is_some_and(Condition::needs_fault)
-                    || !(step.at_ms..step.heal_ms).contains(&directive.at_ms)
+                let condition = directive.condition().filter(|condition| condition.needs_fault());
+                condition.is_none_or(|condition| {
+                    let until_ms = step.heal_ms + condition.within_ms().unwrap_or(0);
+                    !(step.at_ms..until_ms).contains(&directive.at_ms)
+                })
             });
         } else {
             steps.push(step.clone());

@@ -355,6 +355,10 @@ impl Line {
 
     fn poll_new_leader(&self, count: &Count, view: &View<'_>) -> Option<LineResult> {
         let deadline_ns = count.time_ns.end;
+        if self.leader.is_none() && view.leader.is_some() {
+            // This node may have led before the fault, too.
+            return Some(LineResult::Untested);
+        }
         if self.has_new_leader(view) {
             // The status of a node is read only now and then.
             let is_in_time =

@@ -1,7 +1,7 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
-use quorate_harness::internal::faults::{Condition, Needs};
+use quorate_harness::internal::faults::Condition;
 
 use super::kinds::{explain_idle_fault, has_misfired, misses_the_data};
 use super::{Extension, Gap, absent_function, has_successes, left_out};
@@ -9,9 +9,6 @@ use crate::plan::Policy;
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED, LINE_UNTESTED};
-
-/// A fault that ends sooner has no effect on many systems.
-const AT_ONCE_NS: u64 = 100_000_000;
 
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let Some(lines) = &policy.load.written_lines else { return Vec::new() };
@@ -38,16 +35,6 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         } else {
             continue;
         };
-        let healed = fault.record.healed.unwrap_or(u64::MAX);
-        let is_of_user = fault.fault.kind().needs == Needs::Commands;
-        let is_brief = healed.saturating_sub(fault.record.started) < AT_ONCE_NS;
-        if is_brief && !fault.has_missed && !is_of_user {
-            let reason = format!("{reason}; it was healed at once");
-            let remedy = "only `wait` and `expect` let time pass; put one before the `heal`, or \
-                          give the fault a longer `for`, and remove the `heal`";
-            gaps.push(gap(FAULT_MISSING, reason, remedy));
-            continue;
-        }
         let remedy = if fault.has_missed {
             "let that line hit another node, or remove the line"
         } else {

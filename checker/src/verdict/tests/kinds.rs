@@ -4,7 +4,7 @@ use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::faults::kinds::disk;
 
 use super::*;
-use crate::verdict::coverage::{Extension, Remedy, load_gaps};
+use crate::verdict::coverage::{Extension, load_gaps};
 
 const IDLE_MAX: usize = 3;
 
@@ -168,19 +168,4 @@ fn power_loss_may_lose_nothing_only_if_the_data_is_on_the_disks() {
     load.are_disks_unused = true;
     let gaps = load_gaps(&policy, &load);
     assert!(gaps[0].reason.contains("no running node has written"), "{}", gaps[0].reason);
-}
-
-#[test]
-fn idle_line_is_blamed_on_its_heal_only_if_that_came_at_once() {
-    let mut written = policy("partition");
-    written.load.written_lines = Some(vec![1]);
-    for (healed_ns, words) in [(SECOND / 100, "put one before the `heal`"), (SECOND, "last longer")]
-    {
-        let idle = changed(fault("partition", "majorities-ring"), |partition| {
-            partition.record.affected = 0;
-            partition.record.healed = Some(healed_ns);
-        });
-        let gaps = load_gaps(&written, &load(&[idle]));
-        assert!(matches!(&gaps[0].remedy, Remedy::Exact(text) if text.contains(words)), "{gaps:?}");
-    }
 }

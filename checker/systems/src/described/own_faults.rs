@@ -69,6 +69,13 @@ impl Source {
         self.description().faults.get(kind.name).is_some_and(|fault| fault.restart)
     }
 
+    /// Whether a fault of the description has its effect at its start: it restarts its node, or has nothing to heal.
+    #[doc(hidden)]
+    pub fn is_fault_instant(&self, kind: Kind) -> bool {
+        let description = self.description();
+        description.faults.get(kind.name).is_some_and(|fault| fault.restart || fault.heal.is_none())
+    }
+
     /// The reason why a run cannot have a fault of the description.
     pub(super) fn own_refusal(
         &self,

@@ -137,6 +137,12 @@ impl FaultFile {
         self.faults.get(kind.name)?.alias.as_ref()?.parse().ok()
     }
 
+    /// Whether one of its faults has its effect at its start: as its alias has, or since it has nothing to heal.
+    pub fn is_instant(&self, kind: Kind) -> bool {
+        let has_no_heal = self.faults.get(kind.name).is_some_and(|fault| fault.heal.is_empty());
+        self.alias_of(kind).map_or(has_no_heal, Kind::is_instant)
+    }
+
     /// Its kinds of faults, by their names and their aliases.
     pub fn words(&self) -> BTreeMap<String, Kind> {
         let mut words = BTreeMap::new();

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::aim::Target::{self, All, Leader, Minority, One};
 use super::fault::Fault;
 use super::injection::{Clock, Injection};
-use super::kinds::{ALL, RESERVED_COUNT, own};
+use super::kinds::{ALL, RESERVED_COUNT, disk, own};
 use super::parameters::{Fields, Parameters};
 use super::strength::Strength;
 use super::supply::{Options, Supply, aimed};
@@ -209,6 +209,13 @@ impl Kind {
     /// Whether only a node with its state on a disk survives its faults.
     pub fn needs_durable_state(self) -> bool {
         self.restart.is_some() || matches!(self.needs, Needs::Disks | Needs::Processes)
+    }
+
+    /// Whether its faults have their effect at their start, however soon they are healed.
+    pub fn is_instant(self) -> bool {
+        self.restart.is_some()
+            || matches!(self.needs, Needs::Processes | Needs::Members)
+            || [disk::ERROR, disk::CORRUPT].contains(&self)
     }
 
     /// Finds a kind among `known`.

@@ -197,6 +197,7 @@ fn lines_about_the_leader_compare_nodes_and_terms() {
         (same, |ms| Some((1, ms / 1_500)), Failed, "n1 needed a new election"),
         (same, |_| None, Failed, "no node led"),
         (new, stays, Failed, "no node replaced n1 within 1.000 s"),
+        (new, |ms| (ms > 1_000).then_some((1, 1)), Untested, "no leader was known before"),
         (new, early, Held, "n2 replaced n1 after 0.500 s"),
         (new, late, Failed, "n2 replaced n1 after 1.500 s"),
         (new, |ms| Some((1, 1 + ms / 1_500)), Held, "n1 was elected again"),

@@ -41,6 +41,8 @@ pub(super) enum Instruction {
 pub struct Vocabulary {
     /// The words for its faults.
     pub kinds: BTreeMap<String, Kind>,
+    /// Those of the user's own kinds that have their effect at their start.
+    pub instant_commands: Vec<Kind>,
     /// The words for its nodes.
     pub roles: Roles,
     /// The clock that `clock` sets.

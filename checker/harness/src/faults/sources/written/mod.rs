@@ -28,6 +28,9 @@ pub use print::{Hit, text_of_drawn, text_of_written};
 /// The duration of the load before the first line, and the least after the last heal.
 const MARGIN_MS: u64 = 1_000;
 
+/// The least time of a fault whose effect is its duration. The executor cannot time a shorter one.
+const LASTS_MS_MIN: u64 = 10;
+
 /// How long a line waits for a leader, beyond twice the system's failover time.
 pub const LEADER_TIMEOUT_MS: u64 = 10_000;
 
@@ -56,6 +59,9 @@ pub struct WrittenFault {
     /// The whole fault, if the line states its strength.
     #[serde(skip_serializing_if = "Option::is_none")]
     exact: Option<Fault>,
+    /// Whether it has its effect at its start. Any other fault must last.
+    #[serde(skip)]
+    is_instant: bool,
     at_ms: u64,
     /// `None` if neither a duration nor a line heals it.
     heal_ms: Option<u64>,
@@ -93,7 +99,8 @@ impl WrittenSchedule {
                 None => script.plain_step(written.request, number),
             };
             // A fault in the last lines gets the time that its kind usually has.
-            if written.heal_ms.is_none() && written.at_ms == self.end_ms {
+            let is_last = written.at_ms == self.end_ms || written.is_too_short_at(self.end_ms);
+            if written.heal_ms.is_none() && is_last {
                 end_ms = end_ms.max(written.at_ms + step.heal_ms);
             }
             end_ms = end_ms.max(written.heal_ms.unwrap_or(0));
@@ -157,6 +164,10 @@ fn without_lines<S: serde::Serializer>(directives: &[Directive], to: S) -> Resul
 }
 
 impl WrittenFault {
+    fn is_too_short_at(&self, heal_ms: u64) -> bool {
+        !self.is_instant && heal_ms < self.at_ms + LASTS_MS_MIN
+    }
+
     fn is_active_at(&self, time_ms: u64) -> bool {
         self.heal_ms.is_none_or(|heal_ms| time_ms < heal_ms)
     }

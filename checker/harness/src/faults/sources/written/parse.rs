@@ -3,10 +3,10 @@
 use quorate_client::wire::NodeId;
 
 use super::instruction::{Instruction, Vocabulary, split_word};
-use super::{LineError, WrittenFault, WrittenSchedule};
+use super::{LASTS_MS_MIN, LineError, WrittenFault, WrittenSchedule};
 use crate::faults::definition::{FaultRequest, Kind, NamedNodes, NodeName, Strength};
 use crate::faults::kinds::kill::RESTART_ALL;
-use crate::faults::schedule::{Directive, DirectiveKind};
+use crate::faults::schedule::{Condition, Directive, DirectiveKind};
 use crate::faults::sources::script::SHORT_MS;
 
 /// The limits of a schedule. The length of a line does not include its comment.
@@ -97,6 +97,9 @@ impl Parser<'_> {
                 if let Some(ms) = condition.within_ms() {
                     self.time_after(ms)?;
                 }
+                if let Condition::NewLeaderWithin { ms } = condition {
+                    self.check_cause_of_election(ms)?;
+                }
                 self.add_directive(line, DirectiveKind::Observe(condition))?;
                 self.schedule.end_ms = self.time_after(condition.planned_ms())?;
             }
@@ -106,6 +109,22 @@ impl Parser<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Fails unless a recent fault can cause an election that no earlier line has expected.
+    fn check_cause_of_election(&self, within_ms: u64) -> Result<(), String> {
+        let WrittenSchedule { faults, directives, end_ms, .. } = &self.schedule;
+        let expected = directives.iter().rfind(|directive| {
+            matches!(directive.condition(), Some(Condition::NewLeaderWithin { .. }))
+        });
+        let mut unused =
+            faults.iter().filter(|fault| expected.is_none_or(|one| one.line < fault.line));
+        if unused.any(|fault| fault.is_active_at(end_ms.saturating_sub(within_ms))) {
+            return Ok(());
+        }
+        Err(String::from(
+            "each new leader needs a fault of its own, active or just healed; add a line such as `kill leader` before this one",
+        ))
     }
 
     fn add_directive(&mut self, line: u32, kind: DirectiveKind) -> Result<(), String> {
@@ -143,17 +162,25 @@ impl Parser<'_> {
         } else {
             None
         };
-        self.schedule.faults.push(WrittenFault {
+        let kind = request.kind;
+        let fault = WrittenFault {
             line,
             request,
             exact,
+            is_instant: kind.is_instant() || self.vocabulary.instant_commands.contains(&kind),
             at_ms,
             heal_ms,
             has_duration: heal_ms.is_some(),
             expiry_ms: None,
             healed_by: None,
             healed_after: None,
-        });
+        };
+        if heal_ms.is_some_and(|heal_ms| fault.is_too_short_at(heal_ms)) {
+            return Err(format!(
+                "{fault} would end at once, and test nothing; write at least {LASTS_MS_MIN}ms, such as `for 5s`"
+            ));
+        }
+        self.schedule.faults.push(fault);
         self.times_ms.push(at_ms);
         Ok(())
     }
@@ -179,6 +206,7 @@ impl Parser<'_> {
             aim.is_empty() || faults[*at].request.aim.is_some_and(|own| own.to_string() == aim)
         });
         if !healed.is_empty() {
+            self.let_last(&healed)?;
             return self.end(line, &healed);
         }
 
@@ -192,6 +220,7 @@ impl Parser<'_> {
                 .all(|name| of_kind.iter().any(|at| self.may_hold(&faults[*at], *name)))
         {
             of_kind.retain(|at| named.all().iter().any(|name| self.may_hold(&faults[*at], *name)));
+            self.let_last(&of_kind)?;
             return self.free(line, &of_kind, named.all());
         }
         let lines = open.iter().take(LISTED_MAX).map(|at| format!("`heal {}`", faults[*at]));
@@ -199,6 +228,40 @@ impl Parser<'_> {
             "expected only the kind and the aim of an active fault; write {}",
             Vec::from_iter(lines).join(" or ")
         ))
+    }
+
+    /// Fails if a heal would now end one of the faults at these positions at once, or surely before its duration.
+    /// A line that waits for an event may be over at once, so a fault with no other time gets some after it.
+    fn let_last(&mut self, positions: &[usize]) -> Result<(), String> {
+        let WrittenSchedule { faults, directives, end_ms, .. } = &self.schedule;
+        let mut added_ms = 0;
+        for fault in positions.iter().map(|at| &faults[*at]).filter(|fault| !fault.is_instant) {
+            let later = directives.iter().filter(|directive| directive.line > fault.line);
+            let latest_ms = later
+                .filter_map(Directive::condition)
+                .filter(|condition| condition.duration_ms().is_none())
+                .map(|condition| condition.within_ms().unwrap_or(u64::MAX))
+                .fold(*end_ms, u64::saturating_add);
+
+            let heals = || format!("this heals `{fault}` of line {}", fault.line);
+            if let Some(heal_ms) = fault.heal_ms
+                && latest_ms < heal_ms
+            {
+                let wait = Instruction::Wait { ms: heal_ms - end_ms };
+                return Err(format!(
+                    "{} before its time; write `{wait}` in place of this line, or remove the `for`",
+                    heals()
+                ));
+            }
+            if fault.is_too_short_at(*end_ms) {
+                if latest_ms == *end_ms {
+                    return Err(format!("{} at once; add `wait 5s` before this line", heals()));
+                }
+                added_ms = SHORT_MS;
+            }
+        }
+        self.schedule.end_ms = self.time_after(added_ms)?;
+        Ok(())
     }
 
     /// Whether a fault may have hit a node, and still holds it.

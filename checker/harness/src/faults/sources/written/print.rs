@@ -8,8 +8,8 @@ use std::ops::Range;
 
 use quorate_client::wire::NodeId;
 
-use super::MARGIN_MS;
 use super::instruction::Instruction;
+use super::{LASTS_MS_MIN, MARGIN_MS};
 use crate::faults::definition::{
     Aim, Blocks, Fault, FaultRequest, FaultyState, Kind, Needs, NodeName, Phase, Shape, Sides,
     Strength, Struck, Target, node_names,
@@ -191,11 +191,14 @@ fn parts_of(hit: &Hit<'_>) -> Vec<Part> {
     let Hit { fault, struck, time_ns, .. } = hit;
     let mut parts = Vec::new();
     let mut add = |requests: Vec<FaultRequest>, from_ns: u64, next: Option<&Phase>| {
-        let to_ns = next.map_or(time_ns.end, |phase| phase.from_ns);
+        let from_ms = from_ns / NS_PER_MS;
+        let to_ms = next.map_or(time_ns.end, |phase| phase.from_ns) / NS_PER_MS;
+        // The parser refuses a shorter one.
+        let least_ms = |kind: Kind| if kind.is_instant() { 0 } else { LASTS_MS_MIN };
         parts.extend(requests.into_iter().map(|request| Part {
             request,
             strength: fault.injection().written_strength(),
-            time_ms: from_ns / NS_PER_MS..to_ns / NS_PER_MS,
+            time_ms: from_ms..to_ms.max(from_ms + least_ms(request.kind)),
             comment: format!("was: {fault}{}", hit.moment),
             has_effect: hit.has_effect,
         }));

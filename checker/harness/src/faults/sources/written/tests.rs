@@ -11,7 +11,12 @@ use crate::service::Function;
 
 fn vocabulary() -> Vocabulary {
     let kinds = ALL.iter().map(|kind| (kind.name.to_string(), *kind)).collect();
-    Vocabulary { kinds, roles: Default::default(), clock: Clock::Monotonic }
+    Vocabulary {
+        kinds,
+        instant_commands: Vec::new(),
+        roles: Default::default(),
+        clock: Clock::Monotonic,
+    }
 }
 
 fn parse(text: &str) -> Result<WrittenSchedule, LineError> {
@@ -54,6 +59,94 @@ fn only_waits_let_time_pass() {
         ("restart-all/wait 5s/heal", "restart-all 0..1000, end 5000"),
     ] {
         assert_eq!(times(text), expected, "{text}");
+    }
+}
+
+#[test]
+fn fault_whose_effect_is_its_duration_is_never_healed_at_once() {
+    let instant = "kill terminate restart-all power-loss memory member disk-error disk-corrupt";
+    for kind in ALL {
+        let is_instant = instant.split(' ').any(|name| name == kind.name);
+        for rest in ["/heal", " for 0s", " for 15s/heal", "/wait 0s/heal", "/wait 1ms/heal"] {
+            assert_eq!(parse(&format!("{kind}{rest}")).is_ok(), is_instant, "{kind}{rest}");
+        }
+    }
+    for (text, line, words) in [
+        ("partition n1/heal", 2, "`partition n1` of line 1 at once; add `wait 5s`"),
+        ("pause n1/wait 1s/loss n2/heal loss", 4, "`loss n2` of line 3 at once"),
+        ("pause n1/wait 1s/heal/pause n1/heal", 5, "line 4 at once"),
+        ("pause all/heal n2/wait 1s", 2, "at once"),
+        ("pause n1/kill n2/heal kill/heal", 4, "at once"),
+        ("pause n1/expect no writes for 1ms/heal", 3, "at once"),
+        ("pause n1 for 1ms", 1, "`for 5s`"),
+        ("partition n1 for 15s/heal", 2, "write `wait 15s` in place of this line"),
+        ("partition n1 for 15s/wait 1s/heal n1", 3, "`wait 14s`"),
+        ("partition n1 for 15s/expect writes within 2s/heal", 3, "before its time"),
+    ] {
+        let error = parse(text).expect_err(text);
+        assert!(error.line == line && error.message.contains(words), "{text}: {error}");
+    }
+}
+
+#[test]
+fn fault_gets_time_if_its_lines_may_be_over_at_once() {
+    for (text, expected) in [
+        ("pause n1/expect writes within 2s/heal", "pause n1 0..1001, end 2001"),
+        ("pause n1/wait 1 write/heal", "pause n1 0..1001, end 2001"),
+        ("pause n1/wait 1 write/wait 50ms/heal", "pause n1 0..51, end 1051"),
+        ("pause n1 for 500ms/expect writes within 2s/heal", "pause n1 0..500, end 1500"),
+        ("pause n1/expect writes within 2s", "pause n1 0..3000, end 4000"),
+        ("pause n1/kill n2/heal kill", "pause n1 0..3000, kill n2 0..1, end 4000"),
+        ("kill n1/expect writes within 2s/heal", "kill n1 0..1, end 1001"),
+    ] {
+        assert_eq!(times(text), expected, "{text}");
+    }
+}
+
+#[test]
+fn fault_of_commands_must_last_unless_it_is_instant() {
+    let mut vocabulary = vocabulary();
+    let kind = kinds::own::kind("cut").expect("a free name");
+    vocabulary.kinds.insert(String::from("cut"), kind);
+    assert!(WrittenSchedule::parse("cut n1\nheal", &vocabulary).is_err());
+
+    vocabulary.instant_commands.push(kind);
+    assert!(WrittenSchedule::parse("cut n1\nheal", &vocabulary).is_ok());
+}
+
+#[test]
+fn each_new_leader_needs_a_recent_fault_of_its_own() {
+    for (text, refused_line) in [
+        ("wait 1s/NEW/kill n1", Some(2)),
+        ("kill leader/NEW/NEW", Some(3)),
+        ("kill leader/NEW/heal/NEW", Some(4)),
+        ("kill leader for 1s/wait 3s/NEW", Some(3)),
+        ("kill leader/wait 1s/heal/wait 30s/NEW", Some(5)),
+        ("kill leader/NEW/pause leader/NEW", None),
+        ("kill all/wait 9s/heal/NEW", None),
+        ("restart-all/wait 2s/NEW", None),
+    ] {
+        let error = parse(&text.replace("NEW", "expect new leader within 2s")).err();
+        assert_eq!(error.as_ref().map(|error| error.line), refused_line, "{text}");
+        assert!(error.is_none_or(|error| error.message.contains("`kill leader`")), "{text}");
+    }
+}
+
+#[test]
+fn drawn_fault_of_a_moment_is_printed_as_an_accepted_schedule() {
+    let fault = &schedule("pause n1", 1).0.steps[0].fault;
+    let struck = &crate::faults::Struck { nodes: vec![1], ..Default::default() };
+    let hit = |time_ns| Hit { fault, struck, time_ns, has_effect: true, moment: String::new() };
+    let hits = [hit(0..0), hit(2_000_000..3_000_000), hit(50_000_000..51_000_000)];
+    let text = text_of_drawn(&hits, 51_000_000);
+    assert_eq!(parse(&text).expect(&text).faults.len(), 3);
+}
+
+#[test]
+fn shipped_schedules_are_accepted() {
+    for file in std::fs::read_dir("../../scripts/schedules").expect("they are there") {
+        let text = std::fs::read_to_string(file.expect("an entry").path()).expect("a text");
+        WrittenSchedule::parse(&text, &vocabulary()).expect(&text);
     }
 }
 
