@@ -77,7 +77,7 @@ impl Output<'_> {
         let outages = self.outages().unwrap_or_default();
         if outages.is_empty() {
             writeln!(out, "  outages: none of {} or more", seconds(OUTAGE_NS_MIN))?;
-            let is_unwatched = |kind: &Kind| !self.plan.target.acts_as(*kind).stops_node();
+            let is_unwatched = |kind: &Kind| self.plan.target.acts_as(*kind) == *kind;
             if self.plan.faults.kinds.iter().any(is_unwatched) {
                 writeln!(
                     out,

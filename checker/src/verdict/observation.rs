@@ -34,7 +34,7 @@ pub(crate) struct Observation {
     /// Whether a fault has kept the checker from asking the nodes who leads.
     #[serde(default, skip_serializing_if = "crate::plan::is_default")]
     pub is_leader_hidden: bool,
-    /// The node that a user's command was to stop, if the line is untested because it has answered again.
+    /// Only in runs up to release 0.9: the node whose return before its heal has left the line untested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned_node: Option<u16>,
     /// The outage that has failed the line, unless the first success was late.

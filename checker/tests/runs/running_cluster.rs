@@ -212,3 +212,25 @@ fn private_faults_stay_out_of_the_store_and_their_errors_show() {
     project.expect(resume, 0, &[]);
     project.expect(resume, 0, &["earlier seeds run again", "run 1 of 1"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn command_that_claims_a_failover_must_keep_its_node_from_serving() {
+    let project = project();
+    let _cluster = Cluster::start(&project, &node(), "");
+    let signal = |name| format!("kill -{name} $(cat node-$NODE_ID.pid)");
+    let [stop, resume] = ["STOP", "CONT"].map(signal);
+    let line =
+        "run --cluster cluster.json --seed 1 --keys 2 --faults faults.toml --schedule steps.txt";
+    for (alias, run, code) in [
+        ("partition", String::from("true"), 3),
+        ("partition", stop.clone(), 0),
+        ("kill", format!("{stop}; sleep 0.4; {resume}"), 3),
+        ("kill", format!("{stop}; (sleep 1.5; {resume}) &"), 3),
+    ] {
+        let fault = format!("[faults.a]\nalias = '{alias}'\nrun = '{run}'\nheal = '{resume}'");
+        project.write("faults.toml", fault);
+        project.write("steps.txt", "a leader for 3s");
+        project.expect(line, code, &[]);
+    }
+}

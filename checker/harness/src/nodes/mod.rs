@@ -222,12 +222,6 @@ impl<S: System + ?Sized> Nodes<S> {
         self.system.features().mistakes.map_or(0, ClientMistakes::lost_operations)
     }
 
-    /// The first node that a user's active fault has stopped and that has answered again, with the time since then.
-    #[doc(hidden)]
-    pub fn returned_node(&self) -> Option<(NodeId, Duration)> {
-        self.system.features().own_faults?.returned_node()
-    }
-
     /// The ids of all nodes, ascending.
     pub fn ids(&self) -> Vec<NodeId> {
         self.system.ids()

@@ -127,10 +127,6 @@ pub trait OwnFaults {
     fn effect(&self, _kind: Kind, _id: NodeId) -> faults::CommandEffect {
         faults::CommandEffect::Seen
     }
-    /// The first node that an active fault has stopped and that has answered again, with the time since then.
-    fn returned_node(&self) -> Option<(NodeId, Duration)> {
-        None
-    }
 }
 
 /// Digests that are not a part of the status.

@@ -7,8 +7,8 @@
 //!   of `member` or `terminate` waits for the end of that change or process.
 //! - A line that ends nodes waits for a node that is slow to start.
 //! - An expectation waits for `terminate` until the nodes have ended, and for `disk-full` up to 5 s
-//!   until it has refused a write of each node. It waits for a user's command for a kill or a pause
-//!   up to 15 s, until its node stops answering. An outage during that wait counts.
+//!   until it has refused a write of each node. It waits for a user's command that claims a
+//!   failover up to 15 s, until its node stops serving. An outage during that wait counts.
 //! - Durations also stand still while a line with `within` has had its first success, and only
 //!   tries the other keys.
 //! - The checker may ask for the leader over the links of clients. While a strong fault disturbs
@@ -133,16 +133,13 @@ impl<'a> ScheduleLines<'a> {
         faults: ActiveFaults,
         act: impl FnOnce(&mut Lines, &mut Service, &View<'_>) -> T,
     ) -> T {
-        let RunContext { load, nodes, policy, recorder, .. } = self.context;
+        let RunContext { load, policy, recorder, .. } = self.context;
         let seen_values = self.seen_values;
         let key_at = &|place| load.workload.key_in_use(place, load.keys, seen_values);
         let leader = self.leaders.current(0);
-        let returned = nodes.returned_node();
         recorder.with_service(|service, now_ns| {
-            let returned = returned
-                .map(|(node, elapsed)| (node, now_ns.saturating_sub(elapsed.as_nanos() as u64)));
             let is_leader_hidden = faults.hide_leader;
-            let view = View { policy, key_at, leader, is_leader_hidden, returned, now_ns };
+            let view = View { policy, key_at, leader, is_leader_hidden, now_ns };
             act(&mut self.lines, service, &view)
         })
     }

@@ -38,8 +38,6 @@ pub(in crate::run) struct View<'a> {
     pub leader: Option<Leader>,
     /// See [`ActiveFaults::hide_leader`](super::ActiveFaults::hide_leader).
     pub is_leader_hidden: bool,
-    /// The first node that has answered again although a user's command was to stop it, with the time of that.
-    pub returned: Option<(NodeId, u64)>,
     pub now_ns: u64,
 }
 
@@ -175,15 +173,6 @@ impl Line {
             }
             Condition::NewLeaderWithin { .. } => self.poll_new_leader(&count, view)?,
         };
-        // If the node has returned before the deadline, even a correct system can fail a line that needs the fault.
-        if outcome == LineResult::Failed
-            && self.condition.needs_fault()
-            && let Some((node, returned_ns)) = view.returned
-            && returned_ns <= count.time_ns.end
-        {
-            let untested = self.observation(LineResult::Untested, &count, view);
-            return Some(Observation { returned_node: Some(node.0), ..untested });
-        }
         Some(self.observation(outcome, &count, view))
     }
 

@@ -90,7 +90,10 @@ pub(super) fn explain_idle_fault(
     } else if injected.has_missed {
         return gap;
     } else if policy.has_outside_faults {
-        ("the node kept answering", "correct the command, or remove its `alias`")
+        (
+            "the node kept answering as before, or answered again before the heal",
+            "correct the command, so that the node stays out until `heal`; aim a partition at a node that serves; or remove the `alias`",
+        )
     } else if injected.fault.kind().needs == Needs::Commands {
         (
             "its command has failed, or the node was down",

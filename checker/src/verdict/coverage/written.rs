@@ -56,16 +56,14 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     }
 
     for observation in load.observations.iter().filter(|one| one.outcome == LineResult::Untested) {
-        let (rule, remedy) = if observation.returned_node.is_some() {
-            (FAULT_MISSING, "correct the command, so that the node stays down until `heal`")
-        } else if let Condition::Writes { .. } = observation.condition {
-            (LINE_UNTESTED, "heal a fault before this line, or wait for a time")
+        let remedy = if let Condition::Writes { .. } = observation.condition {
+            "heal a fault before this line, or wait for a time"
         } else if observation.is_leader_hidden {
-            (LINE_UNTESTED, "heal the fault of the clients before this line")
+            "heal the fault of the clients before this line"
         } else {
-            (LINE_UNTESTED, LINE_UNTESTED.remedy)
+            LINE_UNTESTED.remedy
         };
-        gaps.push(gap(rule, observation.to_string(), remedy));
+        gaps.push(gap(LINE_UNTESTED, observation.to_string(), remedy));
     }
     gaps
 }

@@ -206,6 +206,10 @@ impl Connector for RunningDescribed {
         Ok(self.config.client(access, &self.mistakes))
     }
 
+    fn has_pinned_writes(&self) -> bool {
+        self.config.description.operations.contains(&"write")
+    }
+
     fn operation_timeout(&self, is_pinned: bool) -> Option<Duration> {
         self.config.description.timeout(is_pinned)
     }

@@ -49,6 +49,11 @@ pub(crate) trait Connector: Send + Sync {
     /// Creates a client. Its caller adds the prefix to the keys.
     fn client(&self, access: &Access) -> io::Result<Box<dyn Client>>;
 
+    /// Whether a pinned client can write, and does so only through its node. If not, its reads must need a majority.
+    fn has_pinned_writes(&self) -> bool {
+        false
+    }
+
     fn status_reader(&self) -> io::Result<StatusReader>;
 
     fn group_of(&self, _key: &str) -> u64 {

@@ -1,9 +1,8 @@
-//! Watches whether a node stops answering after a command that stands for a kill or a pause. The exit code of a
-//! command does not show that: it may have hit no process, or its signal may need time.
+//! Watches whether a command that claims a failover keeps its node from serving until the heal. The exit code of a
+//! command does not show that: it may have hit no process, or a supervisor may restart the node.
 //!
-//! If the node keeps answering, the fault has had no effect. If it returns before its heal, an
-//! expectation that needs the fault, such as `no writes`, is untested instead of failed. Of other
-//! faults, the checker knows only the exit codes.
+//! A node that is killed or paused must answer no read. A sound node behind a partition may still answer, with a
+//! refusal or with an old value, so it must only complete no write.
 
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
@@ -13,147 +12,163 @@ use std::{io, thread};
 use quorate_client::wire::NodeId;
 
 use super::Connector;
-use crate::clients::Access;
+use crate::clients::{Access, Client};
 use crate::described::PROBED_KEY;
-use crate::faults::CommandEffect;
+use crate::faults::{CommandEffect, Kind};
 use crate::lock::lock;
 use crate::workloads::{Completion, Operation, register};
 
-const READ_INTERVAL: Duration = Duration::from_millis(20);
-const READ_TIMEOUT: Duration = Duration::from_secs(1);
+const PROBE_INTERVAL: Duration = Duration::from_millis(20);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The time between reads at a node that has stopped. Each may start a client program.
+/// The time between probes at a node that has stopped. Each may start a client program.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A read is late if it takes this much longer than three times the first one.
-const LATENESS: Duration = Duration::from_millis(150);
-
-/// The command waits this long at most for the first read. That read may start a client program, and a watch
-/// that starts after the command can miss all of its effect.
+/// The command waits this long at most for the first probe. That probe may start a client program, and a watch
+/// that starts after the command cannot tell what the command has changed.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Reads at one node until the watch is dropped, or the node has stopped and returned. The reads are not recorded.
+/// Probes one node until the watch is dropped. The probes are not in the history.
 pub(super) struct SilenceWatch {
-    reads: Arc<Mutex<Reads>>,
+    probes: Arc<Mutex<Probes>>,
     _stop: Sender<()>,
 }
 
-/// What the reads so far show.
-///
-/// A read without an answer is a sign of a stop. A late answer is one only beside the command, which may have paused
-/// or restarted the node itself. At other times it is a sign of a busy machine.
+/// How a probe has ended.
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Reply {
+    Served,
+    /// It has failed at once, for this reason.
+    Refused(String),
+    Missing,
+}
+
+/// What the probes so far show.
 #[derive(Default)]
-struct Reads {
-    /// The duration of a late read; `None` until the first read has ended.
-    late: Option<Duration>,
-    /// The start of the read that has not ended yet.
+struct Probes {
+    /// The reply before the command, and the time that it took.
+    first: Option<(Reply, Duration)>,
+    /// The start of the probe that has not ended yet.
     pending: Option<Instant>,
     command_ended: Option<Instant>,
-    /// Whether the node has answered a read that started after the end of the command.
-    has_answered_since: bool,
-    /// The start of the latest read that was a sign of a stop.
-    stopped: Option<Instant>,
-    /// Whether the node has answered a later read than that one, after the end of the command.
+    /// What the probes show that have started after the end of the command.
+    shown: Option<CommandEffect>,
+    /// Whether the node has stopped after the command, and then served again.
     has_returned: bool,
 }
 
 impl SilenceWatch {
-    /// Call it before the command. Fails if no thread can be created.
+    /// Call it before the command, which stands for `alias`. Fails if no thread or client can be created.
     pub fn start(
         connector: Arc<dyn Connector>,
+        alias: Kind,
         node: NodeId,
         prefix: &str,
     ) -> io::Result<SilenceWatch> {
-        let reads = Arc::<Mutex<Reads>>::default();
+        let probe = if !alias.stops_node() && connector.has_pinned_writes() {
+            register::write(PROBED_KEY, String::from("1"))
+        } else {
+            register::read(PROBED_KEY)
+        };
+        let probe = probe.with_key_prefix(prefix);
+        let access = Access { client: 0, node, is_pinned: true, timeout: PROBE_TIMEOUT };
+
+        let probes = Arc::<Mutex<Probes>>::default();
+        let shared = probes.clone();
         let (stop, stopped) = mpsc::channel();
         let (ready, is_ready) = mpsc::channel();
-        let read = register::read(PROBED_KEY).with_key_prefix(prefix);
-        let shared = reads.clone();
-        thread::Builder::new()
-            .spawn(move || keep_reading(&*connector, node, &read, &shared, ready, &stopped))?;
+        thread::Builder::new().spawn(move || match connector.client(&access) {
+            Ok(client) => keep_probing(client, alias, &probe, &shared, ready, &stopped),
+            Err(error) => drop(ready.send(error)),
+        })?;
 
-        let _ = is_ready.recv_timeout(START_TIMEOUT);
-        Ok(SilenceWatch { reads, _stop: stop })
+        match is_ready.recv_timeout(START_TIMEOUT) {
+            Ok(error) => Err(error),
+            Err(_) => Ok(SilenceWatch { probes, _stop: stop }),
+        }
     }
 
     pub fn note_end_of_command(&self) {
-        lock(&self.reads).command_ended = Some(Instant::now());
+        lock(&self.probes).command_ended = Some(Instant::now());
     }
 
     pub fn effect(&self) -> CommandEffect {
-        lock(&self.reads).effect(Instant::now())
-    }
-
-    /// If the node has stopped and then answered again: the start of the last read that it did not answer in time.
-    pub fn returned(&self) -> Option<Instant> {
-        lock(&self.reads).returned()
+        lock(&self.probes).effect(Instant::now())
     }
 }
 
-/// Drops `ready` after the first read.
-fn keep_reading(
-    connector: &dyn Connector,
-    node: NodeId,
-    read: &Operation,
-    reads: &Mutex<Reads>,
-    ready: Sender<()>,
+/// Drops `ready` after the first probe.
+fn keep_probing(
+    mut client: Box<dyn Client>,
+    alias: Kind,
+    probe: &Operation,
+    probes: &Mutex<Probes>,
+    ready: Sender<io::Error>,
     stopped: &Receiver<()>,
 ) {
-    let access = Access { client: 0, node, is_pinned: true, timeout: READ_TIMEOUT };
     let mut ready = Some(ready);
-    let Ok(mut client) = connector.client(&access) else {
-        lock(reads).stopped = Some(Instant::now());
-        return;
-    };
     loop {
-        lock(reads).pending = Some(Instant::now());
-        let completion = client.perform(0, read);
-        let is_answered = completion.is_ok() || client.was_redirected();
-        lock(reads).end_read(is_answered, Instant::now());
+        let started = Instant::now();
+        lock(probes).pending = Some(started);
+        let completion = client.perform(0, probe);
+        let is_served = completion.is_ok() || (alias.stops_node() && client.was_redirected());
+        let reply = match &completion {
+            _ if is_served => Reply::Served,
+            Completion::NotExecuted(why) if started.elapsed() < PROBE_TIMEOUT / 2 => {
+                Reply::Refused(why.clone())
+            }
+            _ => Reply::Missing,
+        };
+        lock(probes).end_probe(reply, Instant::now());
         ready.take();
 
-        let interval = if is_answered { READ_INTERVAL } else { RETRY_INTERVAL };
-        if lock(reads).has_returned
-            || stopped.recv_timeout(interval) != Err(RecvTimeoutError::Timeout)
-            || (matches!(completion, Completion::Indeterminate(_)) && client.reconnect().is_err())
-        {
+        let interval = if is_served { PROBE_INTERVAL } else { RETRY_INTERVAL };
+        if stopped.recv_timeout(interval) != Err(RecvTimeoutError::Timeout) {
             return;
+        }
+        if matches!(completion, Completion::Indeterminate(_)) {
+            // If this fails, so does the next probe.
+            let _ = client.reconnect();
         }
     }
 }
 
-impl Reads {
-    fn end_read(&mut self, is_answered: bool, now: Instant) {
-        let is_stop = !is_answered || (self.is_late(now) && !self.has_answered_since);
-        let started = self.pending.take().expect("a read has started");
-        self.late.get_or_insert(LATENESS + 3 * (now - started));
-
-        let is_after_command = self.command_ended.is_some_and(|ended| ended <= started);
-        if is_stop {
-            self.stopped = Some(started);
-        } else if is_after_command {
-            self.has_answered_since = true;
-            self.has_returned = self.stopped.is_some();
+impl Probes {
+    fn end_probe(&mut self, reply: Reply, now: Instant) {
+        let started = self.pending.take().expect("a probe has started");
+        let (first, _) = self.first.get_or_insert((reply.clone(), now - started));
+        if self.command_ended.is_none_or(|ended| started < ended) {
+            return;
         }
-    }
 
-    fn is_late(&self, now: Instant) -> bool {
-        self.pending.zip(self.late).is_some_and(|(started, late)| now > started + late)
+        self.has_returned |= reply == Reply::Served && self.shown == Some(CommandEffect::Seen);
+        self.shown = Some(match reply {
+            Reply::Served => CommandEffect::Absent,
+            Reply::Refused(_) if reply == *first => CommandEffect::Unobservable,
+            _ => CommandEffect::Seen,
+        });
     }
 
     fn effect(&self, now: Instant) -> CommandEffect {
-        let is_late = self.is_late(now);
-        if self.stopped.is_some() || (is_late && !self.has_answered_since) {
-            CommandEffect::Seen
-        } else if self.has_answered_since && !is_late {
-            CommandEffect::Absent
-        } else {
-            CommandEffect::Unknown
+        match self.shown {
+            _ if self.has_returned => CommandEffect::Absent,
+            // To await the timeout of the probe would prolong a short pause. A later reply corrects this.
+            None if self.is_unanswered(now) => CommandEffect::Seen,
+            None => CommandEffect::Pending,
+            Some(CommandEffect::Absent) if self.is_unanswered(now) => CommandEffect::Pending,
+            Some(shown) => shown,
         }
     }
 
-    fn returned(&self) -> Option<Instant> {
-        if self.has_returned { self.stopped } else { None }
+    /// Whether the pending probe has waited since the command for much longer than the first one took.
+    fn is_unanswered(&self, now: Instant) -> bool {
+        let (Some(started), Some(ended), Some((first, took))) =
+            (self.pending, self.command_ended, &self.first)
+        else {
+            return false;
+        };
+        let usual = if *first == Reply::Missing { Duration::ZERO } else { *took };
+        now > started.max(ended) + RETRY_INTERVAL + 3 * usual
     }
 }
 
@@ -162,97 +177,85 @@ mod tests {
     use std::ops::Range;
 
     use super::*;
+    use CommandEffect::{Absent, Pending, Seen, Unobservable};
 
-    /// The times are in milliseconds. The command starts at 100, and the fault is healed at `HEAL_MS`.
-    struct Node {
-        command_end_ms: u64,
-        /// The node serves nothing in this time.
-        down_ms: Range<u64>,
-        /// Whether a read at a node that is down fails at once, or waits.
-        refuses: bool,
-        /// A read that starts in this time waits for its end, as on a busy machine.
-        busy_ms: Range<u64>,
-    }
-
-    const HEAL_MS: u64 = 6_000;
-
-    impl Node {
-        /// Returns the duration of a read, and whether it is answered.
-        fn read(&self, now_ms: u64) -> (u64, bool) {
-            if self.busy_ms.contains(&now_ms) {
-                (self.busy_ms.end - now_ms, true)
-            } else if !self.down_ms.contains(&now_ms) {
-                (2, true)
-            } else if self.refuses {
-                (1, false)
-            } else {
-                let wait_ms = self.down_ms.end - now_ms;
-                (wait_ms.min(1_000), wait_ms <= 1_000)
-            }
-        }
-    }
-
-    /// Returns the effect at the heal, and the time of the return.
-    fn watch(node: &Node) -> (CommandEffect, Option<u64>) {
+    /// Returns the effect at the heal, which waits for a pending one. The times are in milliseconds, and the command
+    /// ends at 1,000. `node`: returns the duration and the reply of a probe that starts at a time.
+    fn effect_at(heal_ms: u64, node: impl Fn(u64) -> (u64, Reply)) -> CommandEffect {
         let zero = Instant::now();
         let at = |ms| zero + Duration::from_millis(ms);
-        let mut reads = Reads { command_ended: Some(at(node.command_end_ms)), ..Reads::default() };
-        let mut now_ms = 0;
-        while now_ms < HEAL_MS && !reads.has_returned {
-            let (duration_ms, is_answered) = node.read(now_ms);
-            reads.pending = Some(at(now_ms));
-            now_ms += duration_ms;
-            if now_ms <= HEAL_MS {
-                reads.end_read(is_answered, at(now_ms));
+        let mut probes = Probes { command_ended: Some(at(1_000)), ..Probes::default() };
+        let mut start_ms = 0;
+        let mut pending = None;
+        for now_ms in 0..heal_ms + 2_000 {
+            if now_ms == start_ms {
+                probes.pending = Some(at(now_ms));
+                pending = Some(node(now_ms));
             }
-            now_ms += if is_answered { 20 } else { 200 };
+            if let Some((_, reply)) = pending.take_if(|(took_ms, _)| start_ms + *took_ms == now_ms)
+            {
+                start_ms = now_ms + if reply == Reply::Served { 20 } else { 200 };
+                probes.end_probe(reply, at(now_ms));
+            }
+            if now_ms >= heal_ms && probes.effect(at(now_ms)) != Pending {
+                return probes.effect(at(now_ms));
+            }
         }
-        let returned_ms = reads.returned().map(|time| (time - zero).as_millis() as u64);
-        (reads.effect(at(HEAL_MS)), returned_ms)
+        Pending
     }
 
-    #[test]
-    fn effect_and_return_are_those_of_a_simulated_node() {
-        let seed = std::env::var("SEED").map_or(0, |seed| seed.parse().unwrap());
-        println!("SEED={seed}");
-        let mut random = fastrand::Rng::with_seed(seed);
-        for _ in 0..2_000 {
-            let command_end_ms = random.u64(101..400);
-            let refuses = random.bool();
-            let node = |down_ms, busy_ms| Node { command_end_ms, down_ms, refuses, busy_ms };
-            let start_ms = random.u64(100..command_end_ms);
-            let later_ms = random.u64(500..4_000);
-            let short_ms = random.u64(200..900);
+    fn refused(why: &str) -> (u64, Reply) {
+        (1, Reply::Refused(why.to_string()))
+    }
 
-            let busy = node(0..0, later_ms..later_ms + short_ms);
-            assert_eq!(watch(&busy), (CommandEffect::Absent, None), "{:?}", busy.busy_ms);
+    fn killed(down_ms: &Range<u64>) -> impl Fn(u64) -> (u64, Reply) {
+        |now_ms| if down_ms.contains(&now_ms) { refused("down") } else { (2, Reply::Served) }
+    }
 
-            for from_ms in [0, start_ms, later_ms] {
-                let stopped = node(from_ms..u64::MAX, 0..0);
-                assert_eq!(watch(&stopped), (CommandEffect::Seen, None), "{from_ms}");
-            }
-
-            // A stop that only the heal ends is not taken for a late answer.
-            let stops_last = node(HEAL_MS - short_ms..u64::MAX, 0..0);
-            assert_ne!(watch(&stops_last).0, CommandEffect::Absent, "{short_ms}");
-
-            for down_ms in [start_ms..start_ms + short_ms, later_ms..later_ms + 1_500] {
-                let (effect, returned_ms) = watch(&node(down_ms.clone(), 0..0));
-                assert_eq!(effect, CommandEffect::Seen, "{down_ms:?}");
-                assert!(returned_ms.is_some_and(|ms| down_ms.contains(&ms)), "{down_ms:?}");
-            }
+    fn paused(down_ms: &Range<u64>) -> impl Fn(u64) -> (u64, Reply) {
+        |now_ms| match down_ms.end.saturating_sub(now_ms) {
+            _ if !down_ms.contains(&now_ms) => (2, Reply::Served),
+            wait_ms @ ..1_000 => (wait_ms, Reply::Served),
+            _ => (1_000, Reply::Missing),
         }
     }
 
     #[test]
-    fn effect_is_unknown_until_a_read_after_the_command_has_ended() {
-        let zero = Instant::now();
-        let at = |ms| zero + Duration::from_millis(ms);
-        let mut reads = Reads { command_ended: Some(at(100)), ..Reads::default() };
-        for (started, expected) in [(95, CommandEffect::Unknown), (110, CommandEffect::Absent)] {
-            reads.pending = Some(at(started));
-            reads.end_read(true, at(started + 10));
-            assert_eq!(reads.effect(at(1_000)), expected);
+    fn effect_is_seen_only_if_it_lasts_until_the_heal() {
+        for (down_ms, heal_ms, expected) in [
+            (900..u64::MAX, 7_000, Seen),
+            (900..u64::MAX, 1_001, Seen),
+            (3_000..u64::MAX, 7_000, Seen),
+            (6_500..u64::MAX, 7_000, Seen),
+            (0..0, 7_000, Absent),
+            (0..0, 1_001, Absent),
+            (600..1_000, 7_000, Absent),
+            (600..1_000, 1_001, Absent),
+            (900..1_400, 7_000, Absent),
+            (900..6_000, 7_000, Absent),
+        ] {
+            assert_eq!(effect_at(heal_ms, killed(&down_ms)), expected, "{down_ms:?} {heal_ms}");
+            assert_eq!(effect_at(heal_ms, paused(&down_ms)), expected, "{down_ms:?} {heal_ms}");
         }
+    }
+
+    #[test]
+    fn slow_reply_is_no_effect() {
+        assert_eq!(effect_at(7_000, paused(&(6_600..7_300))), Absent);
+        assert_eq!(effect_at(1_500, |_| (700, Reply::Served)), Absent);
+    }
+
+    #[test]
+    fn node_that_returns_and_stops_again_has_not_stayed_out() {
+        let flaps =
+            |now_ms| if now_ms / 1_000 % 2 == 1 { refused("down") } else { (2, Reply::Served) };
+        assert_eq!(effect_at(3_900, flaps), Absent);
+    }
+
+    #[test]
+    fn refusal_shows_an_effect_only_if_it_is_new() {
+        assert_eq!(effect_at(7_000, |_| refused("a replica")), Unobservable);
+        let replica = |now_ms| refused(if now_ms < 900 { "a replica" } else { "down" });
+        assert_eq!(effect_at(7_000, replica), Seen);
     }
 }

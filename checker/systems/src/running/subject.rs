@@ -7,7 +7,7 @@ use quorate_terminal::printable::printable;
 use super::system::RunningSystem;
 use super::{Connector, FaultFile, RunningCluster, Volume, retry};
 use crate::clients::program::Mistakes;
-use crate::described::{RunningDescribed, Source};
+use crate::described::{PROBED_KEY, RunningDescribed, Source};
 use crate::faults::Kind;
 use crate::nodes::{self, NotReady, System};
 use crate::proxy::Proxy;
@@ -89,7 +89,7 @@ impl RunningSubject {
     /// Removes the data of the run. `keys`: the numbers of its keys. Fails with one line.
     pub fn remove_data(&self, keys: &[usize]) -> Result<(), String> {
         self.check_removal()?;
-        self.with_connector(|connector| connector.remove(keys))
+        self.with_connector(|connector| connector.remove(&[keys, &[PROBED_KEY]].concat()))
     }
 
     /// Whether a client program with a fixed port would miss some node.

@@ -35,7 +35,7 @@ pub(super) struct RunningSystem {
 /// A fault whose first command has run.
 struct Running {
     fault: ActiveFault,
-    /// Present if its node is to stop.
+    /// Present if its node is to stop serving.
     watch: Option<SilenceWatch>,
 }
 
@@ -136,8 +136,11 @@ impl OwnFaults for RunningSystem {
             return active.remove(&(kind, id)).map_or(Ok(()), |running| running.fault.heal());
         }
         let mut watch = None;
-        if self.cluster.faults.alias_of(kind).is_some_and(Kind::stops_node) {
-            let started = SilenceWatch::start(self.connector.clone(), id, self.cluster.prefix());
+        if let Some(alias) = self.cluster.faults.alias_of(kind)
+            && (alias.stops_node() || alias.needs_failover)
+        {
+            let started =
+                SilenceWatch::start(self.connector.clone(), alias, id, self.cluster.prefix());
             watch = Some(started.map_err(|error| format!("cannot watch {id}: {error}"))?);
         }
         let fault = ActiveFault::start(&self.cluster, kind, id, &self.log)?;
@@ -152,13 +155,5 @@ impl OwnFaults for RunningSystem {
         let active = lock(&self.active);
         let watch = active.get(&(kind, id)).and_then(|running| running.watch.as_ref());
         watch.map_or(CommandEffect::Seen, SilenceWatch::effect)
-    }
-
-    fn returned_node(&self) -> Option<(NodeId, Duration)> {
-        let active = lock(&self.active);
-        let returned = active.iter().filter_map(|((_, id), running)| {
-            Some((*id, running.watch.as_ref()?.returned()?.elapsed()))
-        });
-        returned.max_by_key(|(_, elapsed)| *elapsed)
     }
 }

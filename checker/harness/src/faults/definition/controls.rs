@@ -32,9 +32,11 @@ pub enum Command {
 pub enum CommandEffect {
     /// The effect was seen, or the exit code is the only evidence for this kind of fault.
     Seen,
-    /// The node was to stop, and has neither failed a request nor answered its latest one since the command.
-    Unknown,
-    /// The node was to stop, but has answered all the time.
+    /// The node was to stop serving, and the request that will show whether it has is under way.
+    Pending,
+    /// The node refuses requests, but did so in the same way before the command.
+    Unobservable,
+    /// The node was to stop serving, but still serves, or serves again.
     Absent,
 }
 

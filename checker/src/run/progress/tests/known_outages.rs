@@ -201,14 +201,8 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
             }
         }
 
-        let view = View {
-            policy,
-            key_at: &|place| place,
-            leader: None,
-            is_leader_hidden: false,
-            returned: None,
-            now_ns,
-        };
+        let view =
+            View { policy, key_at: &|place| place, leader: None, is_leader_hidden: false, now_ns };
         if now_ms == FAULT_MS.start {
             service.record(now_ns, Event::FaultStarted);
             service.record(now_ns, Event::ClaimChanged(Some(vec![1])));

@@ -31,17 +31,6 @@ fn follow(
     events: &str,
     leader_at: fn(u64) -> Option<(u16, u64)>,
 ) -> (LineResult, String) {
-    follow_with_return(policy, condition, events, leader_at, u64::MAX)
-}
-
-/// As [`follow`], but n1 answers again from `returned_ms` on.
-fn follow_with_return(
-    policy: &Policy,
-    condition: Condition,
-    events: &str,
-    leader_at: fn(u64) -> Option<(u16, u64)>,
-    returned_ms: u64,
-) -> (LineResult, String) {
     let text = format!("0-1 write k0 k1 ok; 0-1 read k0 k1 ok; 1000 lost 1; {events}");
     let mut events = events_of(&text).into_iter().peekable();
     let mut service = Service::default();
@@ -51,15 +40,7 @@ fn follow_with_return(
             service.record(time_ns, event);
         }
         let leader = leader_at(now_ns / MS).map(|(node, term)| (NodeId(node), Ballot::Term(term)));
-        let returned = (now_ns / MS >= returned_ms).then(|| (NodeId(1), returned_ms * MS));
-        let view = View {
-            policy,
-            key_at: &|place| place,
-            leader,
-            is_leader_hidden: false,
-            returned,
-            now_ns,
-        };
+        let view = View { policy, key_at: &|place| place, leader, is_leader_hidden: false, now_ns };
         match now_ns / MS {
             990 => lines.note_leader(view.leader),
             1_000 => lines.start(2, condition, now_ns..now_ns, &mut service, now_ns),
@@ -162,26 +143,6 @@ fn lines_with_a_duration_count_only_what_happens_in_it() {
         ("1100-1101 write ok", Untested, "1 write succeeded in 30."),
     ];
     assert_line(&policy(), Writes { count: 2 }, &counts);
-}
-
-#[test]
-fn node_that_returns_early_fails_no_line_that_needs_its_fault() {
-    let write = "1500-1510 write k0 k1 ok";
-    let outage = tries("probe write k0 fail", 1_010..9_000);
-    for (condition, events, returned_ms, expected) in [
-        (NewLeaderWithin { ms: 1_000 }, write, 1_900, Untested),
-        (NewLeaderWithin { ms: 1_000 }, write, 2_100, Failed),
-        (NoWrites { ms: 2_000 }, write, 2_900, Untested),
-        (NoWrites { ms: 2_000 }, write, 3_100, Failed),
-        (NoWrites { ms: 2_000 }, &outage, 1_400, Held),
-        (NoReads { ms: 2_000 }, "1500-1510 read k0 ok", 1_400, Untested),
-        (WritesWithin { ms: 1_000 }, &outage, 1_400, Failed),
-    ] {
-        let (outcome, measured) =
-            follow_with_return(&policy(), condition, events, |_| Some((1, 1)), returned_ms);
-        assert_eq!(outcome, expected, "{condition}, {returned_ms}: {measured}");
-        assert_eq!(measured.contains("n1 answered again"), expected == Untested, "{measured}");
-    }
 }
 
 #[test]

@@ -17,7 +17,7 @@ pub(in crate::faults) const VARIANT: &str = "command";
 /// How long a node may take to serve again after its restart, while no other fault starts.
 const RECOVERY_MS: u64 = 30_000;
 
-/// How long an expectation waits for a node to stop after its command.
+/// How long an expectation waits for a node to stop serving after its command.
 const STOP_TIMEOUT_MS: u64 = 15_000;
 
 /// Returns the kind with this name. Fails if no description can have it.
@@ -49,6 +49,7 @@ pub fn kind(name: &str) -> Result<Kind, String> {
                 is_down: false,
                 affected: Vec::new(),
                 unconfirmed: Vec::new(),
+                final_effects: Vec::new(),
                 healed_ms: None,
             })
         })
@@ -64,21 +65,24 @@ struct Own {
     affected: Vec<NodeId>,
     /// The nodes among `affected` whose effect is not counted yet.
     unconfirmed: Vec<NodeId>,
+    /// The effect on each node that is healed, just before its heal.
+    final_effects: Vec<CommandEffect>,
     /// The time at which the node was started again, and the last command ran.
     healed_ms: Option<u64>,
 }
 
 impl Own {
-    /// Counts the effects on the nodes that are healed now. Only a node that has kept answering had none.
-    fn confirm_before_heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        for node in self
-            .unconfirmed
-            .extract_if(.., |node| scene.own.nodes.contains(node))
-            .collect::<Vec<_>>()
-        {
-            let effect = scene.controls()?.command_effect(self.kind, node);
-            scene.own.affected += u64::from(effect != CommandEffect::Absent);
-        }
+    /// The present effects on the nodes of the scene.
+    fn effects(&self, scene: &Scene<'_>) -> io::Result<Vec<CommandEffect>> {
+        let controls = scene.controls()?;
+        let nodes = self.affected.iter().filter(|node| scene.own.nodes.contains(node));
+        Ok(nodes.map(|node| controls.command_effect(self.kind, *node)).collect())
+    }
+
+    /// Notes the effects on the nodes that are healed now.
+    fn confirm_before_heal(&mut self, scene: &Scene<'_>) -> io::Result<()> {
+        self.unconfirmed.retain(|node| !scene.own.nodes.contains(node));
+        self.final_effects.extend(self.effects(scene)?);
         Ok(())
     }
 
@@ -88,6 +92,7 @@ impl Own {
         }
         self.healed_ms = Some(scene.now_ms);
         self.confirm_before_heal(scene)?;
+        scene.own.affected = lasting_count(&self.final_effects);
         if std::mem::take(&mut self.is_down) {
             scene.restart()?;
         }
@@ -148,6 +153,9 @@ impl Injection for Own {
     }
 
     fn lingers(&mut self, scene: &mut Scene<'_>) -> io::Result<bool> {
+        if self.effects(scene)?.contains(&CommandEffect::Pending) {
+            return Ok(true);
+        }
         self.end(scene)?;
         let is_early = self.healed_ms.is_some_and(|at_ms| scene.now_ms < at_ms + RECOVERY_MS);
         let controls = scene.controls()?;
@@ -170,5 +178,26 @@ impl Injection for Own {
             controls.set_exclusive(false);
         }
         Ok(())
+    }
+}
+
+/// The number of nodes at which a fault has lasted until its heal. It has tested nothing if any node has served.
+fn lasting_count(effects: &[CommandEffect]) -> u64 {
+    if effects.contains(&CommandEffect::Absent) {
+        return 0;
+    }
+    effects.iter().filter(|effect| **effect == CommandEffect::Seen).count() as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CommandEffect::{Absent, Seen, Unobservable};
+    use super::*;
+
+    #[test]
+    fn fault_counts_only_if_some_node_has_stopped_and_none_has_served() {
+        assert_eq!(lasting_count(&[Seen, Unobservable, Seen]), 2);
+        assert_eq!(lasting_count(&[Unobservable]), 0);
+        assert_eq!(lasting_count(&[Seen, Absent]), 0);
     }
 }
