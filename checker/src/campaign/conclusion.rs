@@ -157,6 +157,12 @@ impl Conclusion {
             .with("gaps", decision.gaps())
     }
 
+    /// The same with the verdict and the gaps of a decision on several runs.
+    pub(super) fn decided(self, decision: &Decision) -> Conclusion {
+        Conclusion { verdict: decision.verdict(), exit_code: decision.code(), ..self }
+            .with("gaps", decision.gaps())
+    }
+
     /// Adds a directory, unless it was removed.
     pub(super) fn in_dir(self, dir: &Path) -> Conclusion {
         Conclusion { dir: dir.is_dir().then(|| passwords::mask(&dir.to_string_lossy())), ..self }

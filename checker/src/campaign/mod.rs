@@ -147,9 +147,9 @@ impl Prepared<'_> {
         remarks.iter().for_each(stdio::print_error);
 
         let Some(seeds) = campaign.seeds else {
-            let plan = plan::plan(test, machine, *seed)?.plan;
+            let plan_of = |seed| Ok(plan::plan(test, machine, seed)?.plan.into_whole_test());
             let options = RunOptions { captures: test.finding.is_some(), ..options };
-            return single::run(&plan, options, junit);
+            return single::run_until_covered(&plan_of, *seed, &options, junit);
         };
         Ok(series::run(Setup::new(self, seeds, options))?)
     }
@@ -174,8 +174,9 @@ fn check_running_cluster(plan: &Plan) -> Result<(), Error> {
 fn print_pages(store: &Path, seeds: Seeds) {
     // A thousand shards in one store must not each read the results of all.
     if seeds.shard().count > 1 {
-        let store = crate::terminal::typed(&store.to_string_lossy());
-        stdio::print_error(format_args!("to merge the shards: checker summary --complete {store}"));
+        stdio::print_error(
+            "to merge the shards, put their stores below one DIR: checker summary DIR",
+        );
     } else {
         match summary::write_page(store) {
             Ok(page) => stdio::print_error(format_args!("summary: {}", page.display())),

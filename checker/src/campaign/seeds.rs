@@ -7,16 +7,16 @@ use std::str::FromStr;
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 
-/// Consecutive seeds, and perhaps a further one.
+/// Consecutive seeds, and perhaps further ones.
 /// Invariant: `1 <= shard.count <= count`, and the last seed fits into 64 bits.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Seeds {
     first: u64,
     count: u32,
     shard: Shard,
-    /// A seed of this shard that is not among the consecutive ones.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    added: Option<u64>,
+    /// The seeds of this shard that are not among the consecutive ones: a bit for each of [`Seeds::nearby`].
+    #[serde(default, skip_serializing_if = "crate::plan::is_default")]
+    added_bits: u64,
 }
 
 /// One of several parts of a campaign. Invariant: `1 <= number <= count`.
@@ -40,7 +40,7 @@ impl Seeds {
             ));
         }
         match first.checked_add(u64::from(count - 1)) {
-            Some(_) => Ok(Seeds { first, count, shard, added: None }),
+            Some(_) => Ok(Seeds { first, count, shard, added_bits: 0 }),
             None => Err(format!(
                 "--seed {first}: {count} seeds from here on exceed 64 bits; use a lower one"
             )),
@@ -58,16 +58,25 @@ impl Seeds {
         Seeds::new(first, self.count, Some(self.shard)).unwrap_or(self)
     }
 
-    /// Adds `seed` to the first shard, unless some shard has it.
+    /// The seeds that can be added.
+    pub fn nearby(self) -> RangeInclusive<u64> {
+        let last = self.first.saturating_add(63);
+        last - 63..=last
+    }
+
+    /// Adds one of [`Seeds::nearby`] to the first shard, unless some shard has it.
     pub fn including(self, seed: u64) -> Seeds {
         if self.shard.number > 1 || self.of_all_shards().contains(&seed) {
             return self;
         }
-        Seeds { added: Some(seed), ..self }
+        Seeds { added_bits: self.added_bits | 1 << (seed - self.nearby().start()), ..self }
     }
 
-    pub fn added(self) -> Option<u64> {
-        self.added
+    pub fn added(self) -> impl Iterator<Item = u64> {
+        self.nearby()
+            .zip(0..)
+            .filter(move |(_, bit)| self.added_bits >> bit & 1 == 1)
+            .map(|(seed, _)| seed)
     }
 
     pub fn shard(self) -> Shard {
@@ -84,7 +93,7 @@ impl Seeds {
 
     /// Whether this shard has a seed.
     pub fn contains(self, seed: u64) -> bool {
-        if self.added == Some(seed) {
+        if self.added().any(|added| added == seed) {
             return true;
         }
         self.of_all_shards().contains(&seed)
@@ -98,11 +107,11 @@ impl Seeds {
 
     /// The seed of this shard with this index, if there is one. Shards take turns.
     pub fn at(self, index: usize) -> Option<u64> {
-        if index == self.consecutive_count() {
-            return self.added;
+        if let Some(index) = index.checked_sub(self.consecutive_count()) {
+            return self.added().nth(index);
         }
         let offset = index as u64 * u64::from(self.shard.count) + u64::from(self.shard.number - 1);
-        (offset < self.count.into()).then(|| self.first + offset)
+        Some(self.first + offset)
     }
 
     /// The first seed of this shard.
@@ -112,7 +121,7 @@ impl Seeds {
 
     /// Number of the seeds of this shard.
     pub fn count(self) -> usize {
-        self.consecutive_count() + usize::from(self.added.is_some())
+        self.consecutive_count() + self.added_bits.count_ones() as usize
     }
 
     fn consecutive_count(self) -> usize {
@@ -150,7 +159,7 @@ mod tests {
 
     #[test]
     fn included_seed_is_in_exactly_one_shard() {
-        for seed in 8..18 {
+        for seed in 10..20 {
             let shards = [1, 2, 3].map(|number| {
                 let seeds = Seeds::new(10, 5, Some(Shard { number, count: 3 })).expect("they fit");
                 seeds.including(seed)

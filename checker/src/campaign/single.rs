@@ -1,14 +1,17 @@
 //! A single run, new or replayed, which has the terminal for itself.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate_harness::internal::nodes;
 use quorate_lab::internal::lock::lock;
-use quorate_terminal::stdio;
+use quorate_terminal::printable::printable;
+use quorate_terminal::{counted, stdio};
 
 use super::conclusion::{Conclusion, Failure, Kind};
 use super::execute::{execute, worker};
+use super::results::describe_gaps;
 use super::results::junit::{Junit, JunitFile, Suite};
 use super::results::row::{Row, State};
 use super::{OutputOptions, check_running_cluster, shrink};
@@ -16,7 +19,8 @@ use crate::error::Error;
 use crate::exit_code::{BAD_ARGUMENTS, Verdict};
 use crate::interrupts::Interrupts;
 use crate::plan::{Plan, Planned, Replay};
-use crate::run::{Frozen, RunOptions};
+use crate::run::{Frozen, RunOptions, has_turn};
+use crate::verdict::many::{Covered, ManyRuns, RunResult, decide_many};
 use crate::{machine, output, storage, terminal};
 
 /// The command line of `checker run --replay`.
@@ -65,7 +69,7 @@ impl ReplayRequest {
 
             ..self.output.run_options()?
         };
-        run(&plan, options, &junit)
+        run(&plan, &options, &junit, &mut Vec::new(), &mut Covered::default())
     }
 }
 
@@ -76,14 +80,63 @@ pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
     Ok(plan)
 }
 
-/// Performs the run, and prints its results.
-pub(super) fn run(
-    plan: &Plan,
-    options: RunOptions,
+/// Performs the run of a seed. Test commands take turns, and a final one needs a cluster of its own. So while all is valid,
+/// a further seed follows for each command that has not run to its end.
+pub(super) fn run_until_covered(
+    plan_of: &dyn Fn(u64) -> Result<Plan, Error>,
+    mut seed: u64,
+    options: &RunOptions,
     junit: &Junit<'_>,
 ) -> Result<Conclusion, Failure> {
+    let mut rows = Vec::new();
+    let mut covered = Covered::default();
+    let mut awaited = None;
+    loop {
+        let plan = plan_of(seed)?;
+        let conclusion = run(&plan, options, junit, &mut rows, &mut covered)?;
+        let missing = covered.commands.iter().find(|(_, has_ended)| !**has_ended);
+        let Some((name, _)) = missing.filter(|_| conclusion.exit_code == 0 && plan.is_new()) else {
+            return Ok(conclusion);
+        };
+        if awaited.replace(name.clone()).as_ref() == Some(name) || options.interrupts.received() {
+            let results = BTreeSet::from([RunResult::Valid]);
+            let decision =
+                decide_many(&ManyRuns { results, covered: Some(&covered), ..ManyRuns::default() });
+            junit.write(|name| {
+                let mut suite = Suite::of_rows(name, &rows);
+                suite.add_coverage(&decision, String::new());
+                suite
+            })?;
+            let text = format!(
+                "{}{} · {}\n",
+                describe_gaps(&decision),
+                decision.word(),
+                counted(rows.len() as u64, "seed")
+            );
+            stdio::print(terminal::with_colour(&text)).map_err(Error::io("standard output"))?;
+            return Ok(conclusion.decided(&decision));
+        }
+
+        let names = Vec::from_iter(covered.commands.keys().map(String::as_str));
+        seed = seed.wrapping_add(1);
+        while !has_turn(name, &names, seed) {
+            seed = seed.wrapping_add(1);
+        }
+        stdio::print_error(format_args!("\nadding seed {seed}, which runs {}", printable(name)));
+    }
+}
+
+/// Performs a run, prints its results, and adds them to those of the earlier runs of the command line.
+fn run(
+    plan: &Plan,
+    options: &RunOptions,
+    junit: &Junit<'_>,
+    rows: &mut Vec<Row>,
+    covered: &mut Covered,
+) -> Result<Conclusion, Failure> {
     let narrates = plan.faults.is_written();
-    let options = &RunOptions { narrates, captures: options.captures || narrates, ..options };
+    let options =
+        &RunOptions { narrates, captures: options.captures || narrates, ..options.clone() };
     print_start(plan);
     let started = Instant::now();
     let result = worker::run_here(plan, options);
@@ -92,7 +145,11 @@ pub(super) fn run(
         state: result.state,
         ..Row::planned(plan.seed, plan.command.clone())
     };
-    let written = junit.write(|name| Suite::of_rows(name, std::slice::from_ref(&row)));
+    rows.push(row.clone());
+    if let Some(seed) = &result.coverage {
+        covered.add(&seed.covered, true, false);
+    }
+    let written = junit.write(|name| Suite::of_rows(name, rows));
     let failure =
         |error| Failure { error, dir: lock(&options.newest_dir).as_deref().map(Box::from) };
     let run = match row.state {

@@ -19,9 +19,13 @@ pub(crate) struct Options {
     #[arg(value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
     pub dir: PathBuf,
 
-    /// Fail as vacuous if a seed or a shard is missing
-    #[arg(long)]
+    /// Fail as vacuous if a seed or a shard is missing, which is the default; and if DIR has no campaign at all
+    #[arg(long, overrides_with = "no_complete")]
     complete: bool,
+
+    /// Let the seeds that are there decide
+    #[arg(long)]
+    no_complete: bool,
 
     /// Write the JUnit XML to this file [default: DIR/summary.xml]
     #[arg(long, value_name = "FILE")]
@@ -29,6 +33,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<Conclusion, FileError> {
-    let (_, conclusion) = summary::print(&options.dir, options.complete, options.junit.as_deref())?;
+    let complete = (options.complete || options.no_complete).then_some(options.complete);
+    let (_, conclusion) = summary::print(&options.dir, complete, options.junit.as_deref())?;
     Ok(conclusion)
 }

@@ -68,6 +68,6 @@ pub mod summary {
 
     /// Prints the tables of the runs at or below this directory. Returns the worst verdict of all.
     pub fn print(dir: &Path) -> Result<Finding, Error> {
-        crate::campaign::summary::print(dir, false, None).map(|(verdict, _)| verdict)
+        crate::campaign::summary::print(dir, None, None).map(|(verdict, _)| verdict)
     }
 }

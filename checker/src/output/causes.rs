@@ -8,7 +8,7 @@ use quorate_terminal::printable::printable;
 use super::Output;
 use super::excerpts::{lines_of_source, stable_words, words_of_report};
 use crate::checking::{CheckedFile, Violation};
-use crate::plan::Policy;
+use crate::plan::{Accepted, Policy};
 use crate::storage::Cause;
 use crate::verdict::record::{Fact, RunRecord};
 use crate::verdict::rules::{self, Rule};
@@ -151,7 +151,7 @@ impl Output<'_> {
 
     fn causes_of_history(&self, finding: &Finding, checked: &CheckedFile<'_>) -> Vec<Cause> {
         let mut violations = checked.violations().listed;
-        if self.policy.accepts_violations {
+        if self.policy.accepted == Accepted::Violations {
             // Stale reads and lost writes may share one listed example. To explain all takes time.
             violations =
                 Box::new(violations.chain(checked.verdicts.all_violations(&checked.history)));

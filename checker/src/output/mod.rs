@@ -10,7 +10,6 @@ mod causes;
 #[cfg(test)]
 mod crash_tests;
 mod disks;
-mod durability;
 mod excerpts;
 mod files;
 mod introduction;

@@ -91,7 +91,7 @@ impl Output<'_> {
 
     /// A store that reads locally fails each seed, which hides its other bugs.
     fn advice_on_local_reads(&self) -> Option<&'static str> {
-        let is_described = self.policy.has_foreign_client && self.plan.target.nodes > 1;
+        let is_described = self.policy.is_described() && self.plan.target.nodes > 1;
         if !is_described || *self.plan.load.workload != REGISTER || !self.known_causes().is_empty()
         {
             return None;

@@ -1,8 +1,11 @@
 //! What the user should change after a finding. Each rule and waiver has a general remedy; this file
 //! has those that the evidence of a run makes more exact.
 
+use quorate_harness::internal::faults::kinds::kill::{POWER_LOSS, RESTART_ALL};
+
 use super::Output;
 use super::shortage::Shortage;
+use crate::plan::{Coverage, Selection};
 use crate::storage::RuleWithRemedy;
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::Fact;
@@ -21,12 +24,42 @@ impl Output<'_> {
         let waiver = finding.waiver.as_ref().map(|used| used.waiver);
         let remedy = match waiver {
             Some(waiver) => waiver.remedy.to_string(),
-            None => self.exact_remedy(finding).unwrap_or_else(|| finding.rule.remedy.to_string()),
+            None => {
+                let remedy = self.exact_remedy(finding);
+                remedy.unwrap_or_else(|| finding.rule.remedy.to_string())
+                    + self.if_not_durable(finding)
+            }
         };
         RuleWithRemedy {
             rule: finding.rule.name.to_string(),
             waiver: waiver.map(|waiver| waiver.name.to_string()),
             remedy,
+        }
+    }
+
+    /// The further remedy for an accusation after a default fault that a store in memory cannot survive.
+    fn if_not_durable(&self, finding: &Finding) -> &'static str {
+        let Output { plan, record, .. } = self;
+        let of_load =
+            record.load.faults.iter().map(|fault| (fault.record.kind, fault.record.started));
+        let of_end = record.events.iter().filter_map(|event| match &event.fact {
+            Fact::FinalRestart(restart) => Some((restart.kind, event.time_ns)),
+            _ => None,
+        });
+        let follows_loss = of_load.chain(of_end).any(|(kind, time_ns)| {
+            [RESTART_ALL, POWER_LOSS].contains(&kind) && time_ns < finding.time_ns
+        });
+        let is_own = plan.target.description().is_some_and(|system| !system.is_built_in())
+            && !plan.target.is_embedded()
+            && self.policy.has_client();
+        if finding.is_accusation()
+            && follows_loss
+            && is_own
+            && plan.faults.selection() == Selection::Default
+        {
+            "; if the system need not be durable, add `unfair = \"restart-all,power-loss\"` to its description"
+        } else {
+            ""
         }
     }
 
@@ -44,7 +77,7 @@ impl Output<'_> {
                 "wait longer after the previous fault"
             }
             Evidence::Outage(_)
-                if rule == rules::OUTAGE_WITHOUT_FAILOVER && self.policy.has_foreign_client =>
+                if rule == rules::OUTAGE_WITHOUT_FAILOVER && self.policy.is_described() =>
             {
                 "state `failover` in its description, to allow such an outage or to make it a failure"
             }
@@ -55,7 +88,7 @@ impl Output<'_> {
 
     fn remedy_of_fact(&self, fact: &Fact, finding: &Finding) -> Option<String> {
         let general = finding.rule.remedy;
-        let is_described = self.policy.has_foreign_client;
+        let is_described = self.policy.is_described();
         Some(match fact {
             Fact::FinalReadFailed { failure, .. } | Fact::FinalWriteFailed { failure, .. }
                 if rules::may_be_unsupported(failure, self.policy, self.record) =>
@@ -176,7 +209,9 @@ impl Output<'_> {
             Shortage::Outage => String::from(
                 "look for the stall in the logs of the nodes, or use a quieter machine",
             ),
-            Shortage::LowRate { rate } if self.policy.has_fixed_length && *rate > 0.0 => {
+            Shortage::LowRate { rate }
+                if self.policy.coverage == Coverage::FixedLength && *rate > 0.0 =>
+            {
                 String::from("raise --rate or --time-limit")
             }
             Shortage::LowRate { .. } => String::from("raise --rate"),
@@ -189,7 +224,7 @@ impl Output<'_> {
     /// Whether most of the operations that did not succeed are indeterminate.
     fn may_need_longer_timeout(&self) -> bool {
         let totals = &self.record.totals;
-        self.policy.has_foreign_client && totals.indeterminate > totals.failed
+        self.policy.is_described() && totals.indeterminate > totals.failed
     }
 
     /// A written schedule takes no `--time-limit`.

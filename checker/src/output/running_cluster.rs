@@ -64,7 +64,7 @@ impl Output<'_> {
         let mut outages = list(None, &availability.write_outages);
 
         // Only the client of Quorate distinguishes a follower from a node that does not answer.
-        if self.policy.serving == Serving::EveryNode || !self.policy.has_foreign_client {
+        if self.policy.serving == Serving::EveryNode || !self.policy.is_described() {
             for (node, of_node) in &availability.node_outages {
                 outages.extend(list(Some(*node), of_node));
             }

@@ -35,7 +35,7 @@ impl Output<'_> {
             record.ok.sum(),
             counted(record.totals.invoked, "operation"),
         );
-        if self.policy.has_client {
+        if self.policy.has_client() {
             text += &format!(
                 " · {} · {} indeterminate · checked in {} ms",
                 counted(checked.keys() as u64, "key"),
@@ -75,7 +75,7 @@ impl Output<'_> {
     }
 
     fn write_counts(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
-        if self.policy.has_client {
+        if self.policy.has_client() {
             self.write_operations(out, checked)?;
         }
         self.write_expectations(out)?;
@@ -187,9 +187,9 @@ impl Output<'_> {
                 _ if *kind == CommandKind::Finally && has_kill => {
                     String::from("not run, because a command was killed")
                 }
-                _ if kind.is_ending() && has_ending => String::from(
-                    "not run, because each seed has one ending; --seeds runs the others",
-                ),
+                _ if kind.is_ending() && has_ending => {
+                    String::from("not run, because another seed has its turn")
+                }
                 _ => String::from("not run"),
             };
             writeln!(out, "  {}: {text}", printable(name))?;
@@ -264,7 +264,7 @@ impl Output<'_> {
     /// Writes what limits the meaning of the verdict.
     fn write_coverage(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let availability = &self.record.load.availability;
-        if self.plan.load.concurrency == 1 && self.policy.has_client {
+        if self.plan.load.concurrency == 1 && self.policy.has_client() {
             writeln!(out, "  overlap: none, because the run has one client")?;
         } else if let Some(percent) =
             (100 * availability.overlapping).checked_div(availability.answered)
@@ -313,9 +313,6 @@ impl Output<'_> {
                 self.time_and_fault(since_ns, since_ns)
             )?;
         }
-        if let Some(sentence) = self.untested_durability() {
-            writeln!(out, "  not tested: {sentence}")?;
-        }
         for used in self.waivers() {
             writeln!(out, "  waiver {}: {}", used.waiver, used.text)?;
         }
@@ -335,7 +332,7 @@ impl Output<'_> {
                 first.waiver.as_ref().unwrap_or(&first.rule)
             )?;
         }
-        if self.policy.has_client {
+        if self.policy.has_client() {
             writeln!(out, "  check again: checker verify{option} {history}")?;
         }
         writeln!(out, "  history, results and logs: {}", dir.path().display())

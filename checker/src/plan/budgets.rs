@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn defaults_grow_with_the_load_and_shrink_with_the_memory() {
         let budgets = |options| super::default_budgets(&requested(options), 3 << 30);
-        assert_eq!(budgets("").disk_bytes, 4 << 30);
+        assert_eq!(budgets("--nemesis kill").disk_bytes, 4 << 30);
         assert_eq!(budgets("--nemesis power-loss").disk_bytes, 1 << 30);
         assert_eq!(budgets("--time-limit 3600").log_bytes, 6 * (256 << 20));
         assert_eq!(budgets("--nodes 5 --rate 10 --time-limit 20").messages, 820_000);

@@ -26,7 +26,7 @@ pub struct Load {
     pub keys: usize,
     /// The sizes of the values of all clients, if they are padded.
     pub value_bytes: Option<RangeInclusive<usize>>,
-    /// If the run has a background client: the size of its largest value, or 0 if it only reads.
+    /// If the run has a background client: the size of its largest value.
     pub background_bytes_max: Option<usize>,
     /// Whether the load ends after the first violation: as soon as no fault is active, or soon in a search.
     pub ends_at_violation: bool,

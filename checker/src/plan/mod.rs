@@ -43,7 +43,7 @@ pub(crate) use budgets::{BudgetOption, size_bytes, volume};
 pub(crate) use derive::bounds::{DATE_S_MAX, check_bounds, check_counts};
 pub(crate) use derive::survey::survey;
 pub(crate) use derive::{Derived, Replay, smaller};
-pub(crate) use faults::claims::{Claim, ClaimTests};
+pub(crate) use faults::claims::{ClaimTests, ProgressClaim};
 pub(crate) use faults::copies::{Crash, FinalCrash};
 pub(crate) use faults::{
     Drawn, FaultSource, Faults, Patient, SearchSeed, Selection, Written, latency_of_operation,
@@ -53,7 +53,9 @@ pub(crate) use load::{AsMaelstrom, Endings, Load, LoadKind, is_pinned};
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
 pub(crate) use policy::known::KnownCauses;
 pub(crate) use policy::parts::*;
-pub(crate) use policy::{FinalOperations, Policy, Probes, VIOLATION_RULE};
+pub(crate) use policy::{
+    Accepted, ClientKind, Coverage, DigestSource, FinalOperations, Policy, Probes, VIOLATION_RULE,
+};
 pub use properties::DEFAULT_STORE;
 pub(crate) use purpose::{Determinism, OriginalRun, Purpose, Time};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
@@ -79,6 +81,8 @@ pub(crate) struct Plan {
     pub budgets: Option<Budgets>,
     /// Whether the first violation ends the load and freezes the nodes for a debugger.
     pub stop_at_first: bool,
+    /// Whether it was planned as a single run, and not as one seed of a campaign.
+    pub is_whole_test: bool,
     pub original: OriginalRun,
 
     // The following fields only name the run.

@@ -15,7 +15,7 @@ use quorate_harness::internal::workloads::{Generator, SeenValues};
 use quorate_systems::described::Source;
 use quorate_systems::running::RunningSubject;
 
-use super::{Deployment, FaultSource, Purpose, SearchSeed, is_pinned};
+use super::{Deployment, FaultSource, Purpose, SearchSeed, Selection, is_pinned};
 use crate::checking;
 use crate::plan::Plan;
 
@@ -55,13 +55,9 @@ impl Plan {
     /// Whether the plan must know if the machine has a sandbox with disks. Otherwise, its run names the obstacle.
     pub(crate) fn depends_on_sandbox(&self) -> bool {
         // A written schedule is refused with the line that needs disks.
-        let asks_for_disks = (self.faults.is_all() || self.faults.is_written()) && self.has_disks();
+        let is_named = self.faults.selection() == Selection::Named && !self.faults.is_written();
+        let asks_for_disks = !is_named && self.has_disks();
         asks_for_disks || self.may_run_without_sandbox()
-    }
-
-    /// Whether the system must keep its data when all nodes end, and the test can show that.
-    pub(crate) fn claims_durability(&self) -> bool {
-        (self.survives_restart_all() || self.target.is_running()) && !self.load.is_maelstrom_test()
     }
 
     /// Whether the run ends at its time limit. Any other load continues until it has covered its faults.
@@ -93,14 +89,25 @@ impl Plan {
         read.is_some_and(|read| self.functions().contains(&read(0).function.name))
     }
 
-    /// The functions that probes try beside writes.
+    /// The functions that probes try.
     pub(crate) fn probed_functions(&self) -> Vec<Function> {
-        let reads = self.has_plain_read().then_some(Function::Reads);
+        let mut functions = vec![Function::Writes];
+        functions.extend(self.has_plain_read().then_some(Function::Reads));
         // An eventual register may correctly refuse a `cas` that expects the latest write, for any time.
-        if self.has_eventual_registers() {
-            return Vec::from_iter(reads);
+        if !self.has_eventual_registers() {
+            functions.extend(self.all_functions().into_iter().filter_map(Function::dependent));
         }
-        self.functions().into_iter().filter_map(Function::dependent).chain(reads).collect()
+        functions
+    }
+
+    /// Whether its clients write keys that they then only read. Maelstrom has none, and its nodes may agree only later.
+    pub(crate) fn has_cold_keys(&self) -> bool {
+        let workload = self.load.workload;
+        workload.has_cold_keys()
+            && self.has_plain_read()
+            && workload.hooks.settling.is_none()
+            && !self.load.is_maelstrom_test()
+            && !self.faults.kinds.is_empty()
     }
 
     /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.
@@ -160,7 +167,7 @@ impl Plan {
     }
 
     /// Whether clients delete keys. Promises below linearizability can be checked only with unique values.
-    fn has_deletes(&self) -> bool {
+    pub(super) fn has_deletes(&self) -> bool {
         let Profile { operations, promises, .. } = self.target.profile();
         self.load.workload.function("delete").is_some()
             && operations.contains(&"delete")
@@ -249,13 +256,8 @@ impl Plan {
         if self.has_deletes() {
             generator = generator.with_deletes();
         }
-        if let Some(search) = self.faults.search() {
-            if search.reader_rate.is_some() {
-                generator = generator.preferring_writes();
-            }
-            if let Some(interval) = search.write_once_interval {
-                generator = generator.with_write_once_keys(interval);
-            }
+        if self.faults.search().is_some_and(|search| search.reader_rate.is_some()) {
+            generator = generator.preferring_writes();
         }
         if self.functions().contains(&"cas") { generator } else { generator.without_cas() }
     }

@@ -136,6 +136,11 @@ impl Target {
         }
     }
 
+    /// Whether it is a single program that takes one request after another.
+    pub fn is_embedded(&self) -> bool {
+        self.nodes == 1 && self.description().is_some_and(Source::is_embedded)
+    }
+
     pub fn has_roles(&self) -> bool {
         matches!(self.deployment, Deployment::Described { has_roles: true, .. })
     }

@@ -11,9 +11,9 @@
 //! | `has_roles` | 0.6 | only the templates of a description distinguish its roles |
 //! | `search.renews_audit_clients` | 0.6 | an audit first tries the client programs of the previous one |
 //! | `has_claims` | 0.7 | the run must at most kill each node |
-//! | `search.awaits_writers` | 0.7 | the first fault waits for one write |
-//! | `has_probes` | 0.8 | the same for drawn faults; no probes; the faults of a running cluster lack their aliases |
+//! | `has_probes` | 0.8 | no probes; the faults of a running cluster lack their aliases |
 //! | `search.patient` | 0.8 | all clients have the usual timeouts |
+//! | `is_whole_test` | 0.9 | the run needs no log for its alarms, and no reached assertion |
 //!
 //! To store a new option, add its field to [`Stored`] with a default, and to both conversions. An earlier program ignores
 //! a key that it does not know. So if the option changes a run, also add a row to [`Stored::format`].
@@ -139,6 +139,8 @@ struct Stored {
     has_claims: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     has_probes: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    is_whole_test: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -162,8 +164,6 @@ struct SearchKeys {
     #[serde(skip_serializing_if = "Option::is_none")]
     style: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    write_once_interval: Option<usize>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     large_values_per_second: Option<u32>,
     #[serde(default, skip_serializing_if = "is_default")]
     copied_crashes: Vec<Crash>,
@@ -171,8 +171,6 @@ struct SearchKeys {
     ends_at_timeout: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     renews_audit_clients: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    awaits_writers: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     patient: Option<Patient>,
 }
@@ -257,6 +255,7 @@ impl Stored {
             seed: plan.seed,
             budgets: plan.budgets,
             stop_at_first: plan.stop_at_first,
+            is_whole_test: plan.is_whole_test,
             deterministic: plan.time.determinism().cloned(),
             is_replay: purpose != Purpose::New,
             is_shrinking: purpose.is_auxiliary(),
@@ -404,7 +403,6 @@ impl Stored {
                 selection,
                 has_opening: self.has_opening,
                 targeted_ms: self.chosen_ms,
-                awaits_writers: self.has_probes,
             })
         };
 
@@ -443,6 +441,7 @@ impl Stored {
             seed: self.seed,
             budgets: self.budgets,
             stop_at_first: self.stop_at_first,
+            is_whole_test: self.is_whole_test,
             original: OriginalRun::default(),
             command: self.command,
             system_version: self.system_version,
@@ -498,6 +497,9 @@ mod tests {
     use crate::plan::{Policy, check_bounds, smaller};
     use crate::storage::Found;
 
+    /// Keys of `search` that switched on what every run now has.
+    const RETIRED: [&str; 2] = ["write_once_interval", "awaits_writers"];
+
     /// The contents of `test.json` of all samples of releases.
     fn samples() -> Vec<Json> {
         let mut found = Found::default();
@@ -511,7 +513,9 @@ mod tests {
     /// Whether `written` has all that `stored` has. A later release may write further keys.
     fn contains(written: &Json, stored: &Json) -> bool {
         match stored.as_object() {
-            Some(keys) => keys.iter().all(|(key, value)| contains(&written[key], value)),
+            Some(keys) => keys.iter().all(|(key, value)| {
+                RETIRED.contains(&key.as_str()) || contains(&written[key], value)
+            }),
             None => written == stored,
         }
     }

@@ -4,8 +4,9 @@
 use std::io;
 
 use quorate_harness::internal::load::{
-    AUDIT_PROCESSES, BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS,
-    FaultRecord, PROBE_PROCESSES, probe_client,
+    AUDIT_PROCESSES, BACKGROUND_PROCESSES, COLD_PROCESSES, COMMAND_PROCESSES,
+    CONTRADICTION_READERS, FINAL_READERS, FaultRecord, PROBE_PROCESSES, WRITER_PROCESSES,
+    probe_client,
 };
 use serde::Serialize;
 
@@ -163,6 +164,13 @@ fn lane(process: u64, test: &Plan) -> u64 {
         None if process >= PROBE_PROCESSES => {
             (lanes_of_clients(test).len() + test.command_lanes()) as u64
                 + probe_client(process).unwrap_or(0)
+        }
+        None if process >= WRITER_PROCESSES => {
+            test.load.concurrency as u64
+                + (process - WRITER_PROCESSES) % u64::from(test.target.nodes.max(1))
+        }
+        None if process >= COLD_PROCESSES => {
+            (process - COLD_PROCESSES) % test.load.concurrency.max(1) as u64
         }
         None if process >= BACKGROUND_PROCESSES => {
             test.load.concurrency as u64 + u64::from(test.target.nodes)

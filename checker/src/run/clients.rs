@@ -18,7 +18,7 @@ use quorate_harness::internal::workloads::Generator;
 
 use super::context::RunContext;
 use crate::error::Error;
-use crate::plan::{ClientsPlan, Probes, is_pinned};
+use crate::plan::{ClientsPlan, Coverage, Probes, is_pinned};
 use crate::verdict::record::{CheckerPart, Fact};
 
 /// Timeout of an operation: longer than some elections, but shorter than a fault, so that some
@@ -42,7 +42,7 @@ pub(super) type ClientThread<'scope> = ScopedJoinHandle<'scope, io::Result<()>>;
 impl<'a> Clients<'a> {
     pub fn connect(context: &RunContext<'_>, plan: &'a ClientsPlan) -> io::Result<Clients<'a>> {
         let RunContext { load, policy, nodes, .. } = context;
-        if !policy.has_client {
+        if !policy.has_client() {
             return Ok(Clients { plan, regular: Vec::new(), background: None });
         }
         let ids = nodes.ids();
@@ -51,8 +51,8 @@ impl<'a> Clients<'a> {
         for number in 0..load.concurrency {
             let is_patient = number < plan.patient.count;
             // A patient reader follows the leader, where requests wait for a failover.
-            let is_pinned = policy.pins_all_clients || (is_pinned(number) && !is_patient);
-            let turn = if policy.pins_all_clients { number } else { number / 2 };
+            let is_pinned = policy.has_maelstrom_nodes() || (is_pinned(number) && !is_patient);
+            let turn = if policy.has_maelstrom_nodes() { number } else { number / 2 };
             let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
             let features = nodes.system().features();
             let own_timeout = if is_pinned { features.pinned_timeout } else { features.timeout };
@@ -109,8 +109,11 @@ impl<'a> Clients<'a> {
                 generator = generator.with_only_writes();
             }
             let work = ClientLoad { number, generator, starts };
-            let shared =
-                if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };
+            let shared = if is_pinned(number) && !policy.has_maelstrom_nodes() {
+                of_readers
+            } else {
+                shared
+            };
             let probes = dispatcher.take();
             let chase = if number == 0 { plan.patient.chase } else { None };
             let run = move || load::run_client_with(work, client, probes, chase, shared);
@@ -121,7 +124,6 @@ impl<'a> Clients<'a> {
             let background = Background {
                 workload: load.workload,
                 seed: plan.seed,
-                keys: load.keys,
                 value_bytes_max: load.background_bytes_max.unwrap_or(0),
                 values_per_second: plan.large_values_per_second,
                 total_bytes_max: plan.background_total_bytes_max,
@@ -169,15 +171,15 @@ fn run_reserved_clients(
             // They share the links of the background client.
             client: plan.background_client,
             node: NodeId(policy.client_nodes[position % policy.client_nodes.len()]),
-            is_pinned: policy.pins_all_clients,
+            is_pinned: policy.has_maelstrom_nodes(),
             timeout: probe_timeout(context) + latency,
         };
         context.client(&access, load.value_bytes.clone())
     };
     let reserved = Reserved {
         connect: &connect,
-        can_roam: !policy.pins_all_clients,
-        connect_early: !policy.load.observed_lines.is_empty(),
+        can_roam: !policy.has_maelstrom_nodes(),
+        connect_early: matches!(&policy.coverage, Coverage::Written { conditions, .. } if !conditions.is_empty()),
         latency: policy.written_latency,
     };
     dispatcher.run(&reserved, shared)

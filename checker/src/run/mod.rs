@@ -56,6 +56,7 @@ pub(crate) use disks::copies::{CopyReport, CopyRequest, Hint};
 pub(crate) use local::hold::Frozen;
 pub(crate) use options::RunOptions;
 pub(crate) use performed::{FailedRun, PerformedRun};
+pub(crate) use test_commands::has_turn;
 
 #[allow(deprecated, reason = "only its users are to be warned")]
 pub use crate::compat::run::{

@@ -76,7 +76,7 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
         [rules::NODE_EXITED, rules::PROTOCOL_ERROR].contains(&finding.rule)
             && finding.waiver.is_none()
     });
-    if (!has_crashed || policy.accepts_causes)
+    if (!has_crashed || policy.accepts_causes())
         && policy.availability_min.is_some_and(|least| record.ok_fraction() < least)
     {
         findings.push(finding(rules::UNAVAILABLE, record.ended_ns, Evidence::Totals));

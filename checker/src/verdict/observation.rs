@@ -113,6 +113,9 @@ impl Observation {
             (_, LineResult::Untested) if self.is_leader_hidden => {
                 String::from("the checker asks who leads as a client does, and got no answer")
             }
+            ([Some(_), _], LineResult::Untested) if expects_new => String::from(
+                "the leader changed while the command ran, and writes were out for longer than that",
+            ),
             (_, LineResult::Untested) if expects_new => {
                 String::from("no leader was known before the fault; add a `wait` before that")
             }

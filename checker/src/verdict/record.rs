@@ -47,6 +47,9 @@ pub(crate) struct RunRecord {
     pub assertions: Vec<AssertionRecord>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandRecord>,
+    /// Whether some node has printed anything; `None` without alarms.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub has_log: Option<bool>,
     /// Programs, files and events of the user that are not checks, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignored: Vec<String>,
@@ -447,7 +450,7 @@ pub(crate) struct LoadRecord {
     /// The long outages, whatever the faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outages: Vec<ListedOutage>,
-    /// Their parts in which the system claimed to survive the active faults.
+    /// Their parts in which the system claimed to survive the active faults, and the long silences in that time.
     #[serde(rename = "write_gaps", default, skip_serializing_if = "Vec::is_empty")]
     pub claimed_outages: Vec<ClaimedOutage>,
     /// The longest gap between writes, whatever the faults.
@@ -510,6 +513,9 @@ pub(crate) struct InjectedFault {
     /// The length of the [`ClaimedOutage`] that still lasted then.
     #[serde(default)]
     pub open_gap_ns: u64,
+    /// Whether some function has had no success since its start until then.
+    #[serde(default, skip_serializing_if = "crate::plan::is_default")]
+    pub lacks_function: bool,
 }
 
 /// The writes that were invoked after a fault took effect, and completed before it was healed.
@@ -539,6 +545,7 @@ impl InjectedFault {
             write_due_ns: record.started,
             held_until_ns: record.started,
             open_gap_ns: 0,
+            lacks_function: false,
             fault,
             record,
         }

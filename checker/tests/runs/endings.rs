@@ -18,7 +18,11 @@ fn each_seed_has_one_ending_and_a_search_needs_all() {
     project.expect("summary series", 3, &[]);
     project.expect(&format!("{run} --seed 1 --store series --seeds 2 --shard 2/2"), 0, &[]);
     project.expect("summary --complete series", 0, &[]);
-    project.expect(run, 0, &[]).has_once(&["not run, because each seed has one ending"]);
+    project.expect(run, 0, &[]).has_once(&[
+        "adding seed",
+        "finally_a: 1 succeeded",
+        "eventually_a: 1 succeeded",
+    ]);
 }
 
 #[test]
@@ -42,6 +46,28 @@ fn eventually_kills_long_drivers_but_some_driver_of_a_search_must_succeed() {
         let Some(project) = with_commands(&description, &commands) else { return };
         let line = format!("{SEARCH} --seeds 3 --nemesis pause");
         let said = project.expect(&line, code, &["3 seeds: 3 valid"]);
-        assert_eq!(said.contains("no driver succeeded in any seed"), code == 3, "{said}");
+        assert_eq!(said.contains("no driver succeeded"), code == 3, "{said}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn single_run_adds_a_seed_for_each_command_without_a_turn() {
+    for (broken, code) in [("", 0), ("first_b", 1), ("singleton_driver_b", 1), ("finally_b", 1)] {
+        let names = [
+            "first_a",
+            "first_b",
+            "singleton_driver_a",
+            "singleton_driver_b",
+            "finally_a",
+            "finally_b",
+        ];
+        let commands = names.map(|name| (name, if name == broken { "false" } else { "true" }));
+        let Some(project) = with_commands(EMBEDDED, &commands) else { return };
+        for seed in [1, 2] {
+            let line =
+                format!("run db.toml --time-limit 1 --nemesis none --deterministic --seed {seed}");
+            project.expect(&line, code, &[broken]);
+        }
     }
 }

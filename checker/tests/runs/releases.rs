@@ -189,6 +189,12 @@ fn assert_same_keys(sample: &str, features: &[Feature]) {
         let mut gone = &keys_of_file(&then.join(name)) - &keys_of_file(&now.join(name));
         // Only operations that did not succeed have it.
         gone.remove("/error");
+        // No client may have tried to write during a short fault.
+        if name == "results.json"
+            && project.json(now.join(name))["service_outages"] == serde_json::json!([])
+        {
+            gone.retain(|key| !key.starts_with("/service_outages/"));
+        }
         // These keys name the programs and the variables of one machine.
         let local = ["/deterministic/programs/", "/deterministic/environment/"];
         gone.retain(|key| !local.iter().any(|start| key.starts_with(start)));
@@ -317,6 +323,9 @@ fn assert_replay_keeps_the_plan_and_keys(
     let mut gone = &keys(&then, "") - &keys(&now, "");
     // A replay belongs to no campaign.
     gone.remove("/campaign");
+    // Every run has what these keys switched on.
+    gone.remove("/search/write_once_interval");
+    gone.remove("/search/awaits_writers");
     assert!(gone.is_empty(), "{sample}: {gone:?} are gone");
     for key in ["schedule", "requests", "final_crash"] {
         assert_eq!(now[key], then[key], "{sample}: {key}");

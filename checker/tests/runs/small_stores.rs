@@ -80,7 +80,7 @@ fn line_of_a_c_program_reaches_the_log_without_a_terminal() {
 fn kept_finding_fails_until_its_repair_although_its_call_has_changed() {
     let Some(project) = project() else { return };
     describe(&project, "", "rewrites", "nodes = 1");
-    let search = "search db.toml --seed 2 --seeds 1 --rate 40 --time-limit 3 --nemesis kill --disk strict --no-shrink";
+    let search = "search db.toml --seed 1 --seeds 1 --rate 40 --time-limit 3 --nemesis kill --disk strict --no-shrink";
     project.expect(search, 1, &["lost"]);
     project.shell("mkdir finding && cp store/latest/{test,results}.json finding", 0, &[]);
 

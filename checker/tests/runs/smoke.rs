@@ -70,8 +70,15 @@ fn cluster_that_is_damaged_and_healed_is_valid() {
         .filter(|line| line.contains(r#""ok","f":"write","value":["k9000"#))
         .filter_map(|line| line.split_once("k9000")?.1.get(..5))
         .collect();
-    assert!(!large.is_empty(), "the background client writes");
-    assert_eq!(results["final_reads"], 3 * (10 + large.len()), "each key through each node");
+    let cold = large.iter().filter(|key| key.starts_with('1')).count();
+    assert!(cold > 0 && large.len() > cold, "the load has cold keys and large values");
+    let final_reads = results["final_reads"].as_u64().expect("a number") as usize;
+    let cold_writes = history.matches(r#""invoke","f":"write","value":["k90001"#).count();
+    assert_eq!(
+        final_reads - cold_writes,
+        3 * (10 + large.len() - cold),
+        "each other key through each node"
+    );
     let faults = results["faults"].as_array().expect("a list");
     // On a slow machine, the last fault of a kind is repeated.
     assert!(faults.len() >= test["schedule"]["steps"].as_array().expect("a list").len());

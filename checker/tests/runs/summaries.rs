@@ -37,8 +37,11 @@ fn summary_names_a_lost_shard_and_counts_a_repeated_one_once() {
         };
         shard(1, "a");
         let parts = ["missing: 2 seeds: 2, 4\nmissing: the shard 2/2 from seed 1 has no results"];
-        project.expect("summary all", 0, &parts);
-        project.expect("summary --complete all", 3, &[]);
+        project.expect("summary --no-complete all", 0, &parts);
+        project.expect("summary all", 3, &[]);
+        if command == RUN {
+            project.expect("summary all/a/latest", 0, &[]);
+        }
         let error = r#"<error type="vacuous" message="vacuous: missing: 2 seeds"#;
         project.read("all/summary.xml").has(&[error]);
 
@@ -119,7 +122,7 @@ fn damaged_files_and_shards_of_other_tests_get_one_line_and_hide_nothing() {
 
     project.write("all/1/latest/results.json", "{\"verdict\":");
     fs::write(&files_in(project.path("all/2"), "jsonl")[0], "{\"start\":").expect("ours");
-    let said = project.expect("summary all", 254, &[]);
+    let said = project.expect("summary --no-complete all", 254, &[]);
     let parts = ["results.json: ", "first line is cut off", "valid · 1 seed: 1 valid", "1 run, "];
     said.has_once(&parts);
 }

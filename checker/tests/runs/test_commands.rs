@@ -40,9 +40,9 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
     for (description, faults) in [(SERVER, "kill"), (EMBEDDED, "power-loss")] {
         let Some(project) = with_commands(description, &commands) else { return };
         let line = format!(
-            "run db.toml --time-limit 10 --seed 1 --rate 20 --nemesis {faults} --deterministic"
+            "run db.toml --time-limit 10 --seed 1 --seeds 1 --rate 20 --nemesis {faults} --deterministic"
         );
-        project.expect(&line, 0, &[]);
+        project.expect(&line, 3, &["1 seed: 1 valid", "[ending-missing]", "[command-missing]"]);
         let events = events(&project);
 
         let invoked = events.iter().filter(|(kind, _)| kind == "invoke");

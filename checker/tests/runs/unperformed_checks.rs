@@ -45,22 +45,24 @@ fn replica_that_is_never_compared_is_vacuous() {
 
 #[test]
 #[ignore = "slow"]
-fn settings_and_workloads_that_no_seed_had_are_named() {
-    let lines = "workloads not reached: set\n  settings not reached: transport=tcp\n";
+fn settings_that_no_seed_had_are_named() {
+    let lines = "settings not reached: transport=tcp\n";
     let fields = "vary.transport = ['tcp']\npromises.register = 'sequential'";
-    test_raft(fields, SEARCH, "none", 0, lines);
+    test_raft(fields, SEARCH, "none --workload register", 0, lines);
 }
 
 #[test]
 #[ignore = "slow"]
-fn alarm_without_a_log_is_named() {
+fn alarm_without_a_log_is_vacuous() {
     let Some(project) = with_examples() else { return };
-    for (output, is_named) in [("exec >/dev/null 2>&1;", true), ("echo started;", false)] {
+    for (output, code) in [("exec >/dev/null 2>&1;", 3), ("echo started;", 0)] {
         change_raft(&project, |text| {
             text.replace("exec ", &format!("{output} exec ")) + "alarm = ['corrupt']"
         });
-        let said = project.expect(&format!("{RUN} none changed.toml"), 0, &[]);
-        assert_eq!(said.contains("ignored: the field `alarm` at n1 n2 n3"), is_named, "{said}");
+        for seeds in ["", "--seeds 1"] {
+            let said = project.expect(&format!("{RUN} none changed.toml {seeds}"), code, &[]);
+            assert_eq!(said.contains("alarm-untested"), code == 3, "{said}");
+        }
     }
 }
 

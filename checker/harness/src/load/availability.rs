@@ -26,8 +26,9 @@ pub struct Availability {
     pub writes: Usage,
     /// The nodes that have accepted a write of the load.
     pub writers: BTreeSet<u16>,
-    /// Whether nodes took turns at accepting writes before the first fault.
-    pub had_several_writers: bool,
+    /// The nodes that took turns at accepting writes of the first key before the first fault.
+    #[serde(default)]
+    pub first_writers: BTreeSet<u16>,
     /// Whether a node has refused a write before the first fault.
     pub had_refused_write: bool,
     /// Number of operations of the load that have a definite outcome.
@@ -98,9 +99,7 @@ pub(super) struct Tracker {
     latest_answer: Option<(u64, bool)>,
     /// The node of the latest success.
     latest_node: Option<NodeId>,
-    /// The node of the latest successful write.
-    latest_writer: Option<NodeId>,
-    /// Number of the writes since then that may have been refused because of their keys.
+    /// Number of the writes since the latest successful one that may have been refused because of their keys.
     refusals: u64,
     first_fault_ns: Option<u64>,
 }
@@ -128,6 +127,11 @@ impl Tracker {
 
     pub fn fail_before_faults(&mut self, node: NodeId) {
         self.availability.nodes.entry(node.0).or_default().failed_before_faults = true;
+    }
+
+    pub fn set_first_writers(&mut self, nodes: BTreeSet<u16>, has_refusal: bool) {
+        self.availability.first_writers = nodes;
+        self.availability.had_refused_write |= has_refusal;
     }
 
     /// Counts an operation outside the load.
@@ -186,9 +190,7 @@ impl Tracker {
         if reply.is_write && reply.completion.is_ok() {
             self.availability.writes.serve(invoked_ns);
             self.refusals = 0;
-            if let Some(node) = reply.node {
-                self.count_writer(node);
-            }
+            self.availability.writers.extend(reply.node.map(|node| node.0));
         }
         let Some(node) = reply.node else { return };
         let usage = self.availability.nodes.entry(node.0).or_default();
@@ -196,15 +198,6 @@ impl Tracker {
         if self.latest_node.replace(node) != Some(node) {
             usage.turns = usage.turns.saturating_add(1);
             usage.served_beside_others |= usage.turns >= TURNS_MIN;
-        }
-    }
-
-    fn count_writer(&mut self, node: NodeId) {
-        let has_written_before = !self.availability.writers.insert(node.0);
-        let follows_another = self.latest_writer.replace(node) != Some(node);
-        // During and after a fault, two leaders may accept writes, of which one steps down later.
-        if has_written_before && follows_another && self.first_fault_ns.is_none() {
-            self.availability.had_several_writers = true;
         }
     }
 
@@ -275,25 +268,6 @@ mod tests {
         write(&mut tracker, 1, 4..6, &OK);
         write(&mut tracker, 1, 4..7, &OK);
         assert_eq!((tracker.availability.overlapping, tracker.availability.answered), (3, 4));
-    }
-
-    #[test]
-    fn only_turns_before_the_first_fault_show_several_writers() {
-        for (before, after, expected) in [
-            (&[1, 2, 1][..], &[][..], true),
-            (&[1, 1, 2, 2], &[], false),
-            (&[1], &[2, 1, 2], false),
-        ] {
-            let mut tracker = Tracker::default();
-            for &node in before {
-                write(&mut tracker, node, 0..1, &OK);
-            }
-            tracker.start_fault(5);
-            for &node in after {
-                write(&mut tracker, node, 6..7, &OK);
-            }
-            assert_eq!(tracker.availability.had_several_writers, expected, "{before:?} {after:?}");
-        }
     }
 
     #[test]

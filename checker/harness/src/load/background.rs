@@ -1,5 +1,5 @@
 //! The background client. It writes large values to keys of its own, so that the system reaches its
-//! thresholds: checkpoints, compactions and snapshots. It also reads keys that no other client uses any more.
+//! thresholds: checkpoints, compactions and snapshots.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -32,9 +32,7 @@ pub struct Background<'a> {
     pub workload: &'static Workload,
     /// The seed of the run.
     pub seed: u64,
-    /// Number of keys that the other clients use at a time.
-    pub keys: usize,
-    /// The size of the largest value; 0 if it only reads.
+    /// The size of the largest value.
     pub value_bytes_max: usize,
     /// Its rate, in values of the largest size per second. By default, the seed decides.
     pub values_per_second: Option<f64>,
@@ -71,7 +69,7 @@ impl Background<'_> {
                 let pause = Duration::from_secs_f64(size_bytes as f64 / most as f64 / per_second);
                 (Some((workload.final_write)(BACKGROUND_KEYS + key, value)), pause)
             } else {
-                let key = self.old_key(random, shared);
+                let key = random.choice(shared.recorder.background_keys());
                 let read = key.zip(workload.plain_read()).map(|(key, read)| read(key));
                 (read, if is_writing { Duration::ZERO } else { READ_PAUSE })
             };
@@ -89,12 +87,5 @@ impl Background<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Draws a key that was written, and that the other clients do not use now.
-    fn old_key(&self, random: &mut Rng, shared: &Shared<'_>) -> Option<usize> {
-        let used = shared.recorder.keys(self.keys);
-        let retired = 0..used.saturating_sub(self.keys);
-        random.choice(Vec::from_iter(retired.chain(shared.recorder.background_keys())))
     }
 }

@@ -9,7 +9,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use super::session::{Processes, Session};
-use super::{Shared, wait_until};
+use super::{ColdKeys, Shared, wait_until};
 use crate::workloads::Generator;
 
 /// The most further writes after one fault.
@@ -20,8 +20,8 @@ const WRITES_MAX: u32 = 36;
 pub struct Chase {
     /// The longest time after a fault in which the client sends them.
     duration: Duration,
-    /// The number of the spare keys that have had their write.
-    used_keys: usize,
+    /// The cold key of its next write, unless that needs a new one.
+    key: Option<usize>,
 }
 
 /// The time after a fault in which no write has succeeded yet.
@@ -34,7 +34,7 @@ pub(super) struct Failover {
 impl Chase {
     /// `duration`: the longest time after a fault in which the client sends further writes.
     pub fn new(duration: Duration) -> Chase {
-        Chase { duration, used_keys: 0 }
+        Chase { duration, key: None }
     }
 
     /// Performs the further writes that are due before `until`. Fails if no socket can be opened.
@@ -60,10 +60,14 @@ impl Chase {
                 continue;
             }
 
-            let write = generator.draw_write(self.used_keys, shared.seen_values);
+            let mut write = generator.draw_write(shared.seen_values);
+            if write.function.name == "write" {
+                self.key = self.key.or_else(|| shared.recorder.with_cold_keys(ColdKeys::new_key));
+                write.key = self.key.unwrap_or(write.key);
+            }
             // A further write to its key would hide whether a late refusal was true.
             if session.perform(processes, &write, shared)? || invoked.elapsed() >= pause {
-                self.used_keys += 1;
+                self.key = None;
             }
         }
         Ok(())

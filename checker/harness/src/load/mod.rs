@@ -21,6 +21,7 @@ mod additions;
 mod availability;
 mod background;
 mod chase;
+mod cold_keys;
 mod earlier_data;
 mod fault_record;
 mod last_writes;
@@ -36,13 +37,14 @@ pub use additions::{Addition, Additions};
 pub use availability::{Availability, Failures, Usage};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use chase::Chase;
+pub use cold_keys::{COLD_KEYS, COLD_PROCESSES, ColdKeys};
 pub use earlier_data::is_value_of_checker;
 pub use fault_record::FaultRecord;
 pub use last_writes::{LastWrite, LastWrites};
 pub use probes::{Dispatcher, PROBE_PROCESSES, ProbeControl, Reserved, probe_client};
 pub use recorder::{
     AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FINAL_VALUE_PREFIX,
-    Recorder,
+    Recorder, WRITER_PROCESSES,
 };
 pub use stale_watches::StaleWatches;
 pub use stored_outages::StoredOutages;
@@ -83,6 +85,11 @@ impl<'a> Process<'a> {
             self.client.was_redirected(),
         );
         completion
+    }
+
+    /// See [`Client::was_redirected`].
+    pub fn was_redirected(&self) -> bool {
+        self.client.was_redirected()
     }
 
     /// Ends the process, and returns its client for another one.
@@ -143,7 +150,12 @@ pub fn run_client_with(
     let mut session = Session::new(client, recorder);
     let mut processes = Processes::new(number as u64, clients as u64);
     let mut processes_of_probes = probes::processes_of(0);
+    let mut cold_processes = Processes::new(COLD_PROCESSES + number as u64, clients as u64);
+    let mut is_served = true;
     loop {
+        if is_served {
+            session.use_cold_keys(&mut cold_processes, !generator.is_pinned(), shared)?;
+        }
         let start = starts.next().unwrap_or_else(|| rate_limit.next());
         if let Some(probes) = &mut probes {
             probes.borrow(&mut session, &mut processes_of_probes, start, shared)?;
@@ -159,7 +171,7 @@ pub fn run_client_with(
                 return Ok(());
             }
         }
-        session.perform(&mut processes, &generator.draw(seen_values), shared)?;
+        is_served = session.perform(&mut processes, &generator.draw(seen_values), shared)?;
     }
 }
 

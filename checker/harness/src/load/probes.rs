@@ -11,13 +11,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::session::{Processes, Session};
-use super::{AUDIT_PROCESSES, Shared};
+use super::{AUDIT_PROCESSES, Shared, wait_until};
 use crate::client::Client;
 use crate::service::{Demand, NextProbe, PROBE_CLIENTS, Prober};
 use crate::workloads::{Generator, Operation};
 
 /// The first process number of probes. The background client has lower numbers, and audits have higher numbers.
 pub const PROBE_PROCESSES: u64 = 920_000_000;
+
+/// If the load has no success in this time, its clients may be slow to start.
+const SLOW_START: Duration = Duration::from_millis(500);
 
 /// Sends the demand for probes to the [`Dispatcher`]. The probes end when it is dropped.
 pub struct ProbeControl(Sender<Message>);
@@ -42,7 +45,7 @@ pub struct Reserved<'a> {
     pub connect: &'a (dyn Fn(usize, Duration) -> io::Result<Box<dyn Client>> + Sync),
     /// Whether a client moves to the next node by itself after a failure.
     pub can_roam: bool,
-    /// Whether all connect at the start, so that no expectation waits for a client program.
+    /// Whether all connect at the start, so that no expectation waits for a client program. Slow clients always do.
     pub connect_early: bool,
     /// The most that slow links and disks may add to an operation. For those faults, each client has a second connection.
     pub latency: Duration,
@@ -50,7 +53,7 @@ pub struct Reserved<'a> {
 
 enum Message {
     Demand(Option<Demand>, Vec<u16>),
-    Finished { client: usize, number: u64, is_served: bool },
+    Finished { client: usize, number: u64, sent_ns: u64, is_served: bool },
     End,
 }
 
@@ -65,19 +68,22 @@ struct Job {
 }
 
 impl Job {
-    /// Stops at the first operation that fails. Returns whether all have succeeded.
+    /// Stops at the first operation that fails, and returns the message for the dispatcher.
     fn perform(
         &self,
         session: &mut Session<'_>,
         processes: &mut Processes,
         shared: &Shared<'_>,
-    ) -> io::Result<bool> {
+    ) -> io::Result<Message> {
+        session.leave(&self.stopped)?;
+        session.prepare();
+        let sent_ns = shared.recorder.now_ns();
+        // To connect may have taken a whole timeout.
+        let mut is_served = !shared.is_over.load(Ordering::Relaxed);
         for operation in &self.operations {
-            if !session.perform(processes, operation, shared)? {
-                return Ok(false);
-            }
+            is_served = is_served && session.perform(processes, operation, shared)?;
         }
-        Ok(true)
+        Ok(Message::Finished { client: self.client, number: self.number, sent_ns, is_served })
     }
 }
 
@@ -124,17 +130,21 @@ impl Dispatcher {
         thread::scope(|scope| {
             let mut threads = Vec::new();
             let results = self.sender.clone();
-            let mut start = |client: usize| {
+            let mut start = |client: usize, is_early: bool| {
                 let (queue, jobs) = mpsc::channel();
                 let results = results.clone();
-                let work = move || work(client, jobs, results, reserved, shared);
+                let work = move || work(client, is_early, jobs, results, reserved, shared);
                 threads.push(thread::Builder::new().spawn_scoped(scope, work)?);
                 Ok::<Sender<Job>, io::Error>(queue)
             };
             let mut queues = BTreeMap::new();
-            if reserved.connect_early {
+            let is_slow = || {
+                wait_until(shared.started + SLOW_START, shared.is_over)
+                    && shared.recorder.totals().ok.sum() == 0
+            };
+            if reserved.connect_early || is_slow() {
                 for client in 0..PROBE_CLIENTS {
-                    queues.insert(client, start(client)?);
+                    queues.insert(client, start(client, true)?);
                 }
             }
 
@@ -142,7 +152,7 @@ impl Dispatcher {
             while let Some(job) = openings.pop().or_else(|| self.next_job(None, shared)) {
                 let queue = match queues.entry(job.client) {
                     Entry::Occupied(entry) => entry.into_mut(),
-                    Entry::Vacant(entry) => entry.insert(start(job.client)?),
+                    Entry::Vacant(entry) => entry.insert(start(job.client, false)?),
                 };
                 // A client that has failed stays busy, and its thread returns the error.
                 let _ = queue.send(job);
@@ -181,10 +191,7 @@ impl Dispatcher {
         shared: &Shared<'_>,
     ) -> io::Result<()> {
         while let Some(job) = self.next_job(Some(until), shared) {
-            session.leave(&job.stopped)?;
-            let is_served = job.perform(session, processes, shared)?;
-            let Job { client, number, .. } = job;
-            self.handle(Message::Finished { client, number, is_served }, shared);
+            self.handle(job.perform(session, processes, shared)?, shared);
             if Instant::now() >= until {
                 break;
             }
@@ -260,7 +267,8 @@ impl Dispatcher {
                 self.demand = demand;
                 self.stopped = stopped;
             }
-            Message::Finished { client, number, is_served } => {
+            Message::Finished { client, number, sent_ns, is_served } => {
+                self.prober.delay(number, sent_ns);
                 self.prober.finish(number, is_served, shared.recorder.now_ns());
                 self.free.insert(client);
             }
@@ -284,6 +292,7 @@ pub(super) fn processes_of(client: usize) -> Processes {
 /// The thread of one reserved client. A client program ends with the thread that has started it.
 fn work(
     client: usize,
+    is_early: bool,
     jobs: Receiver<Job>,
     results: Sender<Message>,
     reserved: &Reserved<'_>,
@@ -295,7 +304,11 @@ fn work(
     };
     let mut processes = processes_of(client);
     let mut position = client;
-    let mut sessions = BTreeMap::from([(false, connect(position, false)?)]);
+    let mut first = connect(position, false)?;
+    if is_early {
+        first.prepare();
+    }
+    let mut sessions = BTreeMap::from([(false, first)]);
     let mut was_slowed = false;
 
     for job in jobs {
@@ -307,17 +320,12 @@ fn work(
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(connect(position, job.is_slowed)?),
         };
-        session.leave(&job.stopped)?;
-        // To connect may have taken a whole timeout.
-        if shared.is_over.load(Ordering::Relaxed) {
-            break;
-        }
-        let is_served = job.perform(session, &mut processes, shared)?;
-        if !is_served && !reserved.can_roam {
+        let finished = job.perform(session, &mut processes, shared)?;
+        if matches!(finished, Message::Finished { is_served: false, .. }) && !reserved.can_roam {
             position += 1;
             sessions.remove(&job.is_slowed);
         }
-        let _ = results.send(Message::Finished { client, number: job.number, is_served });
+        let _ = results.send(finished);
     }
     Ok(())
 }

@@ -18,13 +18,16 @@ use super::availability::{Availability, Reply, Tracker};
 use super::chase::Failover;
 use super::earlier_data::EarlierData;
 use super::stale_watches::{StaleWatches, WatchProgress};
-use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, FaultRecord, PROBE_PROCESSES, Totals};
+use super::{
+    BACKGROUND_KEYS, BACKGROUND_PROCESSES, COLD_KEYS, COLD_PROCESSES, ColdKeys, FaultRecord,
+    PROBE_PROCESSES, Totals,
+};
 use crate::faults::Kind;
 use crate::lock::lock;
 use crate::service::{Attempt, Event, Function, Part, Sender, Service};
 use crate::workloads::register::REGISTER;
 use crate::workloads::watch::WATCH;
-use crate::workloads::{Completion, Found, Operation, WRITE_ONCE_KEYS};
+use crate::workloads::{Completion, Found, Operation};
 
 /// Writes `history.jsonl` and counts events. An event is recorded under a lock, so the order in the
 /// file is a possible real-time order.
@@ -37,7 +40,10 @@ pub struct Recorder {
     write_succeeded: Condvar,
 }
 
-/// Processes that read between the storms of a search have numbers from here on.
+/// Processes that find out which nodes accept writes have numbers from here on.
+pub const WRITER_PROCESSES: u64 = 915_000_000;
+
+/// Processes that read while no fault is active have numbers from here on.
 pub const AUDIT_PROCESSES: u64 = 940_000_000;
 
 /// Processes of the user's own commands have numbers from here on, above those of the background client.
@@ -76,8 +82,7 @@ struct Records {
     awaited_from_ns: Option<u64>,
     /// The size of the arguments of the successful writes, without padding.
     written_bytes: u64,
-    /// The keys that are written once, in the order of their writes, whatever the outcome.
-    write_once_keys: Vec<usize>,
+    cold_keys: ColdKeys,
     /// Keys with a successful write or compare-and-set.
     written_keys: BTreeSet<usize>,
     /// Whether writes may show late.
@@ -119,7 +124,7 @@ impl Recorder {
             written: 0,
             awaited_from_ns: None,
             written_bytes: 0,
-            write_once_keys: Vec::new(),
+            cold_keys: ColdKeys::default(),
             written_keys: BTreeSet::new(),
             last_error: None,
             tracker: Tracker::default(),
@@ -166,6 +171,10 @@ impl Recorder {
         let fault = &mut records.faults[number];
         (fault.healed, fault.affected) = (Some(time), affected);
         records.service.record(time, Event::FaultHealed);
+        records.cold_keys.renew();
+        if records.active().next().is_none() {
+            records.cold_keys.release();
+        }
     }
 
     fn write_fault(&self, records: &mut Records, kind: Kind, what: &str) -> u64 {
@@ -415,19 +424,13 @@ impl Recorder {
         {
             records.watches.add(operation, completion, node, time);
         }
-        if is_write
-            && operation.key >= WRITE_ONCE_KEYS
-            && !records.write_once_keys.contains(&operation.key)
-        {
-            records.write_once_keys.push(operation.key);
-        }
-
         let Completion::Ok(result) = completion else { return };
         if sender.is_some() {
             records.earlier_data.succeed(operation, result);
         }
         if is_write {
             records.write_succeeded(time);
+            records.cold_keys.succeed(operation.key);
             records.written_bytes += operation.argument.to_string().len() as u64;
             if records
                 .awaited_from_ns
@@ -458,17 +461,18 @@ impl Recorder {
         records.set_quorum(started, has_quorum);
         records.tracker.start_fault(started);
         records.service.record(started, Event::FaultStarted);
+        records.cold_keys.renew();
         records.add_fault(FaultRecord::new(kind, what, started))
     }
 
     /// The keys of the background client that have a successful write.
     pub fn background_keys(&self) -> Vec<usize> {
-        self.records().written_keys.range(BACKGROUND_KEYS..WRITE_ONCE_KEYS).copied().collect()
+        self.records().written_keys.range(BACKGROUND_KEYS..COLD_KEYS).copied().collect()
     }
 
-    /// The keys that are written only once, in the order of their writes. That of a key may have failed.
-    pub fn write_once_keys(&self) -> Vec<usize> {
-        self.records().write_once_keys.clone()
+    /// Lets `act` read or change the cold keys. A new recorder has none.
+    pub fn with_cold_keys<T>(&self, act: impl FnOnce(&mut ColdKeys) -> T) -> T {
+        act(&mut self.records().cold_keys)
     }
 
     /// The size of the arguments of all successful writes, without the padding of their values.
@@ -538,6 +542,11 @@ impl Recorder {
         self.records().tracker.fail_before_faults(node);
     }
 
+    /// See [`Availability::first_writers`]. `has_refusal`: whether another node has refused those writes.
+    pub fn set_first_writers(&self, nodes: BTreeSet<u16>, has_refusal: bool) {
+        self.records().tracker.set_first_writers(nodes, has_refusal);
+    }
+
     /// How well the system has served so far.
     pub fn availability(&self) -> Availability {
         self.records().tracker.availability().clone()
@@ -563,6 +572,8 @@ impl Records {
             ..BACKGROUND_PROCESSES => {
                 Some(Sender::Load(process.checked_rem(self.clients).unwrap_or(process)))
             }
+            // A client that waits for a cold key shows an outage like any other.
+            COLD_PROCESSES..WRITER_PROCESSES => self.sender_of(process - COLD_PROCESSES),
             PROBE_PROCESSES..AUDIT_PROCESSES => Some(Sender::Probe),
             _ => None,
         }

@@ -1,11 +1,12 @@
 //! A client, and the processes that use it one after another.
 
 use std::io;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 
-use super::{Process, Recorder, Shared, wait_until};
+use super::{ColdKeys, Process, Recorder, Shared, wait_until};
 use crate::client::Client;
 use crate::workloads::{Completion, Operation};
 
@@ -82,6 +83,39 @@ impl<'a> Session<'a> {
             processes.retire();
         }
         Ok(completion.is_ok())
+    }
+
+    /// Performs the reads of cold keys that are due at its node, and then the writes, until one fails.
+    pub fn use_cold_keys(
+        &mut self,
+        processes: &mut Processes,
+        may_write: bool,
+        shared: &Shared<'_>,
+    ) -> io::Result<()> {
+        let recorder = shared.recorder;
+        while !shared.is_over.load(Ordering::Relaxed) {
+            if let Some(NodeId(node)) = self.process.client.current_node()
+                && let Some(read) = recorder.with_cold_keys(|cold| cold.take_read(node))
+            {
+                if !self.perform(processes, &read, shared)? {
+                    recorder.with_cold_keys(|cold| cold.put_back(node, read.key));
+                    break;
+                }
+            } else if may_write && let Some(write) = recorder.with_cold_keys(ColdKeys::take_write) {
+                if !self.perform(processes, &write, shared)? {
+                    recorder.with_cold_keys(ColdKeys::retry_write);
+                    break;
+                }
+            } else {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts the programs of its client, if those are slow to start.
+    pub fn prepare(&mut self) {
+        self.process.client.prepare();
     }
 
     /// Moves on if the client is at one of these nodes, and can move.

@@ -31,8 +31,6 @@ pub struct ClaimedOutage {
     pub time_ns: Range<u64>,
     /// The part of its length that neither a low rate nor the timeouts of clients explain.
     pub proven_ns: u64,
-    /// The same if two failures of each writing client suffice; at least the longest wait of a write.
-    pub suspect_ns: u64,
     /// Whether a success has ended it, and not a change of the faults.
     #[serde(rename = "ends_with_write")]
     pub ends_with_success: bool,
@@ -95,7 +93,7 @@ impl Service {
     }
 
     /// The runs of periods during an outage that count as one loss of nodes.
-    fn spans(&self, outage: &Outage) -> Vec<Range<usize>> {
+    pub(super) fn spans(&self, outage: &Outage) -> Vec<Range<usize>> {
         let mut spans: Vec<Range<usize>> = Vec::new();
         // A node that comes and goes must not hide that another one is never replaced.
         let mut earlier_losses: Vec<&[u16]> = Vec::new();
@@ -118,7 +116,7 @@ impl Service {
         spans
     }
 
-    fn cut(
+    pub(super) fn cut(
         &self,
         outage: &Outage,
         periods: Range<usize>,
@@ -135,19 +133,15 @@ impl Service {
         let to_ns = outage.time_ns.end.min(self.period_end_ns(periods.end - 1));
         let known_ns =
             |start_ns: u64| outage.unserved_ns.min(to_ns).saturating_sub(start_ns.max(from_ns));
-        let shown_ns = |tries: u64| {
-            let start_ns = self.proven_from_ns(outage, periods.clone(), Proof { tries, ..proof });
-            start_ns.map_or(0, known_ns).max(outage.latency_ns.min(to_ns - from_ns))
-        };
+        let proven_ns = self.proven_from_ns(outage, periods, proof).map_or(0, known_ns);
+        let proven_ns = proven_ns.max(outage.latency_ns.min(to_ns - from_ns));
 
         let function = outage.part.function().expect("it is not that of a node");
-        let is_of_key = outage.part.key().is_some();
         // A key may have had no attempt for long.
         let starts_with_claim = outage.served_before_ns <= claim_ns + IN_FLIGHT_NS
             && (!outage.part.needs_probes()
                 || from_ns <= claim_ns + self.backdating_ns_max(outage.part));
         let time_ns = if starts_with_claim { claim_ns } else { from_ns }..to_ns;
-        let waited_ns = if is_of_key { 0 } else { outage.waited_ns.min(to_ns - from_ns) };
         ClaimedOutage {
             function,
             keys: outage
@@ -155,8 +149,7 @@ impl Service {
                 .key()
                 .map(|key| self.keys_out(function, &(from_ns..to_ns), &[key], now_ns)),
             time_ns,
-            proven_ns: if self.has_missed_node(outage) { 0 } else { shown_ns(proof.tries) },
-            suspect_ns: shown_ns(2).max(waited_ns),
+            proven_ns: if self.has_missed_node(outage) { 0 } else { proven_ns },
             ends_with_success: matches!(outage.end, End::Served(_)) && to_ns == outage.time_ns.end,
             lost_nodes: last.lost_nodes.clone().unwrap_or_default(),
             recovery_ns: last.recovering_until_ns.saturating_sub(from_ns),

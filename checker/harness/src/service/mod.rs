@@ -19,6 +19,7 @@ mod count;
 mod outage;
 mod prober;
 mod queries;
+mod silences;
 #[cfg(test)]
 pub(crate) mod table;
 #[cfg(test)]
@@ -62,6 +63,8 @@ pub enum Event<'a> {
     FaultHealed,
     /// The nodes that the active faults take away; `None` if the system does not claim to survive those faults.
     ClaimChanged(Option<Vec<u16>>),
+    /// The present claim has held since this time, at which a slow command has started its fault.
+    ClaimedSince(u64),
     /// Nodes may recover from a healed fault until this time.
     RecoversUntil(u64),
     /// No further operation follows.
@@ -107,6 +110,8 @@ pub enum Evidence<'a> {
 pub struct Service {
     /// In the order in which they were closed, each with that time.
     closed: Vec<(u64, Outage)>,
+    /// The long times without a success that have ended, whether or not clients have tried.
+    silences: Vec<Outage>,
     tracks: BTreeMap<Part, Track>,
     /// The parts with an attempt that has failed or is pending.
     unserved: BTreeSet<Part>,
@@ -119,6 +124,8 @@ pub struct Service {
     first_served_ns: BTreeMap<Function, u64>,
     /// The key of the latest success of each function.
     served_keys: BTreeMap<Function, usize>,
+    /// The key of the latest failure of each function at a node that is not lost.
+    failed_keys: BTreeMap<Function, usize>,
     /// The invocation of the latest probe at a lost node.
     lost_probe_ns: Option<u64>,
     /// If no probe tries a part for this long, the next failure starts another outage.
@@ -140,6 +147,7 @@ impl Default for Service {
     fn default() -> Service {
         Service {
             closed: Vec::new(),
+            silences: Vec::new(),
             tracks: BTreeMap::new(),
             unserved: BTreeSet::new(),
             pending: BTreeMap::new(),
@@ -148,6 +156,7 @@ impl Default for Service {
             writers: BTreeSet::new(),
             first_served_ns: BTreeMap::new(),
             served_keys: BTreeMap::new(),
+            failed_keys: BTreeMap::new(),
             lost_probe_ns: None,
             unwatched_ns_max: UNWATCHED_NS_MIN,
             ended_ns: u64::MAX,
@@ -175,6 +184,15 @@ impl Service {
                 period.active_faults = period.active_faults.saturating_sub(1);
             }
             Event::ClaimChanged(lost_nodes) => self.start_period(now_ns).lost_nodes = lost_nodes,
+            Event::ClaimedSince(since_ns) => {
+                let first = self.period_at(since_ns);
+                let (latest, earlier) = self.periods.split_last_mut().expect("there is one");
+                for period in
+                    earlier.iter_mut().skip(first).filter(|period| period.lost_nodes.is_none())
+                {
+                    period.lost_nodes.clone_from(&latest.lost_nodes);
+                }
+            }
             Event::RecoversUntil(until_ns) => {
                 self.periods.last_mut().expect("there is one").recovering_until_ns = until_ns;
             }
@@ -216,15 +234,17 @@ impl Service {
         }
 
         let is_probe = attempt.sender == Sender::Probe;
-        let lost_nodes = self.periods.last().and_then(|period| period.lost_nodes.as_ref());
         // A node that is cut off may be the only one that serves, but it need not.
-        if is_probe && lost_nodes.zip(attempt.node).is_some_and(|(lost, node)| lost.contains(&node))
-        {
+        if is_probe && self.is_lost(attempt.node) {
             self.lost_probe_ns = Some(now_ns);
         } else {
             for part in self.parts_at_stake(&attempt) {
                 self.close_if_unwatched(part, now_ns);
-                self.tracks.entry(part).or_default().invoke(process, now_ns, is_probe);
+                let confirmed_ns =
+                    self.track(Part::AllKeys(function)).and_then(|all| all.confirmed_ns);
+                let track = self.tracks.entry(part).or_default();
+                track.invoke(process, now_ns, is_probe);
+                track.note_retry(confirmed_ns, now_ns);
                 self.unserved.insert(part);
             }
         }
@@ -272,6 +292,8 @@ impl Service {
             self.first_served_ns.entry(function).or_insert(now_ns);
             self.first_served_ns.entry(attempt.function).or_insert(now_ns);
             self.served_keys.extend(attempt.keys.first().map(|key| (function, *key)));
+        } else if matches!(evidence, Evidence::Failed(_)) && !self.is_lost(attempt.node) {
+            self.failed_keys.extend(attempt.keys.first().map(|key| (function, *key)));
         }
 
         let keys = attempt.keys.iter().map(|key| Part::Key(function, *key));
@@ -310,6 +332,7 @@ impl Service {
     fn serve(&mut self, part: Part, process: Option<u64>, time_ns: Range<u64>, node: Option<u16>) {
         let now_ns = time_ns.end;
         self.close_if_unwatched(part, now_ns);
+        self.silences.extend(self.silence(part, End::Served(node), now_ns));
         let outage = self.tracks.entry(part).or_default().serve(part, process, time_ns, node);
         self.unserved.remove(&part);
         if outage.as_ref().is_some_and(Outage::has_stopped_dependent_probes) {
@@ -347,6 +370,11 @@ impl Service {
         let idle_since_ns = self.track(part).and_then(Track::idle_since_ns);
         part.needs_probes()
             && idle_since_ns.is_some_and(|since_ns| now_ns > since_ns + self.unwatched_ns_max)
+    }
+
+    fn is_lost(&self, node: Option<u16>) -> bool {
+        let lost_nodes = self.periods.last().and_then(|period| period.lost_nodes.as_ref());
+        lost_nodes.zip(node).is_some_and(|(lost, node)| lost.contains(&node))
     }
 
     fn track(&self, part: Part) -> Option<&Track> {

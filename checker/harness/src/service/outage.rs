@@ -21,6 +21,8 @@ pub enum Function {
     Cas,
     /// Operations that take an element from a queue.
     Dequeues,
+    /// Operations that remove a key. They also count as writes.
+    Deletes,
 }
 
 /// A part of the service.
@@ -59,8 +61,6 @@ pub struct Outage {
     pub last_error: String,
     /// The latency of the success that has ended the outage.
     pub(super) latency_ns: u64,
-    /// The longest wait of an attempt that has failed.
-    pub(super) waited_ns: u64,
     /// The number of failures in each period of the faults that has any, by the period's position.
     pub(super) failures: Vec<(usize, u64)>,
     /// For a dependent function: the nodes that have not served a probe. `None`: the client has chosen the node.
@@ -82,7 +82,8 @@ impl Function {
     /// The functions that are probed on each key, in that order.
     pub const BASIC: [Function; 2] = [Function::Reads, Function::Writes];
 
-    pub(super) const DEPENDENT: [Function; 2] = [Function::Cas, Function::Dequeues];
+    pub(super) const DEPENDENT: [Function; 3] =
+        [Function::Cas, Function::Dequeues, Function::Deletes];
 
     /// The *dependent* function with this name in a workload. Its result depends on an earlier write.
     pub fn dependent(name: &str) -> Option<Function> {
@@ -93,7 +94,7 @@ impl Function {
     pub fn basic(self) -> Function {
         match self {
             Function::Reads | Function::Dequeues => Function::Reads,
-            Function::Writes | Function::Cas => Function::Writes,
+            Function::Writes | Function::Cas | Function::Deletes => Function::Writes,
         }
     }
 
@@ -113,6 +114,7 @@ impl Function {
             Function::Writes => "write",
             Function::Cas => "cas",
             Function::Dequeues => "dequeue",
+            Function::Deletes => "delete",
         }
     }
 }
@@ -156,7 +158,6 @@ impl Outage {
             failed_ns: start_ns,
             last_error: String::new(),
             latency_ns: 0,
-            waited_ns: 0,
             failures: Vec::new(),
             tried_nodes: BTreeSet::new(),
         }

@@ -1,7 +1,7 @@
 //! Chooses the probes: attempts on the keys and functions for which the load leaves no recent evidence.
 //!
 //! The probes take turns among four jobs: the oldest outage of writes, that of reads, a sweep over all keys, and the
-//! workload's [dependent](Function::dependent) function. One key that stays out is enough to measure an outage, so the
+//! workload's [dependent](Function::dependent) functions. One key that stays out is enough to measure an outage, so the
 //! number of keys does not matter for that.
 //!
 //! A probe that gets no reply delays the next one by a fifth of its timeout. So [`PROBE_CLIENTS`] never all wait at
@@ -16,12 +16,12 @@
 //!   to survive those; in a storm, only once a fault has lasted a second. After a heal, they follow the outages that
 //!   last. The replay of a run from before release 0.8 has none.
 //! - Probes leave out nodes that are down or paused. While all probes hang, a key that serves can go unseen.
-//! - A run with one client sends the probes through that client, so that no operations overlap. An outage then counts
-//!   only after five failures, or after one long wait; otherwise its expectation is untested.
-//! - `cas`, `dequeue` and `acquire` are probed on keys from `k900000500` on, where no other client gives a reason to
+//! - A run with one client sends the probes through that client, so that no operations overlap. An outage then accuses
+//!   the system only after five failures, or after one long wait.
+//! - `cas`, `delete`, `dequeue` and `acquire` are probed on keys from `k900000500` on, where no other client gives a reason to
 //!   refuse them. So they are measured as a whole, not by key, as are most workloads of Maelstrom. An empty `dequeue`
 //!   counts as served. One node alone may serve `cas` or `dequeue`, so until probes have tried each node, a long outage
-//!   only makes the run vacuous. `cas` is not probed if registers are eventual, or if the system refuses those keys.
+//!   only makes the run vacuous. `cas` is not probed if registers are eventual.
 
 use std::collections::BTreeMap;
 
@@ -44,6 +44,9 @@ const RETRY_NS_MAX: u64 = 200_000_000;
 
 /// The interval at which the prober looks for work, unless the demand needs a shorter one.
 const POLL_NS: u64 = 125_000_000;
+
+/// How old the evidence of a dependent function may be, whatever the demand.
+const DEPENDENT_AGE_NS_MAX: u64 = 1_000_000_000;
 
 /// The most keys that one step of the sweep looks at.
 const LOOKAHEAD: usize = 64;
@@ -97,9 +100,8 @@ pub enum NextProbe {
 /// The state of the choice.
 pub struct Prober {
     has_reads: bool,
-    dependent: Option<Function>,
-    /// The start of the latest probe of that function.
-    dependent_ns: u64,
+    /// The dependent functions, each with the start of its latest probe.
+    dependent: BTreeMap<Function, u64>,
     /// The number of the keys in use; 0 if keys are not probed one by one.
     places: usize,
     timeout_ns: u64,
@@ -139,13 +141,12 @@ struct View<'a> {
 }
 
 impl Prober {
-    /// `functions`: those that the system has beside writes. `places`: the number of the keys in use, or 0.
+    /// `functions`: those that the system has. `places`: the number of the keys in use, or 0.
     /// `timeout_ns`: the usual timeout of a probe.
     pub fn new(functions: &[Function], places: usize, timeout_ns: u64) -> Prober {
         Prober {
             has_reads: functions.contains(&Function::Reads),
-            dependent: functions.iter().copied().find(|function| function.is_dependent()),
-            dependent_ns: 0,
+            dependent: functions.iter().filter(|of| of.is_dependent()).map(|of| (*of, 0)).collect(),
             places,
             timeout_ns,
             cursor: 0,
@@ -183,29 +184,35 @@ impl Prober {
         let is_out = |function| view.oldest_outage(function).is_some();
         // An attempt that is pending may yet turn out to wait.
         let is_settled = now_ns >= demand.since_ns + STALL_NS_MIN;
-        let mut functions = Function::BASIC.into_iter().chain(self.dependent);
+        let mut functions = Function::BASIC.into_iter().chain(self.dependent.keys().copied());
         if demand.age_ns_max.is_none() && is_settled && !functions.any(is_out) {
             return NextProbe::Done;
         }
         // After the shortest pause, the node of the latest probe is known.
         let known_ns = self.latest_ns.map_or(0, |latest_ns| latest_ns + PAUSE_NS_MIN);
         let due_ns = if now_ns < known_ns { known_ns } else { self.due_ns(view) };
-        if now_ns < due_ns {
-            return NextProbe::WaitUntil(due_ns);
+        let silent = self.most_silent(view).filter(|_| now_ns >= known_ns);
+        let silent_probe =
+            silent.filter(|(silent_ns, _)| *silent_ns <= now_ns).map(|(_, probe)| probe);
+        if now_ns < due_ns && silent_probe.is_none() {
+            return NextProbe::WaitUntil(
+                silent.map_or(due_ns, |(silent_ns, _)| silent_ns.min(due_ns)),
+            );
         }
 
-        let repetition = self.repetition(view);
-        let urgent =
-            self.first_of_line(view).or(repetition).or_else(|| self.write_beside_reads(view));
+        let repetition = self.repetition(view).filter(|_| silent_probe.is_none());
+        let urgent = self
+            .first_of_line(view)
+            .or(silent_probe)
+            .or(repetition)
+            .or_else(|| self.write_beside_reads(view));
         let Some(probe) = urgent.or_else(|| self.take_turn(view)) else {
             let poll_ns = demand.age_ns_max.map_or(POLL_NS, |age_ns| age_ns / 8);
             return NextProbe::WaitUntil(
                 now_ns + poll_ns.min(self.stagger_ns(view)).max(PAUSE_NS_MIN),
             );
         };
-        if probe.function.is_dependent() {
-            self.dependent_ns = now_ns;
-        }
+        self.dependent.entry(probe.function).and_modify(|sent_ns| *sent_ns = now_ns);
         self.count += 1;
         self.pending.insert(self.count, (now_ns, probe.function));
         self.latest_ns = Some(now_ns);
@@ -223,6 +230,11 @@ impl Prober {
     /// The number of the latest probe. The first one has the number 1.
     pub fn latest(&self) -> u64 {
         self.count
+    }
+
+    /// Notes that the probe with this number was sent only now, because its client had to start.
+    pub fn delay(&mut self, number: u64, sent_ns: u64) {
+        self.pending.entry(number).and_modify(|probe| probe.0 = sent_ns);
     }
 
     /// Notes the end of the probe with this number.
@@ -282,7 +294,8 @@ impl Prober {
                 (failed_ns + pause_ns).min(latest_ns + self.stagger_ns(view))
             }
         };
-        let operations = if latest_ns == self.dependent_ns { 2 } else { 1 };
+        let is_dependent = self.latest_probe.is_some_and(|probe| probe.function.is_dependent());
+        let operations = if is_dependent { 2 } else { 1 };
         due_ns.max(latest_ns + operations * PAUSE_NS_MIN)
     }
 
@@ -305,6 +318,30 @@ impl Prober {
         } else {
             slow_ns
         }
+    }
+
+    /// The probe that cannot wait for its turn, with the time from which that is so. A congested system gets few probes, but
+    /// each function needs a success within the limit.
+    fn most_silent(&self, view: View<'_>) -> Option<(u64, Probe)> {
+        let View { service, demand, .. } = view;
+        let is_out =
+            |function: Function| service.failing(Part::AllKeys(function), view.now_ns).is_some();
+        if demand.age_ns_max.is_none() || !self.window.is_congested() || is_out(Function::Writes) {
+            return None;
+        }
+        let reads = self.has_reads.then_some(Function::Reads);
+        let functions = self.dependent.keys().copied().chain(reads);
+        let untried = functions.filter(|function| {
+            !is_out(*function) && self.pending.values().all(|(_, pending)| pending != function)
+        });
+        let due = untried.map(|function| {
+            let served_ns = service.served_ns(Part::AllKeys(function)).unwrap_or(0);
+            let sent_ns = self.dependent.get(&function).copied().unwrap_or(0);
+            let key = self.key_at_cursor(view).filter(|_| !function.is_dependent());
+            let since_ns = served_ns.max(sent_ns).max(demand.since_ns);
+            (since_ns + DEPENDENT_AGE_NS_MAX + demand.latency_ns, Probe { function, key })
+        });
+        due.min_by_key(|(due_ns, _)| *due_ns)
     }
 
     fn first_of_line(&self, view: View<'_>) -> Option<Probe> {
@@ -354,12 +391,11 @@ impl Prober {
     }
 
     /// Tries a dependent function that is out or lacks evidence, provided that the write of the probe can succeed.
-    fn try_dependent(&self, view: View<'_>) -> Option<Probe> {
+    fn try_dependent(&self, function: Function, view: View<'_>) -> Option<Probe> {
         let View { service, demand, now_ns, .. } = view;
-        let function = self.dependent?;
         let is_pending = self.pending.values().any(|(_, pending)| *pending == function);
         let is_out = view.oldest_outage(function).is_some();
-        let mut since_ns = self.dependent_ns.max(demand.since_ns);
+        let mut since_ns = self.dependent[&function].max(demand.since_ns);
         // Another node may serve the function, so a refusal is soon followed by the next probe.
         let mut interval_ns = RETRY_NS_MAX;
         if is_pending || !is_out {
@@ -369,7 +405,10 @@ impl Prober {
                 RETRY_NS_MAX.max(2 * self.stagger_ns(view))
             } else {
                 // The write of the probe comes first.
-                demand.age_ns_max?.saturating_sub(self.window.latency_ns())
+                demand
+                    .age_ns_max?
+                    .min(DEPENDENT_AGE_NS_MAX)
+                    .saturating_sub(self.window.latency_ns())
                     + 3 * self.window.pause_ns()
             };
             interval_ns = usual_ns.max(view.overdue_ns) + demand.latency_ns;
@@ -391,7 +430,10 @@ impl Prober {
                 0 => self.follow(Function::Writes, view),
                 1 => self.sweep(view),
                 2 => self.follow(Function::Reads, view),
-                _ => self.try_dependent(view),
+                _ => {
+                    let due = self.dependent.keys().filter_map(|of| self.try_dependent(*of, view));
+                    due.min_by_key(|probe| self.dependent[&probe.function])
+                }
             }
         })
     }
@@ -436,6 +478,14 @@ impl Prober {
         let is_stale = |track: Option<&Track>| view.is_stale(evidence_ns(track), age_ns_max);
         let is_not_out = |track: Option<&Track>| track.and_then(Track::start_ns).is_none();
         let likely_out = functions.iter().find_map(|function| view.likely_out(*function));
+        // A slow sweep may reach a key only after its outage, so one that has failed in the load comes first.
+        let has_failed = |function: &Function| {
+            let key = *view.service.failed_keys.get(function)?;
+            let function = if self.may_write(key, view) { *function } else { Function::Reads };
+            is_stale(view.service.track(Part::Key(function, key)))
+                .then_some(Probe { function, key: Some(key) })
+        };
+        let failed = functions.iter().rev().find_map(has_failed);
         likely_out
             .or_else(|| lacking.iter().find_map(|function| view.likely_served(*function)))
             .or_else(|| {
@@ -443,6 +493,7 @@ impl Prober {
                     lacking.iter().filter(|function| view.oldest_outage(**function).is_some());
                 out.find_map(|function| self.next_key(&[*function], is_not_out, view))
             })
+            .or(failed)
             .or_else(|| self.next_key(functions, is_stale, view))
             .or_else(|| self.next_key(lacking.get(..1)?, is_not_out, view))
     }

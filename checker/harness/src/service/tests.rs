@@ -101,7 +101,7 @@ fn outage_of_cas_is_only_suspected_until_probes_have_tried_each_node() {
         let start = "0-1 cas n1 ok; 0-1 write n2 ok; 0-1 write n3 ok; 900 lost 1";
         let claimed = service_of(&format!("{start}; {events}")).claimed(RESERVED, 0, 2_500 * MS);
         let outage = claimed.iter().find(|outage| outage.function == Function::Cas).expect(events);
-        assert_eq!((outage.proven_ns / MS, outage.suspect_ns / MS), (proven_ms, 1_000), "{events}");
+        assert_eq!(outage.proven_ns / MS, proven_ms, "{events}");
     }
 }
 
@@ -173,18 +173,17 @@ fn outage_counts_for_a_claim_only_while_the_same_nodes_are_lost() {
 
 #[test]
 fn without_reserved_clients_only_many_failures_or_one_long_wait_prove_an_outage() {
-    for (events, proven_ms, suspect_ms) in [
-        ("1000-1001 write fail; 7000-7001 write fail; 8000-8001 write ok", 0, 1),
-        ("1000-7000 write fail; 8000-8001 write ok", 0, 6_000),
-        ("1000-7000 write ok", 6_000, 6_000),
-        (&tries("write fail", 1_000..7_100), 6_000, 6_000),
-        ("1000-1001 probe write fail; 7000-7001 probe write fail", 0, 1),
+    for (events, proven_ms) in [
+        ("1000-1001 write fail; 7000-7001 write fail; 8000-8001 write ok", 0),
+        ("1000-7000 write fail; 8000-8001 write ok", 0),
+        ("1000-7000 write ok", 6_000),
+        (&tries("write fail", 1_000..7_100), 6_000),
+        ("1000-1001 probe write fail; 7000-7001 probe write fail", 0),
     ] {
         let service = service_of(&format!("0-1 write ok; 900 lost 1; {events}"));
         let proof = Proof { has_reserved_clients: false, ..RESERVED };
         let outage = service.claimed(proof, 0, 9_000 * MS).pop().expect(events);
         assert_eq!(outage.proven_ns / MS, proven_ms, "{events}");
-        assert_eq!(outage.suspect_ns / MS, suspect_ms, "{events}");
     }
 }
 
@@ -241,4 +240,42 @@ fn key_is_read_before_it_is_written_and_recent_evidence_spares_both() {
         }
     }
     assert_eq!(sent, ["read k0", "write k0", "read k2", "write k2"]);
+}
+
+#[test]
+fn silence_needs_no_attempt_unless_it_is_that_of_one_key() {
+    let others = tries("probe write k0 ok", 1_000..9_000);
+    let retried = "4000-4001 probe write k1 fail; 5000-5001 probe write k1 fail";
+    for (events, expected) in [
+        (String::from("7000-7001 write k0 ok"), vec![(None, 900..7_001)]),
+        (format!("{others}; 7000-7001 probe write k1 ok"), vec![]),
+        (format!("{others}; 4000-4001 probe write k1 fail; 7000-7001 probe write k1 ok"), vec![]),
+        (format!("{others}; {retried}; 7000-7001 write k1 ok"), vec![(Some(vec![1]), 900..7_001)]),
+    ] {
+        let service = service_of(&format!("0-1 write k0 k1 ok; 900 lost 1; {events}"));
+        let silences = service.claimed_silences(&Function::BASIC, RESERVED, 3_000 * MS, 9_000 * MS);
+        let found = silences.iter().map(|silence| (silence.keys.clone(), in_ms(&silence.time_ns)));
+        assert_eq!(Vec::from_iter(found), expected, "{events}");
+    }
+}
+
+#[test]
+fn silence_of_cas_counts_from_the_return_of_writes() {
+    let writes = tries("write ok", 3_000..9_000);
+    let service = service_of(&format!("0-1 cas ok; 900 lost 1; {writes}"));
+    let silences = service.claimed_silences(&[Function::Cas], RESERVED, 3_000 * MS, 9_000 * MS);
+    assert_eq!(Vec::from_iter(silences.iter().map(|one| in_ms(&one.time_ns))), [3_001..9_000; 1]);
+    assert!(service.is_silent(&[Function::Writes, Function::Cas], 900 * MS));
+    assert!(!service.is_silent(&[Function::Writes, Function::Reads], 900 * MS));
+}
+
+#[test]
+fn slow_command_hides_no_outage() {
+    let failures = tries("probe write fail", 1_000..7_000);
+    let mut service = service_of(&format!(
+        "0-1 write ok; 900 fault; {failures}; 7000-7001 write ok; 8000 lost 1"
+    ));
+    assert_eq!(service.claimed(RESERVED, 0, 9_000 * MS), []);
+    service.record(8_000 * MS, Event::ClaimedSince(900 * MS));
+    assert_eq!(in_ms(&service.claimed(RESERVED, 0, 9_000 * MS)[0].time_ns), 900..7_001);
 }

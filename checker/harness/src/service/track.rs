@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::{End, Outage, Part, STALL_NS_MIN};
+use super::{End, OUTAGE_NS_MIN, Outage, Part, STALL_NS_MIN};
 
 #[derive(Default)]
 pub(super) struct Track {
@@ -15,6 +15,11 @@ pub(super) struct Track {
     pub tried_ns: Option<u64>,
     /// The end of the latest outage.
     pub returned_ns: u64,
+    /// Of a key: whether an attempt has failed again that [`Track::note_retry`] has seen.
+    pub stays_out: bool,
+    /// The invocations of the first failure, and of the first such attempt.
+    missed_ns: Option<u64>,
+    retried_ns: Option<u64>,
     /// By their processes. An attempt that a success has overtaken is dropped, because only its request may be lost.
     pending: BTreeMap<u64, Pending>,
     /// The attempts that have ended without a success.
@@ -31,6 +36,16 @@ impl Track {
     pub fn invoke(&mut self, process: u64, invoked_ns: u64, is_probe: bool) {
         self.pending.insert(process, Pending { invoked_ns, is_probe });
         self.tried_ns = self.tried_ns.max(Some(invoked_ns));
+    }
+
+    /// Notes if an attempt on a key comes long after its first failure, and after a success on another key.
+    /// `confirmed_ns`: that of all keys.
+    pub fn note_retry(&mut self, confirmed_ns: Option<u64>, now_ns: u64) {
+        if self.missed_ns.is_some_and(|missed_ns| {
+            Some(missed_ns) < confirmed_ns && missed_ns + OUTAGE_NS_MIN <= now_ns
+        }) {
+            self.retried_ns.get_or_insert(now_ns);
+        }
     }
 
     /// Notes a success, and returns the outage that it ends.
@@ -52,10 +67,13 @@ impl Track {
             self.returned_ns = now_ns;
         }
 
-        self.served_ns = Some(now_ns);
-        self.confirmed_ns = self.confirmed_ns.max(Some(time_ns.start));
-        self.pending.clear();
-        self.failed = None;
+        *self = Track {
+            served_ns: Some(now_ns),
+            confirmed_ns: self.confirmed_ns.max(Some(time_ns.start)),
+            tried_ns: self.tried_ns,
+            returned_ns: self.returned_ns,
+            ..Track::default()
+        };
         outage
     }
 
@@ -80,7 +98,9 @@ impl Track {
 
         let Some(error) = error else { return };
         error.clone_into(&mut outage.last_error);
-        outage.waited_ns = outage.waited_ns.max(now_ns - attempt.invoked_ns);
+        self.missed_ns.get_or_insert(attempt.invoked_ns);
+        self.stays_out |=
+            self.retried_ns.is_some_and(|retried_ns| retried_ns <= attempt.invoked_ns);
         match outage.failures.last_mut() {
             Some((latest, count)) if *latest == period => *count += 1,
             _ => outage.failures.push((period, 1)),

@@ -10,7 +10,6 @@ use super::maelstrom::{Numbers, Shape};
 use super::phases::{Phase, Phases};
 use super::probes::{PROBE_KEYS, PROBE_LOCKS};
 use super::rotation::Rotation;
-use super::write_once::{WriteOnce, redirect_to_spare};
 use super::{Operation, Workload};
 use crate::lock::lock;
 use crate::service::{Function, Probe};
@@ -112,8 +111,6 @@ pub struct Generator {
     starts: std::vec::IntoIter<u64>,
     /// Present if the client also deletes keys.
     deletes: Option<Deletes>,
-    /// Present if some of its writes go to keys that are written only once.
-    write_once: Option<WriteOnce>,
     only_writes: bool,
 }
 
@@ -170,7 +167,6 @@ impl Generator {
             phases: None,
             starts: Vec::new().into_iter(),
             deletes: None,
-            write_once: None,
         }
     }
 
@@ -186,12 +182,6 @@ impl Generator {
         if !self.draws.is_pinned {
             self.deletes = Deletes::of_client(self.draws.client);
         }
-        self
-    }
-
-    /// Returns the same generator of the workload `register`, with a new key for one of `interval` writes.
-    pub fn with_write_once_keys(mut self, interval: usize) -> Generator {
-        self.write_once = WriteOnce::of_client(self.draws.client, interval);
         self
     }
 
@@ -238,8 +228,9 @@ impl Generator {
                 let cas = workload.call("cas", own_key, vec![write.argument.clone(), new]);
                 vec![write, cas]
             }
-            (Function::Dequeues, _) => {
-                vec![self.plain_write(own_key, seen_values), workload.call("dequeue", own_key, ())]
+            (function @ (Function::Dequeues | Function::Deletes), _) => {
+                let write = self.plain_write(own_key, seen_values);
+                vec![write, workload.call(function.noun(), own_key, ())]
             }
         };
         operations.into_iter().map(|operation| Operation { is_probe: true, ..operation }).collect()
@@ -264,18 +255,17 @@ impl Generator {
         {
             return operation;
         }
-        let operation = self.draw_of_workload(self.only_writes, seen_values);
-        match &mut self.write_once {
-            Some(write_once) => write_once.redirect(operation),
-            None => operation,
-        }
+        self.draw_of_workload(self.only_writes, seen_values)
     }
 
-    /// Returns an operation that changes a key, if the workload has one. With keys that are written only once, a plain
-    /// write goes to the spare one at this position.
-    pub(crate) fn draw_write(&mut self, position: usize, seen_values: &SeenValues) -> Operation {
-        let operation = self.draw_of_workload(true, seen_values);
-        if self.write_once.is_some() { redirect_to_spare(operation, position) } else { operation }
+    /// Returns an operation that changes a key, if the workload has one.
+    pub(crate) fn draw_write(&mut self, seen_values: &SeenValues) -> Operation {
+        self.draw_of_workload(true, seen_values)
+    }
+
+    /// Whether its client stays at one node, and mostly reads.
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.draws.is_pinned
     }
 
     fn draw_of_workload(&mut self, must_write: bool, seen_values: &SeenValues) -> Operation {

@@ -24,7 +24,6 @@ mod rotation;
 pub mod set;
 pub mod transactions;
 pub mod watch;
-mod write_once;
 
 use generator::Draws;
 pub use generator::{Generator, SeenValues};
@@ -34,7 +33,6 @@ pub use operation::{
 pub use phases::Phases;
 use probes::ProbedKeys;
 pub use rate::RateLimit;
-pub use write_once::WRITE_ONCE_KEYS;
 
 /// All workloads, except those for [`maelstrom`] and [`commands`].
 pub static ALL: &[&Workload] = &[

@@ -3,6 +3,9 @@
 //! Operations that depend on the state of their key get other keys. On a shared key, a healthy system may refuse each
 //! `cas` and `acquire`, and a `dequeue` without a reply would excuse a lost element of the load.
 
+use super::bank::BANK;
+use super::counter::COUNTER;
+use super::lock::LOCK;
 use super::{Draws, Operation, Origin, SeenValues, Workload};
 use crate::load::BACKGROUND_KEYS;
 
@@ -44,6 +47,17 @@ impl Workload {
     /// Creates a read that changes nothing, if the workload has one. The final read of a queue would empty it.
     pub fn plain_read(&self) -> Option<fn(usize) -> Operation> {
         self.final_read.filter(|read| read(0).function.origin != Origin::Final)
+    }
+
+    /// Whether a write can replace an earlier one, or clients leave keys behind, and a plain read shows the loss. A counter
+    /// and a bank keep every write in their sums.
+    pub fn has_cold_keys(&self) -> bool {
+        self.plain_read().is_some() && *self != COUNTER && *self != BANK
+    }
+
+    /// Whether its plain write takes a lock, which a healthy system may refuse.
+    pub fn takes_locks(&self) -> bool {
+        *self == LOCK
     }
 
     /// Whether some operation changes a key.

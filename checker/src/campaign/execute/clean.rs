@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
+use quorate_harness::internal::load::COLD_KEYS;
 use quorate_harness::internal::nodes::subject::Subject;
 use quorate_harness::internal::workloads::key_number;
 use quorate_terminal::stdio;
@@ -14,6 +15,9 @@ use crate::error::Error;
 use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED};
 use crate::plan::Plan;
 use crate::storage::{HISTORY, passwords};
+
+/// More cold keys than the end of a history can lack.
+const UNRECORDED_COLD_KEYS: usize = 64;
 
 /// Removes the data of the run in `dir`, and prints what that was.
 pub fn clean(dir: &Path) -> Result<(), Error> {
@@ -34,6 +38,8 @@ pub fn clean(dir: &Path) -> Result<(), Error> {
     // The history of a killed run lacks its last operations, which may have moved on to further keys.
     let next = (0..).find(|key| !keys.contains(key)).unwrap_or_default();
     keys.extend(0..next + 2 * plan.load.keys);
+    let next_cold = (COLD_KEYS..).find(|key| !keys.contains(key)).unwrap_or_default();
+    keys.extend(COLD_KEYS..next_cold + UNRECORDED_COLD_KEYS);
 
     let own_data = subject.own_data();
     let removed = subject.remove_data(&Vec::from_iter(keys));

@@ -16,6 +16,7 @@ use crate::output::{self, Output};
 use crate::plan::{Plan, Policy, volume};
 use crate::run::{self, FailedRun, Frozen, PerformedRun, RunOptions};
 use crate::storage::{Results, RunDir, passwords};
+use crate::verdict::coverage::Covered;
 use crate::verdict::disks::Disks;
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
 use crate::verdict::{Finding, HistoryVerdict, Outcome, decide};
@@ -43,6 +44,7 @@ pub(super) struct FinishedRun {
     /// Whether an interrupt or the deadline came before its nodes had ended.
     pub was_cut_short: bool,
     pub ignored: Vec<String>,
+    pub covered: Covered,
     pub disks: Disks,
     pub copies: Option<run::CopyReport>,
     pub load: LoadRecord,
@@ -188,10 +190,10 @@ fn conclude(
     let replay = &replay_command(plan, dir, options);
     let output = Output { plan, policy, dir, replay, record, checked: Some(&checked), outcome };
     let is_accepted = |finding: &Finding| {
-        policy.accepts_causes && output.causes_of(finding).iter().all(|cause| cause.is_accepted)
+        policy.accepts_causes() && output.causes_of(finding).iter().all(|cause| cause.is_accepted)
     };
     let outcome =
-        &outcome.accepting(is_accepted, policy.accepts_causes && may_hide_cause(&checked));
+        &outcome.accepting(is_accepted, policy.accepts_causes() && may_hide_cause(&checked));
     let output = Output { outcome, ..output };
     let results = output.results();
     if let Err(error) = output.write_files(&results, run.calls.as_ref()) {
@@ -230,6 +232,7 @@ fn conclude(
         outcome: outcome.clone(),
         was_cut_short,
         ignored: record.ignored.clone(),
+        covered: Covered::of_run(policy, record),
         disks: record.disks.clone(),
         copies: run.copies.take(),
         load: record.load.clone(),

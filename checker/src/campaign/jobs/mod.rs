@@ -100,6 +100,8 @@ pub(super) struct Jobs<'a> {
     /// The identity of its test.
     pub id: String,
     pub seeds: Seeds,
+    /// Those that test a claim. They run even if the time is over.
+    pub needed: Vec<u64>,
     pub machine: Machine,
     pub outline: Plan,
     pub base: Base,
@@ -361,13 +363,20 @@ impl Jobs<'_> {
         let mut shared = lock(&self.shared);
         let end = self.campaign.budget.map(|time| self.started + time);
 
-        if self.must_stop(&shared) || is_late {
+        // Without a valid seed, the others may never end.
+        let has_valid_seed = shared.journal.results.findings.valid() > 0;
+        if self.must_stop(&shared) || (is_late && !has_valid_seed) {
             return None;
         }
-
         let queue = &mut shared.queue;
-        let seed = queue.take(has_survey)?;
-        let deadline = if queue.started <= self.count { self.first_deadline() } else { end };
+        let seed = queue.take(has_survey, |seed| !is_late || self.needed.contains(&seed))?;
+        let deadline = if self.needed.contains(&seed) && has_valid_seed {
+            None
+        } else if queue.started <= self.count {
+            self.first_deadline()
+        } else {
+            end
+        };
         Some(Taken { number: queue.position(), seed, deadline })
     }
 
@@ -445,7 +454,7 @@ impl Jobs<'_> {
         queue.is_closed |= plan.may_leave_damage() && !row.state.result().passes();
 
         // An added seed must not change the plans of the seeds that the user has asked for.
-        if self.seeds.added() != Some(row.seed) {
+        if self.seeds.added().all(|added| added != row.seed) {
             crash_points.add(&result.crash_points);
             self.strategy.learn(plan, row, result.coverage.as_ref(), &journal.results.coverage);
         }

@@ -52,7 +52,7 @@ impl Queue {
     }
 
     /// Takes the next seed. `has_survey`: whether it may be one whose plan needs the survey.
-    pub fn take(&mut self, has_survey: bool) -> Option<u64> {
+    pub fn take(&mut self, has_survey: bool, is_wanted: impl Fn(u64) -> bool) -> Option<u64> {
         while self.seeds.at(self.next).is_some_and(|seed| self.resumed.contains(&seed))
             || self.taken.remove(&self.next)
         {
@@ -67,7 +67,10 @@ impl Queue {
             let free = seeds.filter(|(index, seed)| {
                 let style = self.rotation.get(SearchPlanner::turn_of(*seed, length));
                 let is_ready = has_survey || style.is_none_or(|style| !style.needs_survey());
-                is_ready && !self.taken.contains(index) && !self.resumed.contains(seed)
+                is_ready
+                    && is_wanted(*seed)
+                    && !self.taken.contains(index)
+                    && !self.resumed.contains(seed)
             });
             free.min_by_key(|(_, seed)| SearchPlanner::turn_of(*seed, length))
         })?;
@@ -94,7 +97,7 @@ mod tests {
     }
 
     fn take_all(queue: &mut Queue, has_survey: bool) -> Vec<u64> {
-        std::iter::from_fn(|| queue.take(has_survey)).collect()
+        std::iter::from_fn(|| queue.take(has_survey, |_| true)).collect()
     }
 
     #[test]

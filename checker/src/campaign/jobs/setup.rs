@@ -27,6 +27,8 @@ pub(in crate::campaign) struct Setup<'a> {
     options: RunOptions,
     /// The order of the styles, if the seeds have such.
     pub rotation: Vec<Style>,
+    /// See [`Jobs::needed`].
+    pub needed: Vec<u64>,
     /// What the seeds must cover in sum.
     pub requirements: Option<Requirements>,
     /// Whether each seed gets a row for the table. Otherwise only the findings remain.
@@ -58,6 +60,7 @@ impl<'a> Setup<'a> {
             seeds,
             options,
             rotation: Vec::new(),
+            needed: Vec::new(),
             requirements: None,
             keeps_rows: true,
             failures_max: u64::MAX,
@@ -117,6 +120,7 @@ impl<'a> Setup<'a> {
             count: campaign.jobs.unwrap_or(usual_count).min(seeds.count()),
             copies: Copies::new(test.stop_at_first),
             options: self.options,
+            needed: self.needed,
             failures_max: self.failures_max,
             started: Instant::now(),
             campaign,

@@ -13,8 +13,7 @@ use std::time::Duration;
 
 use indicatif::HumanBytes;
 use quorate_harness::internal::assertions::Assertion;
-use quorate_harness::internal::faults::{Idle, Kind};
-use quorate_harness::internal::load::Tally;
+use quorate_harness::internal::faults::Kind;
 use quorate_lab::internal::MessageEvent;
 use quorate_systems::described::Source;
 use quorate_terminal::counted;
@@ -26,8 +25,8 @@ use super::compaction::Compaction;
 use super::row::Row;
 use crate::campaign::execute::FinishedRun;
 use crate::exit_code::Verdict;
-use crate::plan::{Claim, Plan, Policy, is_default};
-use crate::verdict::coverage::proven_claims;
+use crate::plan::{Plan, is_default};
+use crate::verdict::coverage::has_reached_any;
 use crate::verdict::many::{Covered, Requirements};
 use crate::verdict::record::{AssertionRecord, Waits};
 
@@ -46,25 +45,11 @@ const TREND_SEEDS_MIN: u64 = 40;
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct SeedCoverage {
-    /// The functions of its load, each with its successes.
-    successes: BTreeMap<String, u64>,
-    /// The same for the rare functions, of which the verdict demands none.
+    #[serde(flatten)]
+    pub covered: Covered,
+    /// The successes of the rare functions, of which the verdict demands none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     rare_successes: BTreeMap<String, u64>,
-    /// The latest error of each function that has never succeeded.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    errors: BTreeMap<String, String>,
-    overlapping: u64,
-    /// The numbers of the faults that had an effect.
-    faults: BTreeMap<Kind, u64>,
-    /// As in [`Covered`].
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    roles: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    claims: Vec<Claim>,
-    /// Whether the nodes may need no messages to each other, and have sent none.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    needs_no_links: bool,
     /// Only in format 1: whether a check of the user may have failed without a finding.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub may_hide_failure: bool,
@@ -105,16 +90,8 @@ pub(crate) struct SeedCoverage {
     behaviours: BTreeSet<u64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     assertions: Vec<AssertionRecord>,
-    /// The names of the user's commands, each with whether it has run to its end.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    commands: BTreeMap<String, bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<String>,
-    /// As in [`Covered`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    has_driver_succeeded: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    has_reached_assertion: Option<bool>,
 }
 
 /// The sums of all seeds that have a verdict.
@@ -134,7 +111,6 @@ pub(crate) struct Coverage {
     tested_states: u64,
     false_hints: u64,
     styles: BTreeSet<String>,
-    workloads: BTreeSet<String>,
     /// The varied settings of the seeds that have found something, or were valid under faults.
     settings: BTreeSet<String>,
     /// The most that any seed has shown.
@@ -177,49 +153,24 @@ impl SeedCoverage {
     /// In format 1, a test command had ended only if its seed had a fault.
     pub(crate) fn upgrade_from_format_1(&mut self, has_faults: bool) {
         if !has_faults {
-            self.commands.clear();
+            self.covered.commands.clear();
         }
     }
 
     pub(in crate::campaign) fn of(run: &FinishedRun, plan: &Plan) -> SeedCoverage {
-        let mut faults = BTreeMap::new();
-        for fault in &run.results.faults {
-            let may_be_idle = fault.kind.idle == Idle::Lossless && !run.load.are_disks_unused;
-            if fault.affected > 0 || may_be_idle {
-                *faults.entry(fault.kind).or_default() += 1;
-            }
-        }
-        // A command of the load may end after it.
-        let ok: &Tally =
-            if plan.load.workload.has_clients() { &run.load.ok } else { &run.results.totals.ok };
-        let functions = plan.functions();
-        let counts = plan.all_functions().into_iter().map(|name| (name.to_string(), ok.of(name)));
-        let (successes, rare_successes) =
-            counts.partition(|(name, _)| functions.contains(&name.as_str()));
-
-        let mut errors = BTreeMap::new();
-        for (name, failures) in &run.load.availability.failures {
-            if ok.of(name) == 0 && failures.errors > failures.redirects {
-                errors.insert(name.clone(), failures.last_error.clone());
-            }
-        }
-
+        let mut rare = plan.all_functions();
+        rare.retain(|name| !plan.functions().contains(name));
         let asks_for_leader = plan.target.nodes > 1 && plan.target.profile().finds_leader;
         let elections =
             if asks_for_leader { crate::report::count_elections(run.dir.path()) } else { None };
         let points = &run.disks.crash_points;
         let hit_points = points.0.iter().filter(|(_, point)| point.hits() > 0);
-        let commands = run.results.commands.iter();
-        let drivers = commands.clone().filter(|command| command.kind.is_driver());
         SeedCoverage {
-            successes,
-            rare_successes,
-            errors,
-            overlapping: run.load.availability.overlapping,
-            faults,
-            roles: affected_roles(run, plan),
-            claims: proven_claims(&Policy::of(plan), &run.load),
-            needs_no_links: plan.load.workload.is_of_maelstrom() && run.load.are_links_unused,
+            covered: run.covered.clone(),
+            rare_successes: rare
+                .iter()
+                .map(|name| (name.to_string(), run.load.ok.of(name)))
+                .collect(),
             may_hide_failure: false,
             tested_states: run
                 .copies
@@ -240,10 +191,7 @@ impl SeedCoverage {
             hit_crash_points: hit_points.map(|(name, _)| behaviour::hash(name)).collect(),
             behaviours: behaviour::of_run(&run.dir, plan, points),
             assertions: run.results.assertions.clone(),
-            commands: commands.map(|command| (command.name.clone(), command.has_ended())).collect(),
             ignored: run.ignored.clone(),
-            has_driver_succeeded: drivers.map(|driver| driver.succeeded > 0).max(),
-            has_reached_assertion: has_reached_any(&run.results.assertions),
         }
     }
 }
@@ -259,7 +207,7 @@ impl AssertionCoverage {
 
 impl Coverage {
     /// `wants_faults`: whether a test command or a setting counts only in a seed with a fault.
-    pub fn add(&mut self, row: &Row, seed: SeedCoverage, wants_faults: bool) {
+    pub fn add(&mut self, row: &Row, mut seed: SeedCoverage, wants_faults: bool) {
         self.seeds += 1;
         self.time += row.took;
         if let Some(elections) = seed.elections {
@@ -271,9 +219,8 @@ impl Coverage {
         self.tested_states += seed.tested_states;
         self.false_hints += seed.false_hints;
         self.styles.extend(seed.style.clone());
-        self.workloads.extend(seed.workload.clone());
-        let has_passed =
-            row.verdict() == Some(Verdict::Valid) && !(wants_faults && seed.faults.is_empty());
+        let has_passed = row.verdict() == Some(Verdict::Valid)
+            && !(wants_faults && seed.covered.faults.is_empty());
         if has_passed || row.verdict().is_some_and(Verdict::is_accusation) {
             self.settings.extend(seed.settings.clone());
         }
@@ -287,39 +234,14 @@ impl Coverage {
             sums.all += waits.all;
             sums.timed_out += waits.timed_out;
         }
-        self.covered.needs_links |= !seed.needs_no_links;
-        let covered = &mut self.covered;
-        covered.has_driver_succeeded = covered.has_driver_succeeded.max(seed.has_driver_succeeded);
-        let has_reached = seed.has_reached_assertion.or_else(|| has_reached_any(&seed.assertions));
-        covered.has_reached_assertion = covered.has_reached_assertion.max(has_reached);
-        for (function, error) in &seed.errors {
-            // The least one, so that the order of the seeds does not matter.
-            let known = covered.errors.entry(function.clone()).or_insert_with(|| error.clone());
-            if error < known {
-                known.clone_from(error);
-            }
-        }
-        for (name, has_ended) in &seed.commands {
-            *covered.commands.entry(name.clone()).or_default() |=
-                *has_ended && !(wants_faults && seed.faults.is_empty());
-        }
-        if row.verdict() == Some(Verdict::Valid) {
-            self.covered.overlapping += seed.overlapping;
-            self.covered.roles.extend(seed.roles.iter().cloned());
-            for claim in &seed.claims {
-                if !self.covered.claims.contains(claim) {
-                    self.covered.claims.push(*claim);
-                }
-            }
-            for (function, count) in &seed.successes {
-                *self.covered.successes.entry(function.clone()).or_default() += count;
-            }
-            for (function, count) in &seed.rare_successes {
-                *self.rare_successes.entry(function.clone()).or_default() += count;
-            }
-            for (kind, count) in &seed.faults {
-                *self.covered.faults.entry(*kind).or_default() += count;
-            }
+        seed.covered.workloads.extend(seed.workload.clone());
+        // Journals of format 1 have only the assertions themselves.
+        let has_reached = &mut seed.covered.has_reached_assertion;
+        *has_reached = has_reached.or(has_reached_any(&seed.assertions));
+        let is_valid = row.verdict() == Some(Verdict::Valid);
+        self.covered.add(&seed.covered, is_valid, wants_faults);
+        for (function, count) in seed.rare_successes.iter().filter(|_| is_valid) {
+            *self.rare_successes.entry(function.clone()).or_default() += count;
         }
 
         let failed = seed.assertions.iter().filter(|record| record.failed_ns.is_some());
@@ -401,8 +323,8 @@ impl Coverage {
             .max()
     }
 
-    /// Lines with the kinds that never had an effect in a valid seed, with the styles and workloads that no seed
-    /// had, with what was ignored, and with the commands that never ended; empty if there are none.
+    /// Lines with the kinds that never had an effect in a valid seed, with the styles and settings that no seed
+    /// had, and with what is no check. None of these is a claim. Empty if there are none.
     pub fn untested(&self, requirements: Option<&Requirements>) -> String {
         let mut kinds = requirements.map_or(Vec::new(), |search| search.kinds.clone());
         kinds.retain(|kind| !self.covered.faults.contains_key(kind));
@@ -414,15 +336,7 @@ impl Coverage {
         if let Some(search) = requirements
             && !self.styles.is_empty()
         {
-            let mut kinds = Vec::from_iter(search.survivable.iter().map(|request| request.kind));
-            kinds
-                .retain(|kind| self.covered.claims.iter().all(|claim| claim.request.kind != *kind));
-            kinds.dedup();
-            if !kinds.is_empty() && !self.covered.faults.is_empty() {
-                text += &format!("  progress not tested during: {}\n", Kind::join(&kinds, ", "));
-            }
             text += &not_reached("styles", &search.styles, &self.styles);
-            text += &not_reached("workloads", &search.workloads, &self.workloads);
             text += &not_reached("settings", &search.settings, &self.settings);
             if let Some(note) =
                 self.compaction.and_then(|seen| seen.note(!search.settings.is_empty()))
@@ -435,12 +349,6 @@ impl Coverage {
                 "  ignored: {}\n",
                 printable(&Vec::from_iter(self.ignored.iter().cloned()).join(", "))
             );
-        }
-        let commands = Vec::from_iter(self.covered.unfinished_commands()).join(", ");
-        if !commands.is_empty() {
-            let condition = if requirements.is_some() { " with a fault" } else { "" };
-            text +=
-                &format!("  commands that ended in no seed{condition}: {}\n", printable(&commands));
         }
         text
     }
@@ -543,19 +451,6 @@ impl Display for Coverage {
     }
 }
 
-fn affected_roles(run: &FinishedRun, plan: &Plan) -> Vec<String> {
-    let mut nodes = Vec::new();
-    for fault in &run.load.faults {
-        let kind = fault.fault.kind();
-        if fault.has_struck() && (kind.needs_failover || kind.restart.is_some()) {
-            nodes.extend(&fault.minority);
-        }
-    }
-    let roles = plan.target.roles();
-    let affected = roles.all().iter().filter(|role| role.count_among(&nodes) > 0);
-    affected.map(|role| role.name.clone()).collect()
-}
-
 /// A line with those of `all` that were not `reached`; empty if there are none.
 fn not_reached(what: &str, all: &[String], reached: &BTreeSet<String>) -> String {
     let missing = Vec::from_iter(all.iter().filter(|name| !reached.contains(*name)).cloned());
@@ -578,15 +473,6 @@ fn describe_waits(waits: &BTreeMap<String, Waits>) -> String {
         text += &format!(" ({})", Vec::from_iter(parts).join(", "));
     }
     text
-}
-
-/// `None` if no assertion must be reached, and none was.
-fn has_reached_any(assertions: &[AssertionRecord]) -> Option<bool> {
-    let is_reached = |record: &AssertionRecord| record.passed_ns.or(record.failed_ns).is_some();
-    let counted = assertions
-        .iter()
-        .filter(|record| is_reached(record) || record.assertion.kind.must_be_reached());
-    counted.map(is_reached).max()
 }
 
 fn numbered((name, count): (impl Display, &u64)) -> String {

@@ -45,8 +45,6 @@ const SHRINK_RUNS_MIN: u32 = 10;
 struct Search<'a> {
     options: &'a SearchOptions,
     survey: Survey,
-    /// The first seed that tests the claims of progress.
-    seed_for_claims: Option<u64>,
     /// `None` if the search leaves out that technique.
     feedback: Option<Mutex<Feedback>>,
     /// The time of the slowest seed that has ended.
@@ -68,14 +66,12 @@ pub(super) fn run(
     let search = Search {
         options,
         survey: Survey::new(&planner, &campaign.output.store, &setup.id),
-        seed_for_claims: planner.seed_for_claims(setup.seeds.first_of_all()),
         feedback: planner.uses(Technique::Feedback).then(Mutex::default),
         longest: Mutex::default(),
     };
 
-    if let Some(seed) = search.seed_for_claims {
-        setup.seeds = setup.seeds.including(seed);
-    }
+    setup.needed = planner.seeds_for_claims(setup.seeds.nearby());
+    setup.seeds = setup.needed.iter().copied().fold(setup.seeds, Seeds::including);
     setup.rotation = planner.rotation();
     setup.requirements = Some(requirements(&planner, outline));
     setup.keeps_rows = false;
@@ -90,8 +86,10 @@ fn run_jobs(jobs: &mut Jobs<'_>, search: &Search<'_>) -> Result<Conclusion, Erro
         jobs.seeds.first(),
         jobs.campaign.budget,
     ));
-    if let Some(seed) = jobs.seeds.added() {
-        stdio::print_error(format_args!("adding seed {seed}, which tests the claims of progress"));
+    for seed in jobs.seeds.added() {
+        stdio::print_error(format_args!(
+            "adding seed {seed}, which tests a workload or the claims of progress"
+        ));
     }
     let planner = search.planner(jobs, &jobs.machine);
     planner.omitted_workloads().iter().for_each(stdio::print_error);
@@ -158,7 +156,7 @@ impl Strategy for Search<'_> {
     fn plan(&self, jobs: &Jobs<'_>, seed: u64) -> Result<Plan, Error> {
         let mut machine = jobs.machine.clone();
         self.survey.add_results(&mut machine);
-        if self.seed_for_claims != Some(seed)
+        if !jobs.needed.contains(&seed)
             && let Some(feedback) = &self.feedback
             && let Some(continuation) = lock(feedback).next(&self.planner(jobs, &machine), seed)
         {

@@ -41,6 +41,8 @@ struct Summary {
     /// One sentence for each run that cannot be read.
     unreadable: Vec<String>,
     must_be_complete: bool,
+    /// Whether the user has asked for that, and so expects a campaign.
+    expects_campaign: bool,
 }
 
 struct Run {
@@ -52,12 +54,13 @@ struct Run {
 }
 
 /// Prints the summary, and writes its files. Returns the worst verdict of all, and the details.
+/// `complete`: `--complete` or its opposite, if the user has given one.
 pub(crate) fn print(
     dir: &Path,
-    must_be_complete: bool,
+    complete: Option<bool>,
     junit: Option<&Path>,
 ) -> Result<(Verdict, Conclusion), Error> {
-    let summary = Summary::read(dir, must_be_complete)?;
+    let summary = Summary::read(dir, complete)?;
     for problem in summary.problems() {
         stdio::print_error(format_args!("checker: {}", printable(&problem)));
     }
@@ -79,7 +82,7 @@ pub(crate) fn print(
 
 /// Returns the page of a directory as HTML.
 pub(crate) fn page(dir: &Path) -> Result<String, Error> {
-    Ok(page::render(&Summary::read(dir, false)?))
+    Ok(page::render(&Summary::read(dir, None)?))
 }
 
 /// Writes the page into its directory, and returns its path.
@@ -90,7 +93,7 @@ pub(crate) fn write_page(dir: &Path) -> Result<PathBuf, Error> {
 }
 
 impl Summary {
-    fn read(dir: &Path, must_be_complete: bool) -> Result<Summary, Error> {
+    fn read(dir: &Path, complete: Option<bool>) -> Result<Summary, Error> {
         let mut found = Found::default();
         found.add(dir)?;
         if found.runs.is_empty() && found.journals.is_empty() {
@@ -113,7 +116,8 @@ impl Summary {
             campaigns,
             runs: Vec::new(),
             unreadable: Vec::new(),
-            must_be_complete,
+            must_be_complete: complete != Some(false),
+            expects_campaign: complete == Some(true),
         };
         for dir in found.runs {
             match Run::read(&dir) {
@@ -241,11 +245,24 @@ impl Summary {
     fn failures(&self) -> Vec<(Verdict, String)> {
         let unreadable = self.campaigns.unreadable.iter().chain(&self.unreadable);
         let mut failures = Vec::from_iter(unreadable.map(|why| (Verdict::Unreadable, why.clone())));
-        if self.must_be_complete && self.campaigns.tests.is_empty() {
-            let why = "--complete: no campaign-*.jsonl names the planned seeds; copy whole stores";
+        let has_seeds =
+            self.runs.iter().any(|run| run.test.campaign.is_some()) && !self.is_in_store();
+        let lacks_journal = self.must_be_complete && (self.expects_campaign || has_seeds);
+        if lacks_journal && self.campaigns.tests.is_empty() {
+            let why = "no campaign-*.jsonl names the planned seeds; copy whole stores, or give --no-complete";
             failures.push((Verdict::Vacuous, why.to_string()));
         }
         failures
+    }
+
+    /// Whether its directory is a run or a test in a store with journals, of which the user wants to see only this part.
+    fn is_in_store(&self) -> bool {
+        let dir = self.dir.canonicalize().unwrap_or_default();
+        let above = dir.ancestors().skip(1).take(2).filter_map(|dir| dir.read_dir().ok());
+        above
+            .flatten()
+            .flatten()
+            .any(|entry| storage::is_journal(&entry.file_name().to_string_lossy()))
     }
 
     /// One sentence for each file that does not count in full.
@@ -396,7 +413,7 @@ mod tests {
         leave(store.path(), "2", Verdict::Vacuous, &[(leader, 1, 100), (leader, 1, 300)]);
         leave(store.path(), "1", Verdict::Valid, &[(leader, 1, 200), ("kill one: n2", 0, 0)]);
         std::os::unix::fs::symlink("kill/2", store.path().join("latest")).expect("a link");
-        let summary = Summary::read(store.path(), false).expect("runs");
+        let summary = Summary::read(store.path(), None).expect("runs");
         assert_eq!(summary.verdict(), Verdict::Vacuous);
         let text = summary.to_string();
         let lines: Vec<Vec<&str>> =
@@ -408,9 +425,9 @@ mod tests {
         assert_eq!(lines[7].join(" "), "kill one 1 - - 1 without effect");
 
         leave(store.path(), "3", Verdict::Invalid, &[]);
-        assert_eq!(Summary::read(store.path(), false).expect("runs").verdict(), Verdict::Invalid);
+        assert_eq!(Summary::read(store.path(), None).expect("runs").verdict(), Verdict::Invalid);
         fs::remove_file(store.path().join("kill/3/results.json")).expect("it was there");
-        let summary = Summary::read(store.path(), false).expect("runs");
+        let summary = Summary::read(store.path(), None).expect("runs");
         assert_eq!(summary.verdict(), Verdict::Crashed, "a run without a verdict proves nothing");
         assert!(summary.to_string().contains("unfinished"));
     }
@@ -424,7 +441,7 @@ mod tests {
         let test = Plan::default().with(json!({"workload": "append"})).with_system(system);
         let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
-        let text = Summary::read(store.path(), false).expect("a run").to_string();
+        let text = Summary::read(store.path(), None).expect("a run").to_string();
         let row = r"etcd: none  append       flags='--a\n--b' reads=serializable";
         assert!(text.lines().nth(1).is_some_and(|line| line.ends_with(row)), "{text}");
     }
@@ -433,14 +450,14 @@ mod tests {
     fn directory_without_runs_is_an_error_that_names_it() {
         let dir = tempfile::tempdir().expect("a directory");
         let refused = |path: &Path| {
-            let error = Summary::read(path, false).err().expect("nothing is there");
+            let error = Summary::read(path, None).err().expect("nothing is there");
             assert_eq!(error.code(), BAD_ARGUMENTS);
             error.to_string()
         };
         assert!(refused(dir.path()).contains("no runs"));
         assert!(refused(&dir.path().join("none")).contains("none: No such file"));
         fs::write(dir.path().join("test.json"), "{}").expect("a file");
-        let summary = Summary::read(dir.path(), false).expect("a run");
+        let summary = Summary::read(dir.path(), None).expect("a run");
         assert_eq!(summary.verdict().code(), BAD_ARGUMENTS);
         assert!(summary.problems()[0].contains("test.json: no version"));
     }

@@ -181,8 +181,7 @@ fn choose_values(
         return given.filter(|sizes| *sizes.end() > 0).map_or(Ok(()), |_| Err(fixed()));
     }
     let most = if given.is_some() { 0 } else { most };
-    let retires_keys = workload.values == Values::Collected;
-    load.background_bytes_max = (has_phases && (most > 0 || retires_keys)).then_some(most);
+    load.background_bytes_max = (has_phases && most > 0).then_some(most);
     load.value_bytes = given.filter(|sizes| *sizes.end() > 0);
     Ok(())
 }
@@ -198,7 +197,7 @@ mod tests {
             ("etcd --rate 30", None, None),
             ("etcd --value-size 0", None, None),
             ("etcd --workload lock", None, None),
-            ("etcd --workload set --value-size 100..1KiB", Some(100..=1_024), Some(0)),
+            ("etcd --workload set --value-size 100..1KiB", Some(100..=1_024), None),
         ] {
             let load = campaign(options).expect(options).test.load;
             assert_eq!(load.value_bytes, sizes, "{options}");

@@ -155,7 +155,7 @@ pub(super) const SUMMARY: &str = "\
 Examples:
   checker summary
   checker summary store/latest
-  checker summary --complete shards
+  checker summary shards
 
 Manual:
   docs/tasks/many-machines.md  merge shards

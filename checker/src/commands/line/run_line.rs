@@ -338,7 +338,9 @@ mod tests {
 
     #[test]
     fn default_faults_are_those_that_the_nodes_can_have() {
-        for (nodes, kinds) in [(1, "kill,pause"), (2, "kill,pause,partition")] {
+        for (nodes, kinds) in
+            [(1, "kill,pause,power-loss"), (2, "kill,pause,partition,restart-all,power-loss")]
+        {
             assert_eq!(Kind::join(&plan_of(&format!("--nodes {nodes}")).faults.kinds, ","), kinds);
         }
     }

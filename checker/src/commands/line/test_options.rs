@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate_harness::internal::faults::kinds::kill::KILL;
 use quorate_harness::internal::faults::{Clock, Kind, written};
 use quorate_lab::internal::disk::Rules;
 use quorate_systems::described::Source;
@@ -18,7 +19,9 @@ use crate::plan::{
 };
 use crate::storage::variables;
 
-pub(super) const NEMESIS: &str = "kill,pause,partition";
+pub(super) const NEMESIS: &str = "kill,pause,partition,restart-all,power-loss";
+/// Scripts name these kinds for any description, so that list is never refused.
+const NEMESIS_BASIC: &str = "kill,pause,partition";
 pub(super) const NEMESIS_EMBEDDED: &str = "kill,power-loss,disk-full,disk-error";
 
 /// For users who take `--partitions` for a fault.
@@ -171,13 +174,12 @@ impl TestOptions {
         selected.check_aims(&system.ids(), system.profile().finds_leader)?;
         let Selected { mut kinds, requests, is_all } = selected;
 
-        // Scripts name the default kinds for any description, so that list is never refused.
         let are_default = self.nemesis.is_empty();
         let mut omitted = Vec::new();
         let description = system.description();
         if are_default
             || (description.is_some()
-                && Selected::parse(NEMESIS, &[], &system.roles())?.kinds == kinds)
+                && Selected::parse(NEMESIS_BASIC, &[], &system.roles())?.kinds == kinds)
         {
             kinds.retain(|&kind| {
                 let why = if system.nodes < kind.nodes_min {
@@ -187,7 +189,7 @@ impl TestOptions {
                 } else {
                     return true;
                 };
-                if !are_default {
+                if !are_default || kind.restart > KILL.restart {
                     omitted.push((kind, why.to_string()));
                 }
                 false
@@ -217,9 +219,8 @@ impl TestOptions {
             return running_cluster::select(&cluster.faults, named.as_deref());
         }
         let description = system.description();
-        let is_embedded =
-            description.is_some_and(|system| system.nodes() == 1 && system.is_embedded());
-        let text = named.as_deref().unwrap_or(if is_embedded { NEMESIS_EMBEDDED } else { NEMESIS });
+        let usual = if system.is_embedded() { NEMESIS_EMBEDDED } else { NEMESIS };
+        let text = named.as_deref().unwrap_or(usual);
         let selected = Selected::parse(
             text,
             &description.map(Source::own_kinds).unwrap_or_default(),

@@ -168,6 +168,11 @@ impl Plan {
         Plan { campaign: Some(id.to_string()), ..self }
     }
 
+    /// The plan of a command line without further seeds.
+    pub(crate) fn into_whole_test(self) -> Plan {
+        Plan { is_whole_test: self.is_whole_test || self.is_new(), ..self }
+    }
+
     /// Lets a new run prefer the crash points that the earlier seeds of its campaign have hit least.
     pub(crate) fn after_seeds(mut self, crash_points: &CrashPoints) -> Plan {
         if self.is_new() {

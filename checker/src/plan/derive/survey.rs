@@ -33,8 +33,7 @@ pub(super) fn reduced(outline: Plan) -> Plan {
     load.ends_at_violation = false;
 
     if !matches!(plan.faults.source, FaultSource::Drawn(_)) {
-        let awaits_writers = plan.load.has_probes;
-        plan.faults.source = FaultSource::Drawn(Drawn { awaits_writers, ..Drawn::default() });
+        plan.faults.source = FaultSource::Drawn(Drawn::default());
     }
     if let Deployment::Quorate { limits, .. } = &mut plan.target.deployment {
         limits.clear();

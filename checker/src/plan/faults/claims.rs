@@ -11,7 +11,7 @@ use crate::plan::Plan;
 
 /// Writes succeed during faults of this kind and aim, at this node if there is one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Claim {
+pub(crate) struct ProgressClaim {
     pub request: FaultRequest,
     pub node: Option<u16>,
 }
@@ -44,7 +44,7 @@ impl Plan {
     }
 
     /// The claims that a run must test, and a search in sum, whatever faults they draw.
-    pub(crate) fn claims(&self) -> Vec<Claim> {
+    pub(crate) fn claims(&self) -> Vec<ProgressClaim> {
         let Plan { target, faults, .. } = self;
         let roles = target.roles();
         let client_nodes = target.client_nodes();
@@ -55,7 +55,7 @@ impl Plan {
         // Otherwise, the aim of a fault does not show whether the system can do without its nodes.
         let are_all_spare = spare.len() == usize::from(target.nodes) && roles.is_empty();
 
-        let mut claims: Vec<Claim> = Vec::new();
+        let mut claims: Vec<ProgressClaim> = Vec::new();
         let script = self.script();
         for request in self.survivable(faults.requests().collect()) {
             let of_one = FaultRequest::of_one_node(request.kind, false);
@@ -63,7 +63,7 @@ impl Plan {
             if !target.acts_as(request.kind).needs_failover {
                 if faults.requests.contains(&request) && script.step(request, 0, 0).fault.is_mild()
                 {
-                    claims.push(Claim { request, node: None });
+                    claims.push(ProgressClaim { request, node: None });
                 }
             } else if !finds_leader
                 && !has_each_node
@@ -71,17 +71,19 @@ impl Plan {
             {
                 let may_lead =
                     spare.iter().filter(|node| target.has_roles() || client_nodes.contains(node));
-                claims.extend(may_lead.map(|node| Claim { request: of_one, node: Some(*node) }));
+                claims.extend(
+                    may_lead.map(|node| ProgressClaim { request: of_one, node: Some(*node) }),
+                );
             } else if are_all_spare {
                 let aim = request.aim.or(FaultRequest::of_one_node(request.kind, finds_leader).aim);
-                claims.push(Claim { request: FaultRequest { aim, ..request }, node: None });
+                claims.push(ProgressClaim { request: FaultRequest { aim, ..request }, node: None });
             }
         }
         let kills_several =
             faults.requests().any(|request| request == KILL.into()) && target.nodes >= 5;
         if kills_several && are_all_spare && client_nodes == spare && target.has_spare_node() {
             let request = FaultRequest { kind: KILL, aim: Some(Target::Minority.into()) };
-            claims.push(Claim { request, node: None });
+            claims.push(ProgressClaim { request, node: None });
         }
         if faults.claim_tests == ClaimTests::KillsOfNodes {
             claims.retain(|claim| claim.request.kind == KILL && claim.node.is_some());
@@ -90,7 +92,7 @@ impl Plan {
     }
 }
 
-impl Display for Claim {
+impl Display for ProgressClaim {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.node {
             Some(node) => write!(f, "{} faults of n{node}", self.request.kind),
@@ -99,7 +101,7 @@ impl Display for Claim {
     }
 }
 
-impl Claim {
+impl ProgressClaim {
     /// The fault that tests this claim, planned for the time 0. Each `turn` prefers another node.
     pub fn test(self, script: &Script, roles: &Roles, turn: usize) -> Step {
         let mut step = script.step(self.request, turn, 0);

@@ -10,7 +10,7 @@ use quorate_harness::internal::faults::{
 };
 use quorate_harness::internal::service::Function;
 
-use super::{Drawn, FaultSource};
+use super::{Drawn, FaultSource, Selection};
 use crate::error::Error;
 use crate::exit_code::BAD_ARGUMENTS;
 use crate::plan::Plan;
@@ -79,18 +79,21 @@ fn draw_schedule(plan: &mut Plan, wants_opening: bool) -> Range<u64> {
     plan.faults.schedule.steps.sort_by_key(|step| step.at_ms);
 
     let delay_ms = prepend_outages(plan);
-    if wants_opening && plan.has_disks() {
+    // The default faults of a cluster must stay cheap.
+    let is_default = plan.faults.selection() == Selection::Default && !plan.target.is_embedded();
+    if wants_opening && plan.has_disks() && !is_default {
         add_sweep(plan, &script, &requests);
     }
     targeted_ms.start + delay_ms..targeted_ms.end + delay_ms
 }
 
-/// Starts the schedule with an outage of each role, in each way that ends its nodes. Returns the delay of the
+/// Starts the schedule with an outage of each role, in each named way that ends its nodes. Returns the delay of the
 /// other faults.
 fn prepend_outages(plan: &mut Plan) -> u64 {
     let mut schedule = Schedule::default();
     for (position, kind) in plan.outage_kinds().into_iter().enumerate() {
-        if position == 0 || kind.restart.is_some() {
+        let is_named = plan.faults.selection() != Selection::Default;
+        if position == 0 || (kind.restart.is_some() && is_named) {
             for step in plan.outages(kind, position == 0) {
                 schedule.append(Schedule { steps: vec![step] }, schedule.end_ms() + GAP_MS);
             }
@@ -179,14 +182,15 @@ mod tests {
 
     #[test]
     fn short_run_keeps_its_drawn_faults_and_gets_the_missing_ones() {
-        let (random, plan) = planned("etcd --time-limit 12 --seed 1");
+        let (random, plan) =
+            planned("etcd --nemesis kill,pause,partition --time-limit 12 --seed 1");
         assert_eq!(plan.faults.schedule.steps[..1], random.steps);
         assert_eq!(random.steps[0].fault.kind(), PAUSE);
         assert_eq!(faults(&plan)[1..], ["kill leader", "partition leader"]);
         assert!(plan.load.time_limit_ms > plan.faults.schedule.end_ms());
         assert_eq!(crate::plan::Policy::of(&plan).load.requests.len(), 3);
 
-        let (random, plan) = planned("--time-limit 60 --seed 1");
+        let (random, plan) = planned("--nemesis kill,pause,partition --time-limit 60 --seed 1");
         assert_eq!((&plan.faults.schedule, plan.load.time_limit_ms), (&random, 60_000));
         assert!(targeted_ms(&plan).is_empty());
     }
@@ -225,7 +229,7 @@ mod tests {
     #[test]
     fn directory_of_a_run_has_a_short_name() {
         for (options, name) in [
-            ("", "kill+pause+partition"),
+            ("", "mixed"),
             ("--nemesis none", "calm"),
             ("--nemesis kill,pause,loss,delay", "mixed"),
             ("etcd --nemesis all,-clock", "etcd-all"),

@@ -53,8 +53,6 @@ pub struct Drawn {
     pub has_opening: bool,
     /// The part of the schedule whose faults are targeted. Each waits until the system has recovered.
     pub targeted_ms: Range<u64>,
-    /// Whether the first fault waits for writes at several nodes, if the system may accept those.
-    pub awaits_writers: bool,
 }
 
 /// How the user has chosen the kinds of faults.
@@ -90,8 +88,6 @@ pub struct SearchSeed {
     pub ends_at_timeout: bool,
     /// Whether each audit starts its own client programs, instead of trying those of the previous audit.
     pub renews_audit_clients: bool,
-    /// Whether the first fault waits for writes at several nodes.
-    pub awaits_writers: bool,
     /// The crashes that it tests on copies of its disks.
     pub copied_crashes: Vec<Crash>,
     /// The crash that confirms what a copy of a disk has shown.
@@ -101,8 +97,6 @@ pub struct SearchSeed {
     /// then mostly write.
     pub reader_rate: Option<u32>,
     pub patient: Option<Patient>,
-    /// One of this many writes of `register` goes to a key that is written only once.
-    pub write_once_interval: Option<usize>,
     /// The rate of the background client, in values of the largest size per second.
     pub large_values_per_second: Option<u32>,
 }

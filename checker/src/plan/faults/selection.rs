@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::kinds::kill::KILL;
-use quorate_harness::internal::faults::kinds::partition::PARTITION;
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use quorate_harness::internal::faults::written::LineError;
 use quorate_harness::internal::faults::{Clock, Kind, Needs, Options};
 use quorate_harness::internal::workloads::Values;
 
 use crate::error::Error;
 use crate::exit_code::BAD_ARGUMENTS;
-use crate::plan::{Machine, Mode, Plan, with_schedule_name};
+use crate::plan::{Machine, Mode, Plan, Selection, with_schedule_name};
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
 const UNFAIR: &str =
@@ -20,7 +19,7 @@ const UNFAIR: &str =
 const UNFAIR_WARNING: &str = "warning: corrupt faults change bytes and keep the checksums of TCP and UDP valid; a sound \
      system without checksums of its own, and its client, may then be invalid or crash";
 
-/// Removes and returns the kinds that only `all` has requested, and that the run cannot or should not
+/// Removes and returns the kinds that only `all` or the default has requested, and that the run cannot or should not
 /// have, each with the reason. Fails if another kind is impossible.
 pub(crate) fn omit_impossible_faults(
     plan: &mut Plan,
@@ -42,6 +41,25 @@ pub(crate) fn omit_impossible_faults(
                 LineError { line: line.number, message: format!("{kind}: {why}; remove the line") };
             let error = with_schedule_name(error.to_string(), plan.schedule_name.as_deref());
             return Err(Error::WithCode(BAD_ARGUMENTS, error));
+        }
+        // The kill of a single node is a restart of all.
+        let is_fatal_kill = kind == KILL
+            && plan.target.nodes == 1
+            && plan.load.workload.has_clients()
+            && !plan.survives_restart_all();
+        let is_of_durability =
+            [RESTART_ALL, POWER_LOSS].contains(&kind) && !plan.target.is_embedded();
+        if plan.is_new()
+            && plan.faults.selection() == Selection::Default
+            && (is_of_durability || is_fatal_kill)
+        {
+            let why = why_not_by_default(plan, kind, machine);
+            if why.is_some() || (kind == RESTART_ALL && plan.target.nodes == 1) {
+                omitted.extend(why.map(|why| (kind, why)));
+                plan.faults.kinds.retain(|other| *other != kind);
+                plan.faults.requests.retain(|request| request.kind != kind);
+            }
+            continue;
         }
         // If disks were requested by name, the attempt to mount them reports what is missing.
         if !plan.faults.is_all() || !plan.is_new() || plan.faults.named_kinds().contains(&kind) {
@@ -84,6 +102,34 @@ pub(crate) fn describe(omitted: Vec<(Kind, String)>, mode: &Mode) -> Vec<String>
             by_reason.iter().map(|(why, kinds)| line(kinds, why)).collect()
         }
     }
+}
+
+/// Returns the reason why the default faults lack a kind that tests durability.
+fn why_not_by_default(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
+    // A system that must not be killed, or not all at once, may keep its state in memory.
+    if refusal(plan, KILL, machine).is_some() || !plan.survives_restart_all() {
+        return Some(String::from("the description lists kill or restart-all as `unfair`"));
+    }
+    let known = plan.known_causes();
+    let others = Vec::from_iter(plan.faults.kinds.iter().copied().filter(|other| *other != kind));
+    let without = known.documented(&others);
+    if known
+        .documented(&plan.faults.kinds)
+        .iter()
+        .any(|entry| !entry.accept && !without.contains(entry))
+    {
+        return Some(format!(
+            "with these settings, the system is documented to fail them; name {kind} to get them"
+        ));
+    }
+    let of_disks = match &machine.obstacle_to_disks {
+        Some(_) if machine.lacks_sandbox => {
+            Some(String::from("no sandbox here; see `checker doctor`"))
+        }
+        obstacle => obstacle.clone(),
+    };
+    let of_disks = of_disks.filter(|_| kind.needs == Needs::Disks);
+    refusal(plan, kind, machine).or(of_disks)
 }
 
 /// Returns the reason why `all` does not include a kind that is possible.
@@ -136,7 +182,7 @@ impl Plan {
             interval_ms: self.faults.interval_ms,
             time_limit_ms: self.load.time_limit_ms,
             nodes: ids.to_vec(),
-            sees_votes: self.target.profile().shows_votes && !self.spares_voters(),
+            sees_votes: self.target.profile().shows_votes,
             finds_leader: self.target.profile().finds_leader,
             clock: self.clock(),
         }
@@ -175,27 +221,12 @@ impl Plan {
             caveats.push("the client program must take its port from the variable NODE_PORT");
         }
 
-        let could_kill_voters = profile.shows_votes
-            && faults.kinds.contains(&KILL)
-            && faults.kinds.contains(&PARTITION);
-        if could_kill_voters && self.spares_voters() && self.is_new() && !faults.is_written() {
-            caveats.push(
-                "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
-            );
-        }
-
         if self.clock() == Clock::TimeOfDay && profile.clock == Clock::Monotonic {
             caveats.push(
                 "the stored clock faults set the time of day, on which this system does not depend",
             );
         }
         caveats
-    }
-
-    /// Whether the kill of voters must not be drawn. A seed gives a list of kinds the same schedule
-    /// in every release, and lists with disk faults do not contain this fault.
-    fn spares_voters(&self) -> bool {
-        self.faults.kinds.iter().any(|kind| kind.needs == Needs::Disks) && !self.faults.is_all()
     }
 
     /// The clock that faults change: that of a stored schedule, or else that of the system.
@@ -230,12 +261,15 @@ impl Plan {
 mod tests {
     use quorate_harness::internal::faults::draw;
     use quorate_harness::internal::faults::kinds::{
-        ALL, bandwidth, clock, disk, kill, links, member, own,
+        ALL, bandwidth, clock, disk, links, member, own,
     };
     use quorate_systems::described::Source;
     use serde_json::json;
 
+    use quorate_harness::internal::faults::kinds::partition::PARTITION;
+
     use super::*;
+    use crate::commands::line::tests::campaign_of;
 
     const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
@@ -286,10 +320,29 @@ mod tests {
     }
 
     #[test]
-    fn list_with_disk_faults_spares_voters_and_says_so() {
-        let list = of(&[KILL, PARTITION, kill::POWER_LOSS], false);
-        assert!(!draws(&list, "voters"));
-        assert!(list.caveats()[0].starts_with("no follower is killed"));
+    fn default_faults_test_durability_where_the_system_and_the_machine_allow_it() {
+        for (options, obstacle, expected, reason) in [
+            ("", None, "kill,pause,partition,restart-all,power-loss", ""),
+            ("--nodes 1", None, "kill,pause,power-loss", ""),
+            ("", Some("no FUSE"), "kill,pause,partition,restart-all", "power-loss faults: no FUSE"),
+            (
+                "../scripts/calibration/quorum.toml",
+                None,
+                "kill,pause,partition,restart-all",
+                "`unfair`",
+            ),
+        ] {
+            let test = campaign_of("run", options).expect(options).test;
+            let machine =
+                Machine { obstacle_to_disks: obstacle.map(String::from), ..Machine::default() };
+            let planned = crate::plan::plan(&test, &machine, 1).expect(options);
+            let mut kinds = Vec::from_iter(planned.plan.faults.kinds.iter().map(Kind::to_string));
+            let mut expected = Vec::from_iter(expected.split(','));
+            kinds.sort();
+            expected.sort_unstable();
+            assert_eq!(kinds, expected);
+            assert!(planned.remarks.join("\n").contains(reason), "{:?}", planned.remarks);
+        }
     }
 
     #[test]

@@ -16,7 +16,7 @@ use quorate_harness::internal::workloads::register::REGISTER;
 use quorate_systems::described::Source;
 use serde::Serialize;
 
-use crate::plan::{Claim, FaultSource, Plan, Selection};
+use crate::plan::{FaultSource, Plan, ProgressClaim, Selection};
 
 pub(super) mod known;
 mod pace;
@@ -61,42 +61,68 @@ pub(crate) struct Policy {
     pub awaits_convergence: bool,
     /// The least share of operations that must succeed.
     pub availability_min: Option<f64>,
-    /// Whether the load ends at its time limit, whatever it has covered.
-    pub has_fixed_length: bool,
-    /// Whether the run is a seed of a search, which as a whole must cover the faults and the functions.
-    pub is_search_seed: bool,
+    pub coverage: Coverage,
+    /// Whether no other seed can supply the evidence for the user's alarms and assertions.
+    pub is_whole_test: bool,
     /// Whether the first fault waits for a successful write, before which it could lose nothing.
     pub awaits_first_write: bool,
-    /// Whether the first fault also waits until the load has shown whether several nodes accept writes.
-    pub awaits_writers: bool,
-    /// Whether each client stays at its node. Otherwise only every second one does.
-    pub pins_all_clients: bool,
+    pub client: ClientKind,
     /// Whether some client reaches the leader, whichever node that is.
     pub reaches_any_leader: bool,
-    /// Whether the description accepts some cause.
     #[serde(skip)]
-    pub accepts_causes: bool,
-    /// Whether it accepts some violation of the history.
-    #[serde(skip)]
-    pub accepts_violations: bool,
-    /// Whether nodes can report who leads.
-    pub observes_leaders: bool,
-    /// Whether a node that has exited is restarted, to read its data.
-    pub restarts_exited_nodes: bool,
-    /// Whether the user's program is the only possible cause of a failed start.
-    pub must_start: bool,
-    /// Whether clients make the load, and not only the user's own commands.
-    pub has_client: bool,
-    /// Whether the client may lack a function of the workload, or fail single operations.
-    pub has_foreign_client: bool,
+    pub accepted: Accepted,
     pub final_operations: FinalOperations,
-    pub compares_replicas: bool,
-    /// Whether the description names a digest, with which the run must compare its nodes.
-    #[serde(skip)]
-    pub has_digest_field: bool,
+    pub digests: DigestSource,
     pub load: LoadRequirements,
     #[serde(skip)]
     pub pace: Pace,
+}
+
+/// How a run gets the evidence for its faults.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Coverage {
+    /// It adds the faults that it lacks.
+    Extended,
+    /// Each of the lines `faults` must have an effect, and each of the lines `conditions` must be decided.
+    Written { faults: Vec<u32>, conditions: Vec<u32> },
+    /// It is a seed of a search, which as a whole must cover the faults and the functions.
+    Shared,
+    /// It ends at its time limit, as `maelstrom test` does.
+    FixedLength,
+}
+
+/// What makes the load.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ClientKind {
+    Quorate,
+    /// It may lack a function of the workload, or fail single operations.
+    Described,
+    /// Each client stays at its node. The nodes report no leader, may need no peers, and have no data after an exit.
+    Maelstrom,
+    /// Only the user's own commands.
+    Commands,
+}
+
+/// The causes that the description accepts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Accepted {
+    Nothing,
+    /// None of them is a violation of the history.
+    Failures,
+    Violations,
+}
+
+/// The source of the digests by which a run must compare its replicas.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum DigestSource {
+    None,
+    /// The status of Quorate's nodes.
+    Status,
+    /// The field `digest` of the description.
+    Field,
 }
 
 /// The clients that send the probes of a run.
@@ -133,26 +159,17 @@ pub(crate) struct LoadRequirements {
     /// The kinds and aims during which the system claims to accept writes.
     pub survivable: Vec<FaultRequest>,
     /// See [`Plan::claims`].
-    pub claims: Vec<Claim>,
-    /// Of a written schedule: the lines of its steps. Each must have an effect, and no fault is added.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub written_lines: Option<Vec<u32>>,
-    /// Its lines with conditions. Each must be decided.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub observed_lines: Vec<u32>,
+    pub claims: Vec<ProgressClaim>,
     /// Whether any kind of fault was requested, even if the schedule has none.
     pub wants_faults: bool,
     /// The kinds that the user has not named: the default ones, or those of `all`.
     pub unnamed: Vec<Kind>,
-    /// Whether sound nodes may never send a message to each other.
-    pub may_need_no_peers: bool,
     /// Whether power losses come only between commands, when a sound store has synced all its writes; or
-    /// may hit only roles without data.
+    /// may hit only roles without data; or were not named.
     pub may_lose_nothing: bool,
     /// Whether faults can be aimed at the leader.
     pub finds_leader: bool,
     pub needs_overlap: bool,
-    pub needs_all_keys: bool,
     /// Whether the load continues for unwritten keys: phases with few keys may have taken their time.
     pub awaits_all_keys: bool,
 }
@@ -163,11 +180,9 @@ impl Policy {
         let profile = plan.target.profile();
         let workload = plan.load.workload;
         let has_maelstrom_nodes = workload.is_of_maelstrom();
-        let is_maelstrom_test = plan.load.is_maelstrom_test();
 
         let serving = if plan.target.nodes == 1 { Serving::EveryNode } else { profile.serving };
-        let accepted = plan.target.description().map(Source::accepted_causes).unwrap_or_default();
-        let accepts_violations = accepted.iter().any(|cause| cause.starts_with(VIOLATION_RULE));
+        let accepted = Accepted::of(plan);
         let recovery_timeout = profile.recovery_timeout();
         let probes = Probes::of(plan);
         Policy {
@@ -184,7 +199,11 @@ impl Policy {
             } else {
                 0
             },
-            probed_functions: plan.probed_functions(),
+            probed_functions: if probes == Probes::None {
+                Vec::new()
+            } else {
+                plan.probed_functions()
+            },
             proof: Proof {
                 has_reserved_clients: probes == Probes::Reserved,
                 tries: plan.target.nodes.clamp(3, 5).into(),
@@ -196,33 +215,42 @@ impl Policy {
                 .is_some_and(Weak::allows_lag)
                 .then_some(3 * recovery_timeout),
             availability_min: plan.target.maelstrom().and_then(|options| options.availability),
-            has_fixed_length: is_maelstrom_test,
-            is_search_seed: plan.faults.search().is_some(),
+            coverage: Coverage::of(plan),
+            is_whole_test: plan.is_whole_test,
             awaits_first_write: plan.awaits_first_write(),
-            awaits_writers: plan.awaits_writers(),
-            pins_all_clients: has_maelstrom_nodes,
+            client: ClientKind::of(plan),
             reaches_any_leader: !has_maelstrom_nodes
                 || plan.load.concurrency >= plan.target.nodes.into(),
-            accepts_causes: !accepted.is_empty(),
-            accepts_violations,
+            accepted,
             awaits_convergence: *workload == REGISTER
                 && (plan.load.consistency.is_some()
                     || plan.has_eventual_registers()
-                    || accepts_violations),
-            observes_leaders: !has_maelstrom_nodes,
-            restarts_exited_nodes: !has_maelstrom_nodes,
-            must_start: is_maelstrom_test,
-            has_client: workload.has_clients(),
-            has_foreign_client: plan.target.description().is_some(),
+                    || accepted == Accepted::Violations),
             final_operations: FinalOperations::of(plan),
-            compares_replicas: profile.reports_digests,
-            has_digest_field: !profile.reports_digests
-                && plan.target.nodes > 1
-                && !plan.target.is_running()
-                && plan.target.description().is_some_and(Source::has_digest),
+            digests: DigestSource::of(plan, &profile),
             load: LoadRequirements::of(plan, &profile),
             pace: Pace::of(plan),
         }
+    }
+
+    pub fn has_client(&self) -> bool {
+        self.client != ClientKind::Commands
+    }
+
+    pub fn is_described(&self) -> bool {
+        self.client != ClientKind::Quorate
+    }
+
+    pub fn has_maelstrom_nodes(&self) -> bool {
+        self.client == ClientKind::Maelstrom
+    }
+
+    pub fn is_written(&self) -> bool {
+        matches!(self.coverage, Coverage::Written { .. })
+    }
+
+    pub fn accepts_causes(&self) -> bool {
+        self.accepted != Accepted::Nothing
     }
 
     pub fn recovery_ns(&self) -> u64 {
@@ -248,12 +276,12 @@ impl Policy {
         is_expected && self.client_nodes.contains(&node)
     }
 
-    /// Whether a node must accept writes while no fault is active. That is so only in a system that
-    /// accepted them at several nodes before the first fault, and refused none.
+    /// Whether a node must accept writes while no fault is active. That is so only in a system that accepted them
+    /// at several nodes before the first fault. If it has also refused one, a node may serve only some keys.
     pub fn must_accept_writes(&self, node: u16, availability: &Availability) -> bool {
-        availability.had_several_writers
-            && !availability.had_refused_write
-            && availability.writers.contains(&node)
+        let Availability { first_writers, writers, had_refused_write, .. } = availability;
+        first_writers.len() > 1
+            && (first_writers.contains(&node) || (writers.contains(&node) && !had_refused_write))
             && self.must_serve(node, availability)
     }
 }
@@ -264,17 +292,60 @@ impl Plan {
             self.load.workload.final_read.is_some() || !self.load.workload.is_of_maelstrom();
         !self.load.is_maelstrom_test() && self.load.workload.has_clients() && has_writes
     }
+}
 
-    fn awaits_writers(&self) -> bool {
-        match &self.faults.source {
-            FaultSource::Drawn(drawn) => {
-                drawn.awaits_writers
-                    && !self.faults.kinds.is_empty()
-                    && self.target.may_have_several_writers()
+impl Coverage {
+    fn of(plan: &Plan) -> Coverage {
+        match &plan.faults.source {
+            _ if plan.load.is_maelstrom_test() => Coverage::FixedLength,
+            FaultSource::Drawn(_) => Coverage::Extended,
+            FaultSource::Search(_) => Coverage::Shared,
+            FaultSource::Written(written) => {
+                let steps = plan.faults.schedule.steps.iter();
+                let conditions =
+                    written.directives.iter().filter(|line| line.condition().is_some());
+                Coverage::Written {
+                    faults: steps.filter_map(|step| Some(step.line?.number)).collect(),
+                    conditions: conditions.map(|directive| directive.line).collect(),
+                }
             }
-            // The wait would delay the faults.
-            FaultSource::Written(_) => false,
-            FaultSource::Search(search) => search.awaits_writers,
+        }
+    }
+}
+
+impl ClientKind {
+    fn of(plan: &Plan) -> ClientKind {
+        match plan.target.description() {
+            None => ClientKind::Quorate,
+            Some(_) if plan.load.workload.is_of_maelstrom() => ClientKind::Maelstrom,
+            Some(_) if plan.load.workload.has_clients() => ClientKind::Described,
+            Some(_) => ClientKind::Commands,
+        }
+    }
+}
+
+impl Accepted {
+    fn of(plan: &Plan) -> Accepted {
+        let causes = plan.target.description().map(Source::accepted_causes).unwrap_or_default();
+        if causes.iter().any(|cause| cause.starts_with(VIOLATION_RULE)) {
+            Accepted::Violations
+        } else if causes.is_empty() {
+            Accepted::Nothing
+        } else {
+            Accepted::Failures
+        }
+    }
+}
+
+impl DigestSource {
+    fn of(Plan { target, .. }: &Plan, profile: &Profile) -> DigestSource {
+        let has_field = target.description().is_some_and(Source::has_digest);
+        if profile.reports_digests {
+            DigestSource::Status
+        } else if has_field && target.nodes > 1 && !target.is_running() {
+            DigestSource::Field
+        } else {
+            DigestSource::None
         }
     }
 }
@@ -352,7 +423,6 @@ impl LoadRequirements {
             .iter()
             .copied()
             .filter(|request| matches!(request.aim, Some(Aim::Named(_))));
-        let lines = steps.iter().filter_map(|step| Some(step.line?.number));
 
         let mut claims = plan.claims();
         claims.retain(|claim| kinds.contains(&claim.request.kind));
@@ -374,16 +444,10 @@ impl LoadRequirements {
             requests,
             survivable: plan.survivable(aimed.chain(named).collect()),
             claims,
-            written_lines: faults.is_written().then(|| lines.collect()),
-            observed_lines: faults
-                .directives()
-                .iter()
-                .filter_map(|directive| directive.condition().and(Some(directive.line)))
-                .collect(),
             wants_faults: !faults.kinds.is_empty(),
             unnamed,
-            may_need_no_peers: workload.is_of_maelstrom(),
             may_lose_nothing: target.has_roles()
+                || faults.selection() == Selection::Default && !target.is_embedded()
                 || !workload.has_clients()
                     && target.description().is_some_and(Source::delays_faults),
             finds_leader: profile.finds_leader,
@@ -391,7 +455,6 @@ impl LoadRequirements {
             needs_overlap: load.concurrency > 1
                 && workload.has_clients()
                 && (!load.is_maelstrom_test() || workload.final_read.is_some()),
-            needs_all_keys: !workload.is_of_maelstrom() && workload.has_clients(),
             awaits_all_keys: !load.phases().is_empty(),
         }
     }

@@ -1,8 +1,8 @@
-//! How often a run looks at its nodes, how long it waits, and what it prints meanwhile.
+//! How often a run looks at its nodes, and how long it waits.
 
 use std::time::Duration;
 
-use crate::plan::{Plan, Purpose};
+use crate::plan::Plan;
 
 /// How long a fault waits at most for a rare call to a disk.
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);
@@ -33,18 +33,8 @@ pub(crate) struct Pace {
     pub call_timeout: Duration,
     pub status_interval: Duration,
     pub monitor_interval: Duration,
-    /// Whether the load continues after its time limit, until it has its coverage.
-    pub may_extend: bool,
     /// How long the load waits for the operations that it lacks.
     pub coverage_timeout: Duration,
-    /// Whether a slow run may leave out the rest of its sweep.
-    pub may_shorten_sweep: bool,
-    /// See [`Load::ends_at_violation`](crate::plan::Load::ends_at_violation).
-    pub ends_at_violation: bool,
-    /// Whether a user waits for the load in real time.
-    pub prints_progress: bool,
-    /// Whether to name the kinds of faults that have turned out to have no effect.
-    pub prints_idle_kinds: bool,
 }
 
 impl Pace {
@@ -77,15 +67,7 @@ impl Pace {
             } else {
                 MONITOR_INTERVAL
             },
-            may_extend: !plan.load.is_maelstrom_test()
-                && (plan.faults.search().is_none()
-                    || plan.faults.schedule.steps.iter().any(|step| step.awaits_progress))
-                && !plan.purpose.is_auxiliary(),
             coverage_timeout: time_for_operations.max(plan.target.profile().recovery_timeout()),
-            may_shorten_sweep: plan.is_new(),
-            ends_at_violation: plan.load.ends_at_violation || plan.purpose == Purpose::Try,
-            prints_progress: !plan.time.is_virtual(),
-            prints_idle_kinds: plan.faults.search().is_none(),
         }
     }
 }

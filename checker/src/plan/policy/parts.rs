@@ -19,7 +19,7 @@ use quorate_harness::internal::workloads::{Generator, RateLimit, SeenValues};
 
 use crate::checking;
 use crate::plan::search::position;
-use crate::plan::{Crash, Endings, Faults, FinalCrash, LoadKind, Patient, Plan, Purpose};
+use crate::plan::{Coverage, Crash, Endings, Faults, FinalCrash, LoadKind, Patient, Plan, Purpose};
 
 /// The most bytes that the background client writes in a run, and in a seed of a search.
 const BACKGROUND_BYTES: usize = 512 << 20;
@@ -74,6 +74,14 @@ pub(crate) struct NemesisPlan<'a> {
     pub aliases: BTreeMap<Kind, Kind>,
     pub survives_minority: bool,
     pub has_disks: bool,
+    /// Whether the load continues after its time limit, until it has its coverage.
+    pub may_extend: bool,
+    /// Whether a slow run may leave out the rest of its sweep.
+    pub may_shorten_sweep: bool,
+    /// See [`Load::ends_at_violation`](crate::plan::Load::ends_at_violation).
+    pub ends_at_violation: bool,
+    /// Whether it finds out before the first fault which nodes accept writes.
+    pub finds_writers: bool,
     /// Whether a load without any successful write ends before its first fault.
     pub needs_first_write: bool,
     /// Whether the load ends only when its outages have ended.
@@ -88,15 +96,20 @@ pub(crate) struct NemesisPlan<'a> {
     pub storm_failover: Duration,
     /// Whether no further storm starts after a trigger has timed out.
     pub ends_at_timeout: bool,
-    /// The checks of the data after each storm, if there are any.
-    pub audits: Option<AuditPlan>,
+    pub audits: AuditPlan,
 }
 
-#[derive(Clone, Copy)]
-pub(crate) struct AuditPlan {
-    pub failover: Duration,
-    /// Whether each audit starts its own client programs.
-    pub renews_clients: bool,
+/// The checks of the data while no fault is active.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum AuditPlan {
+    /// At the end of the load: the reads of cold keys that its clients have left.
+    ColdKeys,
+    /// After each storm of a search: reads of all keys, and a comparison of the replicas.
+    AllKeys {
+        failover: Duration,
+        /// Whether each audit starts its own client programs.
+        renews_clients: bool,
+    },
 }
 
 pub(crate) struct WatchPlan {
@@ -105,6 +118,10 @@ pub(crate) struct WatchPlan {
     pub alarms: Vec<String>,
     /// Whether the first violation freezes the nodes.
     pub stop_at_first: bool,
+    /// See [`Load::ends_at_violation`](crate::plan::Load::ends_at_violation).
+    pub ends_at_violation: bool,
+    /// Whether a user waits for the load in real time.
+    pub prints_progress: bool,
     /// If some fault is always active: how long the load continues after a violation, in milliseconds.
     pub after_violation_ms: Option<u64>,
 }
@@ -135,6 +152,8 @@ pub(crate) struct FinalPlan {
     /// Whether the load ends with a crash, whose result a restart could hide.
     pub has_final_crash: bool,
     pub survives_minority: bool,
+    /// Whether the final writes include a `delete`.
+    pub deletes: bool,
     /// Whether a sound system may fail a final operation at first.
     pub may_fail: bool,
     /// How long such an operation is repeated at least, if the nodes may still recover from unknown faults.
@@ -205,7 +224,8 @@ impl Plan {
         let aliases = faults.kinds.iter().map(|kind| (*kind, target.acts_as(*kind)));
         // The user of a running cluster may keep a node down for as long as the load lasts.
         let knows_all_faults = !policy.has_outside_faults;
-        let may_wait = !policy.has_fixed_length;
+        let may_wait = policy.coverage != Coverage::FixedLength;
+        let holds_faults = faults.schedule.steps.iter().any(|step| step.awaits_progress);
         NemesisPlan {
             faults,
             actions: self.actions(),
@@ -214,6 +234,15 @@ impl Plan {
             aliases: aliases.filter(|(kind, alias)| kind != alias).collect(),
             survives_minority: target.profile().survives_minority,
             has_disks: self.has_disks(),
+            may_extend: may_wait
+                && (search.is_none() || holds_faults)
+                && !self.purpose.is_auxiliary(),
+            may_shorten_sweep: self.is_new(),
+            ends_at_violation: self.ends_at_violation(),
+            finds_writers: !faults.kinds.is_empty()
+                && target.may_have_several_writers()
+                && policy.final_operations.has_writes()
+                && !self.load.workload.takes_locks(),
             // A written schedule may expect that no write succeeds.
             needs_first_write: knows_all_faults && faults.directives().is_empty(),
             awaits_last_recovery: knows_all_faults && may_wait,
@@ -222,7 +251,7 @@ impl Plan {
             checks_watches: target.description().is_some_and(|source| !source.has_client_program()),
             storm_failover,
             ends_at_timeout: search.is_some_and(|search| search.ends_at_timeout),
-            audits: audited.map(|search| AuditPlan {
+            audits: audited.map_or(AuditPlan::ColdKeys, |search| AuditPlan::AllKeys {
                 failover: storm_failover,
                 renews_clients: search.renews_audit_clients,
             }),
@@ -235,6 +264,8 @@ impl Plan {
             checking: self.checking(),
             alarms: self.target.profile().alarms,
             stop_at_first: self.stop_at_first,
+            ends_at_violation: self.ends_at_violation(),
+            prints_progress: !self.time.is_virtual(),
             after_violation_ms: storm.map(|search| search.failover_ms),
         }
     }
@@ -263,7 +294,8 @@ impl Plan {
             may_kill: self.subject().refusal(KILL, load.workload, target.nodes).is_none(),
             has_final_crash: self.faults.final_crash().is_some(),
             survives_minority: target.profile().survives_minority,
-            may_fail: policy.has_foreign_client || recovery_timeout.is_some(),
+            deletes: self.has_deletes(),
+            may_fail: policy.is_described() || recovery_timeout.is_some(),
             recovery_timeout,
             kinds_that_need_seccomp: self.kinds_that_need_seccomp(),
         }
@@ -298,6 +330,10 @@ impl Plan {
             .copied()
             .filter(|kind| kind.needs != Needs::Clocks || sets_real_time_of_day)
             .collect()
+    }
+
+    fn ends_at_violation(&self) -> bool {
+        self.load.ends_at_violation || self.purpose == Purpose::Try
     }
 
     /// In a search, they wait for failovers; in a written schedule, for its slow links and disks.

@@ -28,9 +28,6 @@ const RATE_MAX: u64 = 200;
 const CONTENTION_RATE: u32 = 300;
 const CONTENTION_MS: u64 = 2_000;
 
-/// About the most keys of a seed that are written once. Each is read at every node.
-const WRITE_ONCE_KEYS: u64 = 60;
-
 /// The largest value on limited links. It overflows their queues, but leaves the slowest of them mostly idle.
 const NARROW_VALUE_BYTES_MAX: usize = 64 << 10;
 
@@ -169,12 +166,6 @@ impl SearchPlanner<'_> {
             || (style == Style::LargeData && plan.load.background_bytes_max.is_none());
         if needs_many && !self.fixed.rate {
             plan.load.rate = (1000 * MANY_OPERATIONS / duration_ms).clamp(1, RATE_MAX) as u32;
-        }
-        if *plan.load.workload == REGISTER && !self.fixed.keys && style != Style::SlowLeader {
-            // About a third of the operations are plain writes. Every second one must stay for the readers.
-            let writes = u64::from(plan.load.rate) * duration_ms / 3_000;
-            let interval = writes.div_ceil(WRITE_ONCE_KEYS).max(2) as usize;
-            search_of(plan).write_once_interval = Some(interval);
         }
     }
 

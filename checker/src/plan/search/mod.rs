@@ -1,8 +1,8 @@
 //! The plan of a search. Each seed is another test, with its own style, nodes, load and faults.
 //!
 //! The times of storms, and the rate of their load, are scaled to the measured failover time. One
-//! of the first seeds tests the failover. If `--seeds` is too small to include such a seed, the
-//! search adds the next one, and prints its number. Among shards, the first shard runs it.
+//! of the first seeds tests the failover, and each workload has one. If `--seeds` is too small to
+//! include these, the search adds them, and prints their numbers. Among shards, the first shard runs them.
 //!
 //! `test.json` of a seed has a format from 6 to 9, which need at least release 0.5 to 0.8. Its
 //! field `search` has the style, the failover time and the patient clients, and each step of a
@@ -150,7 +150,6 @@ impl<'a> SearchPlanner<'a> {
 
         let mut plan = planner.blank(seed, planner.failover_ms(style));
         search_of(&mut plan).style = Some(style.name().to_string());
-        search_of(&mut plan).awaits_writers = plan.target.may_have_several_writers();
         let load_seed = if self.uses(Technique::Variety) { seed } else { SURVEY_SEED };
         planner.draw_load(&mut plan, style, load_seed);
 

@@ -32,6 +32,8 @@
 //! A search leaves out a style whose faults it lacks. Without a measured failover, clock storms
 //! replace the relays, `catch-up`, `slow leader` and `failing disks`.
 
+use std::ops::RangeInclusive;
+
 use quorate_consistency::transactions::Level;
 use quorate_harness::internal::faults::{Kind, Pace};
 use quorate_harness::internal::workloads::Workload;
@@ -40,7 +42,7 @@ use quorate_harness::internal::workloads::transactions::APPEND;
 use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Technique};
-use crate::plan::Claim;
+use crate::plan::ProgressClaim;
 
 /// What a seed is to test.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -209,16 +211,22 @@ impl SearchPlanner<'_> {
         names
     }
 
-    /// The first seed from `first` on that tests the claims; `None` if the test has no claims.
-    pub fn seed_for_claims(&self, first: u64) -> Option<u64> {
+    /// The first of `seeds` for each workload. That of the default workload also tests the claims of progress; without
+    /// those and without other workloads, any seed will do.
+    pub fn seeds_for_claims(&self, seeds: RangeInclusive<u64>) -> Vec<u64> {
+        let workloads = self.workloads();
+        if workloads.len() == 1 && self.base.claims().is_empty() {
+            return Vec::new();
+        }
         let rotation = self.rotation();
-        let turn = rotation.iter().position(|style| !self.claims_of(*style).is_empty())?;
-        let mut seeds = (first..=u64::MAX).chain(1..=u64::MAX);
-        seeds.find(|seed| SearchPlanner::turn_of(*seed, rotation.len()) == turn)
+        let style_of = |seed| rotation[SearchPlanner::turn_of(seed, rotation.len())];
+        let seed_of =
+            |workload| seeds.clone().find(|seed| style_of(*seed) == Style::Workload(workload));
+        workloads.into_iter().filter_map(seed_of).collect()
     }
 
     /// The first short seed of a rotation tests all claims.
-    pub(super) fn claims_of(&self, style: Style) -> Vec<Claim> {
+    pub(super) fn claims_of(&self, style: Style) -> Vec<ProgressClaim> {
         if style == Style::Workload(self.base.load.workload) {
             self.base.claims()
         } else {

@@ -51,13 +51,17 @@ fn seed_for_claims(options: &str, first: u64) -> Option<u64> {
     let test = campaign_of("search", options).expect(options).test;
     let crate::plan::Mode::Search(search) = &test.mode else { panic!("it is a search") };
     let machine = Machine::default();
-    SearchPlanner::new(&test, search, &machine, test.requested(first)).seed_for_claims(first)
+    let last = first.saturating_add(63);
+    SearchPlanner::new(&test, search, &machine, test.requested(first))
+        .seeds_for_claims(last - 63..=last)
+        .first()
+        .copied()
 }
 
 #[test]
 fn each_first_seed_leads_to_a_seed_that_tests_the_claims() {
     assert_eq!(seed_for_claims("--nemesis kill", 1), Some(1));
-    assert_eq!(seed_for_claims("--nemesis none", 2), None);
+    assert_eq!(seed_for_claims("--nemesis none --workload register", 2), None);
     for first in [0, 2, 1_000, u64::MAX] {
         let seed = seed_for_claims("--nemesis kill", first).expect("it has claims");
         let plan = plans("--nemesis kill", None, seed, 1).remove(0);
@@ -100,10 +104,7 @@ fn seeds_differ_in_all_that_no_option_fixes() {
         (target.nodes, load.workload.name, load.keys, load.rate, load.concurrency)
     };
     assert_eq!(distinct(&fixed, all), [(4, "lock", 9, 7, 3)].into());
-    let has_further_keys = |seed: &Plan| {
-        seed.load.background_bytes_max.is_some()
-            || seed.faults.search().is_some_and(|it| it.write_once_interval.is_some())
-    };
+    let has_further_keys = |seed: &Plan| seed.load.background_bytes_max.is_some();
     assert_eq!(distinct(&seeds("etcd --keys 1", 1), has_further_keys), [false].into());
 }
 
@@ -255,10 +256,7 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         assert_eq!(has_large_values, is_large_data || style(seed) == "narrow links");
         let has_failing_disks = [ERROR, FULL].iter().any(|kind| seed.faults.kinds.contains(kind));
         assert!(!is_large_data || has_failing_disks);
-        let has_write_once_keys =
-            seed.faults.search().is_some_and(|it| it.write_once_interval.is_some());
         let needs_one_key = ["contention", "slow leader"].contains(&style(seed).as_str());
-        assert_eq!(has_write_once_keys, seed.load.workload.name == "register" && !needs_one_key);
         assert!(!needs_one_key || seed.load.keys == 1);
         assert!(style(seed) != "catch-up" || setting(seed).as_deref() == Some("10"));
     }

@@ -2,13 +2,14 @@
 //! they take no weight from the other kinds.
 //!
 //! The `short` seed of the default workload and each seed with `spaced faults` end with a stall of
-//! disks (`disk-slow`) and an orderly stop. In `clock storms` and `long faults`, half of the seeds
+//! disks (`disk-slow`) and an orderly stop. In a cluster, the first then ends all nodes at once.
+//! In `clock storms` and `long faults`, half of the seeds
 //! use `terminate` in place of `kill` and `restart-all`, unless `--nemesis` names `terminate` or
 //! the kind that it would replace.
 
 use fastrand::Rng;
 use quorate_harness::internal::faults::kinds::disk::{SLOW, stalling};
-use quorate_harness::internal::faults::kinds::kill::{KILL, RESTART_ALL};
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use quorate_harness::internal::faults::kinds::terminate;
 use quorate_harness::internal::faults::kinds::terminate::TERMINATE;
 use quorate_harness::internal::faults::{
@@ -68,7 +69,7 @@ impl SearchPlanner<'_> {
         }
     }
 
-    /// Adds a stall and an orderly stop, so that chance cannot leave these out of a short search.
+    /// Adds a stall, an orderly stop and a test of durability, so that chance cannot leave these out of a short search.
     pub(super) fn add_variants(
         &self,
         plan: &mut Plan,
@@ -92,6 +93,14 @@ impl SearchPlanner<'_> {
             // The other replicas would hide what the stop of one node loses.
             let target = if kinds.contains(&RESTART_ALL) { Target::All } else { Target::One };
             append(plan, schedule, step_at(plan, TERMINATE, target));
+        }
+        if style == Style::Spaced || plan.target.nodes == 1 || !self.base.survives_restart_all() {
+            return;
+        }
+        if kinds.contains(&POWER_LOSS) {
+            append(plan, schedule, step_at(plan, POWER_LOSS, Target::All));
+        } else if kinds.contains(&RESTART_ALL) {
+            append(plan, schedule, plan.script().step(RESTART_ALL.into(), 0, 1));
         }
     }
 }

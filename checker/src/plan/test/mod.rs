@@ -102,13 +102,8 @@ impl Test {
                 has_opening,
                 ..
             } => {
-                let awaits_writers = !plan.load.is_maelstrom_test();
-                let source = FaultSource::Drawn(Drawn {
-                    selection,
-                    has_opening,
-                    targeted_ms: 0..0,
-                    awaits_writers,
-                });
+                let source =
+                    FaultSource::Drawn(Drawn { selection, has_opening, targeted_ms: 0..0 });
                 plan.faults = Faults { source, kinds, requests, interval_ms, ..plan.faults };
             }
             RequestedFaults::Written { schedule, name } => {
@@ -132,8 +127,8 @@ impl Test {
         load.has_probes = true;
         if self.has_phases {
             // A single program that takes one request after another has no races to provoke.
-            let is_serial = self.target.nodes == 1 && description.is_some_and(Source::is_embedded);
-            let peak_rate = if is_serial { load.rate } else { load.workload.peak_rate };
+            let peak_rate =
+                if self.target.is_embedded() { load.rate } else { load.workload.peak_rate };
             load.kind = LoadKind::Phased(Phases::draw(seed, load.rate, peak_rate, load.keys));
         }
         load

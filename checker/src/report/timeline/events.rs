@@ -34,7 +34,7 @@ impl Timeline {
                 ballot => format!("says that it leads, with the ballot {ballot}"),
             };
             let column = self.columns.of_node(claim.node);
-            self.rows.push(Row::new(claim.time as i64, Kind::Claim, column, text));
+            self.rows.push(Row::new(claim.time as i64, Kind::ProgressClaim, column, text));
         }
         if let Some(violation) = contents.violations.first() {
             self.add_operations(violation);

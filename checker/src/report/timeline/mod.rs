@@ -98,7 +98,7 @@ enum Kind {
     Violation,
     Log,
     /// A reading of the leader.
-    Claim,
+    ProgressClaim,
     Message,
     /// The end of the way of a late message.
     Arrival,

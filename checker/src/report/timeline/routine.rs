@@ -112,7 +112,7 @@ fn mark_repetitions(rows: &mut [Row]) {
         if is_fault(row) {
             seen.clear();
         }
-        if matches!(row.kind, Kind::Fault | Kind::Violation | Kind::Claim) {
+        if matches!(row.kind, Kind::Fault | Kind::Violation | Kind::ProgressClaim) {
             continue;
         }
         let is_notable = row.importance == Some(Importance::Notable);

@@ -65,7 +65,7 @@ impl Kind {
             Kind::Fault => "fault",
             Kind::Violation => "finding",
             Kind::Log => "log",
-            Kind::Claim => "status",
+            Kind::ProgressClaim => "status",
             Kind::Message => "message",
             Kind::Arrival => "arrival",
             Kind::Write => "disk",

@@ -21,7 +21,7 @@ pub(crate) struct AcceptedExits(BTreeMap<NodeId, (u64, u32)>);
 
 impl RunContext<'_> {
     pub fn accepts(&self, cause: &str) -> bool {
-        self.policy.accepts_causes
+        self.policy.accepts_causes()
             && self
                 .known_causes
                 .entry_for(cause, self.recorder.fault_records().iter())
@@ -47,7 +47,7 @@ impl RunContext<'_> {
 
     /// Call it only from the main thread.
     pub fn restart_after_accepted_exits(&self) -> Result<(), nodes::Error> {
-        if !self.policy.accepts_causes {
+        if !self.policy.accepts_causes() {
             return Ok(());
         }
         let mut exits = lock(self.accepted_exits);
@@ -69,7 +69,7 @@ impl RunContext<'_> {
     fn accepted_exit(&self, exits: &AcceptedExits, id: NodeId, status: ExitStatus) -> Option<Fact> {
         let is_hopeless =
             exits.0.get(&id).is_some_and(|(_, restarts)| *restarts >= FRUITLESS_RESTARTS_MAX);
-        if !self.policy.accepts_causes || is_hopeless {
+        if !self.policy.accepts_causes() || is_hopeless {
             return None;
         }
         let fact = self.exit_of(id, status);

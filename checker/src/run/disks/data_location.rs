@@ -1,10 +1,9 @@
 //! Observes whether the data of the nodes is on their simulated disks, where a power loss can reach it.
 //!
-//! After the run, each disk gets back its files from before the load. If the final write still shows, it is kept
+//! After the run, each disk gets back its files from before the load. If a final write still shows, it is kept
 //! elsewhere. Logs, caches and temporary files do not matter, wherever they are.
 //!
-//! This test follows a run with power losses, and misses a node that keeps only a part of its state
-//! elsewhere. The other sign of data outside the directory is that a client reads a value of an
+//! This test follows a run with power losses. The other sign of data outside the directory is that a client reads a value of an
 //! earlier run. Either makes the run vacuous.
 //!
 //! A power loss tests nothing if no running node writes to its data directory. In a system that
@@ -22,6 +21,7 @@ use super::final_files::{DiskStates, FinalFiles, restore_disks, save_disks};
 use crate::interrupts::Interrupts;
 use crate::plan::DiskPlan;
 use crate::run::context::RunContext;
+use crate::run::final_checks::WRITTEN_KEYS_MAX;
 use crate::storage::RunDir;
 use crate::verdict::record::Fact;
 
@@ -70,11 +70,15 @@ fn shows_final_write(context: &RunContext<'_>) -> bool {
             return false;
         };
         // A node may apply its log only with the next write.
-        let written = client.perform(0, &(workload.final_write)(1, String::from("1")));
+        let written =
+            client.perform(0, &(workload.final_write)(context.load.keys, String::from("1")));
         if matches!(written, Completion::Indeterminate(_)) {
             return false;
         }
-        let Completion::Ok(result) = client.perform(0, &read(0)) else { return false };
-        result.to_string().contains(FINAL_VALUE_PREFIX)
+        let mut shown = (0..context.load.keys.min(WRITTEN_KEYS_MAX)).map_while(|key| {
+            let Completion::Ok(result) = client.perform(0, &read(key)) else { return None };
+            Some(result.to_string())
+        });
+        shown.any(|result| result.contains(FINAL_VALUE_PREFIX))
     })
 }

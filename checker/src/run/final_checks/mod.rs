@@ -18,7 +18,7 @@ use super::context::RunContext;
 use super::replicas::{convergence, settling};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::plan::{FinalOperations, FinalPlan};
+use crate::plan::{DigestSource, FinalOperations, FinalPlan};
 use crate::verdict::record::{CheckerPart, Fact};
 
 mod balances;
@@ -34,6 +34,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Extra time per group for a change of members, because groups are changed one after another.
 const CHANGE_TIME_PER_GROUP: Duration = Duration::from_millis(500);
+
+/// The most keys that get a final write, besides one of each group.
+pub(super) const WRITTEN_KEYS_MAX: usize = 32;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -140,9 +143,9 @@ impl FinalChecks<'_> {
         let has_difference =
             self.context.facts.any(|fact| matches!(fact, Fact::ReplicasDiffer { .. }));
         if nodes.given_up().is_empty() && !has_difference {
-            if policy.compares_replicas {
+            if policy.digests == DigestSource::Status {
                 replicas::compare(self);
-            } else if policy.has_digest_field {
+            } else if policy.digests == DigestSource::Field {
                 positions::compare(self)?;
             }
         }
@@ -200,7 +203,7 @@ impl FinalChecks<'_> {
         proxy.heal();
         // Otherwise a node has exited only just now, and the start below must record that.
         if self.context.has_failure() {
-            if !policy.restarts_exited_nodes && !nodes.ended().is_empty() {
+            if policy.has_maelstrom_nodes() && !nodes.ended().is_empty() {
                 return Ok(false);
             }
             nodes.forget_ended();

@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
-use quorate_harness::internal::workloads::{Completion, Operation, Origin};
+use quorate_harness::internal::load::{COLD_KEYS, FINAL_VALUE_PREFIX};
+use quorate_harness::internal::workloads::{Completion, Operation, Origin, register};
 
-use super::FinalChecks;
 use super::client::FinalClient;
+use super::{FinalChecks, WRITTEN_KEYS_MAX};
 use crate::error::Error;
 use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
 
-/// The most keys that get a final write, besides one of each group.
-const WRITTEN_KEYS_MAX: usize = 32;
+/// No load uses this key.
+const DELETED_KEY: usize = COLD_KEYS - 1;
 
 /// Number of times that the final read of a bank is repeated while it is stale.
 const STALE_READS_MAX: usize = 32;
@@ -61,8 +61,9 @@ pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
 /// Writes to the keys again, because reads do not use the log, and so cannot show that it still works.
 /// Then writes to them at each node that must accept writes.
 pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { load, policy, nodes, facts, .. } = checks.context;
-    let keys_max = if takes_locks(checks) { 0 } else { WRITTEN_KEYS_MAX };
+    let RunContext { load, policy, nodes, recorder, facts, .. } = checks.context;
+    // Each lock may have to wait for a lease, so there are as few as possible.
+    let keys_max = if load.workload.takes_locks() { 0 } else { WRITTEN_KEYS_MAX };
     let mut groups = BTreeSet::new();
     let mut keys: Vec<usize> = (0..load.keys).collect();
     keys.retain(|&key| {
@@ -75,14 +76,34 @@ pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
     for node in writers {
         let first = node.unwrap_or(NodeId(policy.client_nodes[0]));
         let mut client = FinalClient::new(checks, first, node.is_some())?;
-        for &key in &keys {
+        // A node that has refused a write may serve only some keys, but it has accepted the first one.
+        let is_selective = node.is_some() && recorder.availability().had_refused_write;
+        for &key in if is_selective { &keys[..1] } else { &keys } {
             if !write_key(checks, &mut client, key, node)? {
                 return Ok(());
             }
         }
     }
+    if checks.plan.deletes && !delete(checks)? {
+        return Ok(());
+    }
     facts.add(Fact::FinalWritesDone);
     Ok(())
+}
+
+/// Writes a further key, and deletes it. The load deletes too seldom to show that this still works.
+fn delete(checks: &FinalChecks<'_>) -> Result<bool, Error> {
+    let first = NodeId(checks.context.policy.client_nodes[0]);
+    let mut client = FinalClient::new(checks, first, false)?;
+    if !write_key(checks, &mut client, DELETED_KEY, None)? {
+        return Ok(false);
+    }
+    let completion = client.perform(|| register::delete(DELETED_KEY))?;
+    if !completion.is_ok() {
+        let failure = client.failure(&register::delete(DELETED_KEY), &completion);
+        checks.add_failure(Fact::FinalWriteFailed { node: None, failure });
+    }
+    Ok(completion.is_ok())
 }
 
 /// Writes to one key at each node that must accept writes, because the restart before the other final
@@ -111,9 +132,6 @@ pub(super) fn write_before_restart(checks: &FinalChecks<'_>) -> Result<(), Error
 /// The nodes that get final writes which no other node may answer.
 fn pinned_writers(checks: &FinalChecks<'_>) -> Vec<NodeId> {
     let RunContext { policy, nodes, recorder, .. } = checks.context;
-    if takes_locks(checks) {
-        return Vec::new();
-    }
     let availability = recorder.availability();
     let mut ids: Vec<NodeId> = policy.client_nodes.iter().copied().map(NodeId).collect();
     ids.retain(|id| {
@@ -121,11 +139,6 @@ fn pinned_writers(checks: &FinalChecks<'_>) -> Vec<NodeId> {
         is_up && policy.must_accept_writes(id.0, &availability)
     });
     ids
-}
-
-/// Whether a final write takes a lock. Each may have to wait for a lease, so there are as few as possible.
-fn takes_locks(checks: &FinalChecks<'_>) -> bool {
-    (checks.context.load.workload.final_write)(0, String::new()).function.may_be_refused
 }
 
 /// Writes a new value, and returns whether that has succeeded. `node`: the node of a pinned client.
@@ -160,13 +173,13 @@ fn read_all_keys(
     id: NodeId,
     read: fn(usize) -> Operation,
 ) -> Result<(), Error> {
-    let RunContext { load, policy, recorder, facts, .. } = checks.context;
+    let RunContext { load, recorder, facts, .. } = checks.context;
     let mut client = FinalClient::new(checks, id, is_reader_pinned(checks, id))?;
-    // Every node has read these before the final restart, so now the nodes share them.
-    let position = policy.client_nodes.iter().position(|node| *node == id.0).unwrap_or(0);
-    let write_once_keys = recorder.write_once_keys().into_iter().skip(position);
-    let own_share = write_once_keys.step_by(policy.client_nodes.len());
-
+    // Every node has read the cold keys before the final restart, so now the nodes share them.
+    let readers = readers(checks);
+    let position = readers.iter().position(|reader| *reader == id).unwrap_or(0);
+    let cold_keys = recorder.with_cold_keys(|cold| cold.all());
+    let own_share = cold_keys.skip(position).step_by(readers.len().max(1));
     for key in (0..recorder.keys(load.keys)).chain(recorder.background_keys()).chain(own_share) {
         // After a failure, the other keys would probably time out, too.
         if !read_key(checks, &mut client, id, &read(key))? {

@@ -10,7 +10,7 @@ use quorate_terminal::stdio;
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::plan::{DiskPlan, Plan};
+use crate::plan::{Coverage, DiskPlan, Plan};
 use crate::run::clients::{self, Clients};
 use crate::run::context::RunContext;
 use crate::run::disks::final_crash::DiskWatch;
@@ -119,7 +119,7 @@ fn record_nemesis_error(context: &RunContext<'_>, error: io::Error) {
 
 /// Prints the faults and the values that the load has left out.
 fn print_omissions(context: &RunContext<'_>, record: &LoadRecord) {
-    if context.policy.pace.prints_idle_kinds {
+    if context.policy.coverage != Coverage::Shared {
         for (kind, why) in coverage::left_out(context.policy, record) {
             stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
         }

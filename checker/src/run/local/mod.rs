@@ -10,7 +10,7 @@ use std::time::SystemTime;
 
 use assertions::add_to_record;
 use quorate_harness::internal::assertions::Assertions;
-use quorate_harness::internal::load::Recorder;
+use quorate_harness::internal::load::{ColdKeys, Recorder};
 use quorate_harness::internal::nodes;
 use quorate_harness::internal::nodes::Nodes;
 use quorate_harness::internal::nodes::clocks::Library;
@@ -102,6 +102,10 @@ pub(super) fn perform(
     }
     if policy.awaits_convergence {
         recorder.keep_last_writes();
+    }
+    if plan.has_cold_keys() {
+        recorder
+            .with_cold_keys(|cold| *cold = ColdKeys::new(plan.load.workload, &policy.client_nodes));
     }
     let facts = Facts::new(recorder.clone());
     if policy.has_outside_faults {
@@ -255,7 +259,7 @@ fn test(
 ) -> Result<(), Error> {
     let RunContext { policy, nodes, recorder, history, .. } = context;
     let leaders_failed = Error::io("the record of leaders");
-    let observer = if policy.observes_leaders {
+    let observer = if !policy.has_maelstrom_nodes() {
         let observer =
             Observer::start(context, &watch.leaders, plan.faults.has_audits(), &dir.leaders());
         Some(observer.map_err(&leaders_failed)?)
@@ -283,7 +287,7 @@ fn test(
     }
     context.check_aborted();
     watch.alarms.search_to_end(context);
-    record.ignored.extend(watch.alarms.ignored());
+    record.has_log = watch.alarms.has_log();
 
     if let Some(Err(error)) = observer.map(Observer::finish) {
         // Only the report needs this record.

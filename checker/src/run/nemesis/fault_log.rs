@@ -130,6 +130,21 @@ impl<'a> FaultLog<'a> {
         }
     }
 
+    /// The start of the user's command that has delayed a line until `reached_ns`; otherwise that time itself.
+    pub fn before_command(&self, reached_ns: u64) -> u64 {
+        let latest = self.active.values().map(|active| active.number).max();
+        let Some(number) = latest.filter(|_| self.policy.has_outside_faults) else {
+            return reached_ns;
+        };
+        let phases = self.started[&number].record.struck.iter().flat_map(|struck| &struck.phases);
+        match Vec::from_iter(phases.map(|phase| phase.from_ns))[..] {
+            [started_ns, effect_ns] if effect_ns + 2 * service::IN_FLIGHT_NS >= reached_ns => {
+                started_ns
+            }
+            _ => reached_ns,
+        }
+    }
+
     /// The nodes that are down or paused.
     pub fn stopped_nodes(&self) -> Vec<u16> {
         let stops =
@@ -271,10 +286,17 @@ impl<'a> FaultLog<'a> {
     pub fn end_hold(&mut self, step: usize) {
         if self.active.get_mut(&step).is_some_and(|active| std::mem::take(&mut active.is_held)) {
             self.fault(step).held_until_ns = self.recorder.now_ns();
-            let proof = self.policy.proof;
-            let lasting =
-                self.recorder.with_service(|service, now_ns| service.claimed_now(proof, now_ns));
+            let Policy { proof, probed_functions, .. } = self.policy;
+            let started_ns =
+                self.recorder.with_fault(self.active[&step].number, |record| record.started);
+            let (lasting, is_silent) = self.recorder.with_service(|service, now_ns| {
+                (
+                    service.claimed_now(*proof, now_ns),
+                    service.is_silent(probed_functions, started_ns),
+                )
+            });
             self.fault(step).open_gap_ns = lasting.map_or(0, |outage| outage.length_ns());
+            self.fault(step).lacks_function = is_silent;
         }
     }
 
@@ -343,6 +365,9 @@ impl<'a> FaultLog<'a> {
                 step,
                 Effect::of_alias(alias, &self.active[&step].blocked.nodes, &self.ids),
             );
+            // But the node may also have stopped long before its command ended.
+            let started_ns = self.recorder.with_fault(number, |record| record.started);
+            self.recorder.record(service::Event::ClaimedSince(started_ns));
         }
     }
 

@@ -24,7 +24,7 @@ pub(super) use schedule_lines::ScheduleLines;
 use super::context::{RunContext, starvation};
 use super::progress;
 use super::replicas::audit::Auditor;
-use crate::plan::{Claim, DiskPlan, NemesisPlan};
+use crate::plan::{Coverage, DiskPlan, NemesisPlan, ProgressClaim};
 use crate::verdict::coverage::{self, Extension};
 use crate::verdict::record::{Fact, LoadRecord, Waits};
 
@@ -34,6 +34,7 @@ mod fault_log;
 mod floods;
 mod recovery;
 mod schedule_lines;
+mod writers;
 
 /// How long the first fault waits for a successful write.
 const FIRST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -61,7 +62,7 @@ pub(super) struct Nemesis<'a> {
     disks: &'a DiskPlan<'a>,
     started: Instant,
     recovery: Recovery<'a>,
-    auditor: Option<Auditor<'a>>,
+    auditor: Auditor<'a>,
     /// The steps that the executor has at present.
     steps: Vec<Step>,
     /// The waits of triggers so far, by their event.
@@ -90,7 +91,7 @@ impl<'a> Nemesis<'a> {
             disks,
             started: Instant::now(),
             recovery: Recovery::new(context, plan, lines.narrator, is_over),
-            auditor: plan.audits.map(|audits| Auditor::new(context, audits)),
+            auditor: Auditor::new(context, plan.audits),
             steps: Vec::new(),
             waits: BTreeMap::new(),
             has_left_sweep: false,
@@ -120,10 +121,10 @@ impl<'a> Nemesis<'a> {
                 self.context.facts.add(Fact::NeverWritten);
                 return self.recovery.result();
             }
-            if policy.awaits_writers {
-                self.recovery.await_writers();
-            }
             self.recovery.read_unused_nodes();
+            if plan.finds_writers && !self.recovery.is_over() {
+                writers::find(self.context);
+            }
         }
 
         let is_complete =
@@ -131,12 +132,14 @@ impl<'a> Nemesis<'a> {
         self.lines.record_if_starved();
         let has_reached_limit =
             is_complete && self.wait_until(self.now_ms() + self.end_ms() - load.time_limit_ms);
-        if has_reached_limit && policy.pace.may_extend {
+        if has_reached_limit && plan.may_extend {
             self.extend()?;
         }
-        if plan.awaits_last_recovery && !self.context.has_seen_violation() {
-            // The restart before the final reads could cure a node that is stuck.
-            self.recovery.await_end_of_outages();
+        // The restart before the final reads could cure a node that is stuck, or has lost data.
+        if !self.context.has_seen_violation() {
+            if plan.awaits_last_recovery {
+                self.recovery.await_end_of_outages();
+            }
             self.audit();
         }
         if let Some((_, outage)) = coverage::too_long_outage(policy, &self.load_record())
@@ -155,7 +158,7 @@ impl<'a> Nemesis<'a> {
         let measured = recorder.with_service(|service, now_ns| LoadRecord {
             availability: availability.with_outages(service, now_ns),
             outages: service.list(now_ns),
-            claimed_outages: service.claimed(policy.proof, 0, now_ns),
+            claimed_outages: progress::claimed_outages(policy, service, now_ns),
             longest_gap_ns: service.longest_write_gap(now_ns),
             ..LoadRecord::default()
         });
@@ -188,10 +191,8 @@ impl<'a> Nemesis<'a> {
     }
 
     fn audit(&mut self) {
-        if let Some(auditor) = &mut self.auditor
-            && !self.recovery.is_over()
-        {
-            auditor.audit();
+        if !self.recovery.is_over() {
+            self.auditor.audit();
         }
     }
 
@@ -229,7 +230,8 @@ impl<'a> Nemesis<'a> {
             let policy = self.context.policy;
             let mut actions =
                 vec![Action::SetClock(0), Action::At(GAP_MS), Action::Await(Wait::Recovery)];
-            let has_node = matches!(extension, Extension::TestAim(Claim { node: Some(_), .. }));
+            let has_node =
+                matches!(extension, Extension::TestAim(ProgressClaim { node: Some(_), .. }));
             let spare = step.order.iter().filter(|node| policy.roles.can_spare(&[node.0]));
             if !has_node
                 && spare.count() != 1
@@ -251,7 +253,7 @@ impl<'a> Nemesis<'a> {
     }
 
     fn next_extension(&self) -> Option<Extension> {
-        if self.context.policy.is_search_seed {
+        if self.context.policy.coverage == Coverage::Shared {
             return coverage::extension_of_seed(self.context.policy, &self.load_record());
         }
         let gaps = coverage::load_gaps(self.context.policy, &self.load_record());
@@ -262,7 +264,8 @@ impl<'a> Nemesis<'a> {
     /// number of earlier tries.
     fn step_for(&self, extension: &Extension, turn: usize, has_extra_time: bool) -> Option<Step> {
         let plan = self.plan;
-        let test = |claim: Claim| claim.test(&plan.script, &self.context.policy.roles, turn);
+        let test =
+            |claim: ProgressClaim| claim.test(&plan.script, &self.context.policy.roles, turn);
         let has_tries = turn < TRIES;
         match *extension {
             Extension::Inject(request) if has_tries => Some(plan.script.step(request, turn, 0)),
@@ -283,7 +286,7 @@ impl<'a> Nemesis<'a> {
                 // Without an aim, it hits the leader and a follower in turn.
                 let in_turn = FaultRequest::of_one_node(request.kind, turn.is_multiple_of(2));
                 request.aim = request.aim.or(in_turn.aim);
-                Some(Step { awaits_progress: false, ..test(Claim { request, node: None }) })
+                Some(Step { awaits_progress: false, ..test(ProgressClaim { request, node: None }) })
             }
             _ => None,
         }
@@ -375,7 +378,8 @@ impl Run for Nemesis<'_> {
     fn observe(&mut self, line: u32, condition: Condition, start_ms: Range<u64>) -> LineState {
         let origin = self.started - self.context.recorder.started();
         let in_history = |time_ms| (origin + Duration::from_millis(time_ms)).as_nanos() as u64;
-        let start_ns = in_history(start_ms.start)..in_history(start_ms.end);
+        let reached_ns = self.recovery.faults.get_mut().before_command(in_history(start_ms.start));
+        let start_ns = reached_ns..in_history(start_ms.end);
         let state =
             self.lines.observe(line, condition, start_ns, self.recovery.faults.get_mut().active());
         self.update_demand();
@@ -412,7 +416,7 @@ impl Run for Nemesis<'_> {
                 self.recovery.sleep_until(Instant::now() + IDLE_TIME);
             }
             (Wait::CommandsPaused, Some(commands)) => {
-                if !policy.has_client {
+                if !policy.has_client() {
                     // Nothing uses the disk while the commands pause.
                     nodes.stop_waiting_for_calls();
                 }
@@ -425,7 +429,7 @@ impl Run for Nemesis<'_> {
             }
             (Wait::TimeForSweep, _) => {
                 self.has_left_sweep =
-                    policy.pace.may_shorten_sweep && recorder.started().elapsed() > SWEEP_END;
+                    self.plan.may_shorten_sweep && recorder.started().elapsed() > SWEEP_END;
                 return !self.has_left_sweep;
             }
             (Wait::Progress(step), _) => self.recovery.await_progress(step),

@@ -98,7 +98,7 @@ impl<'a> Recovery<'a> {
     /// Waits until `time`. Returns `false` if the load ends first.
     pub fn sleep_until(&self, time: Instant) -> bool {
         let interval = if self.plan.has_disks
-            || self.context.policy.accepts_causes
+            || self.context.policy.accepts_causes()
             || self.context.nodes.has_supervisor()
         {
             SUPERVISION_WITH_DISKS
@@ -141,16 +141,6 @@ impl<'a> Recovery<'a> {
             if has_held || Instant::now() >= deadline { Next::Done } else { Next::Wait }
         });
         has_held && !self.is_over()
-    }
-
-    /// Waits until the load has shown whether several nodes accept writes. Only then must each accept the final ones.
-    pub fn await_writers(&self) {
-        const TIMEOUT: Duration = Duration::from_secs(2);
-        let writes_max = WRITES_MIN * u64::from(self.context.node_count());
-        self.wait_for(TIMEOUT, POLL_INTERVAL, || {
-            let seen = self.context.recorder.availability();
-            seen.had_several_writers || seen.had_refused_write || seen.writes.served >= writes_max
-        });
     }
 
     /// Reads at the nodes that the load has not reached yet. Only its behaviour before the first fault
@@ -199,8 +189,7 @@ impl<'a> Recovery<'a> {
             self.await_readiness();
         }
         self.await_end_of_outages();
-        let has_shown_enough =
-            self.context.policy.pace.ends_at_violation && self.context.has_seen_violation();
+        let has_shown_enough = self.plan.ends_at_violation && self.context.has_seen_violation();
         !self.is_over() && !has_shown_enough
     }
 
@@ -419,7 +408,7 @@ impl<'a> Recovery<'a> {
         Health {
             calm_since,
             // Without a client, only the readiness of a node shows that it serves.
-            written: if policy.has_client { written } else { Instant::now() },
+            written: if policy.has_client() { written } else { Instant::now() },
             served: served.collect(),
             grace: DISK_GRACE + policy.failover,
         }
@@ -455,7 +444,7 @@ impl<'a> Recovery<'a> {
     /// load alone shows the outage.
     fn is_confirmed(&self, part: Part, is_shown: bool) -> bool {
         match part {
-            Part::Node(node) if !self.context.policy.pins_all_clients => {
+            Part::Node(node) if !self.context.policy.has_maelstrom_nodes() => {
                 let serves = self.answers(NodeId(node), READ_TIMEOUT);
                 if serves {
                     self.context.recorder.record(Event::NodeServed(node));

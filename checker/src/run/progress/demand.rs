@@ -2,7 +2,7 @@
 
 use quorate_harness::internal::service::Demand;
 
-use crate::plan::Policy;
+use crate::plan::{Coverage, Policy};
 
 /// How old the evidence of a key may be.
 pub(super) const AGE_NS_MAX: u64 = 1_000_000_000;
@@ -43,11 +43,13 @@ pub(in crate::run) fn demand(
     if let Some(of_line) = of_line {
         return Some(Demand { latency_ns: faults.latency_ns, ..of_line });
     }
-    if faults.are_claimed && policy.is_search_seed && !faults.await_progress {
+    if faults.are_claimed && policy.coverage == Coverage::Shared && !faults.await_progress {
         let age_ns_max = Some(2 * AGE_NS_MAX);
         return Some(Demand { since_ns: faults.changed_ns + STORM_GRACE_NS, age_ns_max, ..usual });
     }
-    if faults.are_claimed || (faults.count > 0 && policy.load.written_lines.is_some()) {
+    if faults.are_claimed
+        || (faults.count > 0 && (policy.is_written() || policy.has_outside_faults))
+    {
         return Some(usual);
     }
 

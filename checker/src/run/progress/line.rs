@@ -171,7 +171,7 @@ impl Line {
             Condition::SameLeader { ms } => {
                 self.poll_same_leader(ms * NS_PER_MS, &count, service, view)?
             }
-            Condition::NewLeaderWithin { .. } => self.poll_new_leader(&count, view)?,
+            Condition::NewLeaderWithin { .. } => self.poll_new_leader(&count, service, view)?,
         };
         Some(self.observation(outcome, &count, view))
     }
@@ -342,13 +342,29 @@ impl Line {
         }
     }
 
-    fn poll_new_leader(&self, count: &Count, view: &View<'_>) -> Option<LineResult> {
+    fn poll_new_leader(
+        &self,
+        count: &Count,
+        service: &Service,
+        view: &View<'_>,
+    ) -> Option<LineResult> {
         let deadline_ns = count.time_ns.end;
         if self.leader.is_none() && view.leader.is_some() {
             // This node may have led before the fault, too.
             return Some(LineResult::Untested);
         }
         if self.has_new_leader(view) {
+            // The time of an election during a user's command is unknown, but the outage of writes bounds it.
+            let outages = self.long_outages(
+                deadline_ns.saturating_sub(count.time_ns.start),
+                count,
+                service,
+                view,
+            );
+            let is_earlier = |outage: &Outage| outage.time_ns.end < count.time_ns.start;
+            if view.policy.has_outside_faults && outages.iter().any(is_earlier) {
+                return Some(LineResult::Untested);
+            }
             // The status of a node is read only now and then.
             let is_in_time =
                 view.now_ns <= deadline_ns + view.policy.pace.status_interval.as_nanos() as u64;

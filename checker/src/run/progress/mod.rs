@@ -14,4 +14,6 @@ mod waits;
 pub(super) use demand::{ActiveFaults, demand};
 pub(super) use line::View;
 pub(super) use lines::Lines;
-pub(super) use waits::{Deadlines, Next, failing_parts, has_progress, stalled_progress};
+pub(super) use waits::{
+    Deadlines, Next, claimed_outages, failing_parts, has_progress, stalled_progress,
+};

@@ -3,7 +3,9 @@
 use std::ops::Range;
 
 use quorate_harness::internal::load::Availability;
-use quorate_harness::internal::service::{ClaimedOutage, Count, Function, Outage, Part, Service};
+use quorate_harness::internal::service::{
+    ClaimedOutage, Count, Function, IN_FLIGHT_NS, Outage, Part, Service,
+};
 
 use crate::plan::Policy;
 
@@ -72,6 +74,19 @@ pub(in crate::run) fn stalled_progress(
         .then_some(outage)
 }
 
+/// The outages during claims, and the times without a success that reach their limit.
+pub(in crate::run) fn claimed_outages(
+    policy: &Policy,
+    service: &Service,
+    now_ns: u64,
+) -> Vec<ClaimedOutage> {
+    let least_ns = policy.outage_max_ns() - IN_FLIGHT_NS;
+    let mut outages =
+        service.claimed_silences(&policy.probed_functions, policy.proof, least_ns, now_ns);
+    outages.extend(service.claimed(policy.proof, 0, now_ns));
+    outages
+}
+
 /// Whether the system serves steadily during a fault. `writes`: the count of that fault.
 pub(in crate::run) fn has_progress(
     policy: &Policy,
@@ -84,4 +99,5 @@ pub(in crate::run) fn has_progress(
     now_ns >= first_ns + PROGRESS_NS_MIN
         && recent.iter().all(|outage| outage.lost_nodes.is_empty())
         && service.claimed_now(policy.proof, now_ns).is_none()
+        && !service.is_silent(&policy.probed_functions, writes.time_ns.start)
 }

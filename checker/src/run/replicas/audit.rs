@@ -1,18 +1,16 @@
-//! Looks for damage between the storms of a search: reads the keys at every node, and compares the replicas.
-//! The next storm could repair a replica, and the next write could hide a lost one.
+//! Looks for damage while no fault is active: between the storms of a search, and at the end of any load. The next
+//! storm or the final restart could repair a replica, and the next write could hide a lost one.
 //!
-//! The reads are part of the history. One that fails accuses no node, because the load tests whether nodes serve.
-//!
-//! Before them, all faults are healed, and every node must serve again. The replicas are compared
-//! for Quorate, and for a system with a `digest`. The reads have processes from 940000000 on, and
-//! the keys from `k900010000` on are written only once.
+//! The reads are part of the history, with processes from 940000000 on. One that fails accuses no node, because the load
+//! tests whether nodes serve.
 
+use std::ops::Range;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::Client;
-use quorate_harness::internal::load::{AUDIT_PROCESSES, Process};
+use quorate_harness::internal::load::{AUDIT_PROCESSES, ColdKeys, Process};
 use quorate_harness::internal::nodes::subject::Serving;
 use quorate_harness::internal::workloads::{Completion, Operation};
 
@@ -48,8 +46,6 @@ struct Reader {
     client: Option<Box<dyn Client>>,
     /// Number of its processes so far.
     processes: u64,
-    /// Number of the keys that are written once, and that it has read.
-    read_keys: usize,
 }
 
 impl<'a> Auditor<'a> {
@@ -59,20 +55,22 @@ impl<'a> Auditor<'a> {
         if !is_pinned {
             nodes.truncate(1);
         }
-        let reader = |node| Reader {
-            node: NodeId(node),
-            is_pinned,
-            client: None,
-            processes: 0,
-            read_keys: 0,
-        };
+        let reader = |node| Reader { node: NodeId(node), is_pinned, client: None, processes: 0 };
         Auditor { context, plan, readers: nodes.into_iter().map(reader).collect() }
     }
 
     /// Call it while no fault is active.
     pub fn audit(&mut self) {
         let context = self.context;
-        let AuditPlan { failover, renews_clients } = self.plan;
+        let (failover, renews_clients) = match self.plan {
+            AuditPlan::ColdKeys => (context.policy.failover, true),
+            AuditPlan::AllKeys { failover, renews_clients } => (failover, renews_clients),
+        };
+        let is_full = self.plan != AuditPlan::ColdKeys;
+        let used = if is_full { context.recorder.keys(context.load.keys) } else { 0 };
+        if is_full {
+            context.recorder.with_cold_keys(ColdKeys::release);
+        }
         // The nodes of Maelstrom may agree only later.
         let workload = context.load.workload;
         if let Some(read) = workload.plain_read()
@@ -85,7 +83,8 @@ impl<'a> Auditor<'a> {
                     if !reader.is_pinned || context.policy.must_serve(reader.node.0, &availability)
                     {
                         scope.spawn(move || {
-                            reader.read_keys(context, read, deadline);
+                            let shared_keys = used.saturating_sub(SHARED_KEYS_MAX)..used;
+                            reader.read_keys(context, read, shared_keys, deadline);
                             if renews_clients {
                                 // A client program ends with the thread that has started it.
                                 reader.client = None;
@@ -95,7 +94,9 @@ impl<'a> Auditor<'a> {
                 }
             });
         }
-        digests::compare(context, failover / 4);
+        if is_full {
+            digests::compare(context, failover / 4);
+        }
     }
 }
 
@@ -104,20 +105,20 @@ impl Reader {
         &mut self,
         context: &RunContext<'_>,
         read: fn(usize) -> Operation,
+        shared_keys: Range<usize>,
         deadline: Instant,
     ) {
-        let RunContext { load, recorder, .. } = context;
-        let used = recorder.keys(load.keys);
-        let mut shared_keys = (used.saturating_sub(SHARED_KEYS_MAX)..used).peekable();
-        let write_once_keys = recorder.write_once_keys();
-
+        let mut shared_keys = shared_keys.peekable();
+        let node = self.node.0;
+        let take_cold_key = || context.recorder.with_cold_keys(|cold| cold.take_unread(node));
+        let mut cold_key = take_cold_key();
         // A client that is not pinned moves on after each refusal, until it is at the leader.
         let failures_max =
             FAILURES_MAX + if self.is_pinned { 0 } else { u32::from(context.node_count()) };
         let mut failures = 0;
         let mut process = None;
         while failures < failures_max && Instant::now() < deadline && !context.has_failure() {
-            let Some(&key) = shared_keys.peek().or(write_once_keys.get(self.read_keys)) else {
+            let Some(&key) = shared_keys.peek().or(cold_key.as_ref()) else {
                 break;
             };
             let Some(mut reading) = process.take().or_else(|| self.next_process(context)) else {
@@ -126,7 +127,7 @@ impl Reader {
             match reading.run(&read(key)) {
                 Completion::Ok(_) => {
                     if shared_keys.next().is_none() {
-                        self.read_keys += 1;
+                        cold_key = take_cold_key();
                     }
                     process = Some(reading);
                 }
@@ -137,6 +138,9 @@ impl Reader {
                     self.client = Some(reading.into_client());
                 }
             }
+        }
+        if let Some(key) = cold_key {
+            context.recorder.with_cold_keys(|cold| cold.put_back(node, key));
         }
         if let Some(process) = process {
             self.client = Some(process.into_client());

@@ -9,6 +9,7 @@ use quorate_client::wire::NodeId;
 use quorate_harness::internal::nodes::{Digest, Replica};
 use quorate_lab::internal::lock::lock;
 
+use crate::plan::DigestSource;
 use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
 
@@ -101,7 +102,7 @@ impl Digests {
 /// A difference ends the load.
 pub(crate) fn compare(context: &RunContext<'_>, pause: Duration) {
     let RunContext { policy, nodes, digests, .. } = context;
-    if nodes.ids().len() < 2 || !(policy.compares_replicas || policy.has_digest_field) {
+    if nodes.ids().len() < 2 || policy.digests == DigestSource::None {
         return;
     }
     let before = lock(digests).comparisons.clone();
@@ -143,7 +144,7 @@ pub(crate) fn read_position(
 /// Returns whether the node has given a digest.
 fn read(context: &RunContext<'_>, id: NodeId) -> bool {
     let RunContext { policy, nodes, digests, .. } = context;
-    if policy.has_digest_field {
+    if policy.digests == DigestSource::Field {
         return matches!(read_position(context, id), Some(Ok(_)));
     }
     let Some(replicas) = nodes.status(id) else { return false };

@@ -4,10 +4,10 @@
 //! may destroy its state. The first kills the commands that still run; the second needs them all to have ended.
 //!
 //! After the load, some commands may still be running. The checker waits for them if the final
-//! command is a `finally_` command, or if no load command has succeeded yet. If they outlast
+//! command is a `finally_` command, if no load command has succeeded yet, or if one has never ended.
+//! If they outlast
 //! `command_timeout` and the directory has an `eventually_` command, the checker runs that as the
-//! final command, and does not report the timeout. The output of a single run names the final
-//! commands that it left out.
+//! final command, and does not report the timeout.
 
 use quorate_harness::internal::nodes::CommandKind::{Eventually, Finally};
 
@@ -23,7 +23,7 @@ impl CommandRunner<'_> {
             self.await_running(is_cancelled);
         } else {
             // A driver that outlasts every load would otherwise never reach its own checks.
-            self.find_overdue(&|| is_cancelled() || (!needs_all && self.has_driver_succeeded()));
+            self.find_overdue(&|| is_cancelled() || (!needs_all && self.has_tested_running()));
         }
         self.kill_running();
     }
@@ -51,7 +51,10 @@ impl CommandRunner<'_> {
         self.plan.ending.select(possible)
     }
 
-    fn has_driver_succeeded(&self) -> bool {
-        self.state().records.iter().any(|record| record.kind.is_driver() && record.succeeded > 0)
+    /// Whether some driver has succeeded, and each command that still runs has ended before.
+    fn has_tested_running(&self) -> bool {
+        let state = self.state();
+        state.records.iter().any(|record| record.kind.is_driver() && record.succeeded > 0)
+            && state.running.iter().all(|(index, _)| state.records[*index].has_ended())
     }
 }

@@ -32,6 +32,28 @@ mod process;
 /// Interval at which a wait for commands checks whether it is cancelled.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+const DRIVERS: [CommandKind; 3] =
+    [CommandKind::ParallelDriver, CommandKind::SerialDriver, CommandKind::SingletonDriver];
+
+/// Whether the run of a seed is sure to start the command `name`. `names`: all commands, ascending.
+pub(crate) fn has_turn(name: &str, names: &[&str], seed: u64) -> bool {
+    let of_kinds = |kinds: &[CommandKind]| {
+        let has_kind =
+            |name: &&str| CommandKind::of(name).is_some_and(|kind| kinds.contains(&kind));
+        Vec::from_iter(names.iter().copied().filter(has_kind))
+    };
+    let chosen = match CommandKind::of(name) {
+        Some(CommandKind::First) => Rng::with_seed(seed).choice(of_kinds(&[CommandKind::First])),
+        Some(kind) if kind.is_driver() => Rng::with_seed(!seed).choice(of_kinds(&DRIVERS)),
+        Some(kind) if kind.is_ending() => {
+            let endings = of_kinds(&[CommandKind::Eventually, CommandKind::Finally]);
+            Some(endings[seed as usize % endings.len()])
+        }
+        _ => Some(name),
+    };
+    chosen == Some(name)
+}
+
 /// The commands of one run.
 pub(super) struct CommandRunner<'a> {
     commands: &'a TestCommands,
@@ -115,7 +137,7 @@ impl<'a> CommandRunner<'a> {
     fn start_load<'scope>(&'scope self, scope: &'scope Scope<'scope, '_>) -> io::Result<()> {
         use CommandKind::{Anytime, ParallelDriver, SerialDriver, SingletonDriver};
         let mut random = Rng::with_seed(!self.plan.seed);
-        let driver = random.choice(self.of_kinds(&[ParallelDriver, SerialDriver, SingletonDriver]));
+        let driver = random.choice(self.of_kinds(&DRIVERS));
         let singleton = driver.filter(|index| self.command(*index).kind == SingletonDriver);
         let repeated = if singleton.is_some() {
             self.of_kinds(&[Anytime])

@@ -43,12 +43,9 @@ impl Alarms {
         Alarms { logs: logs.collect(), words }
     }
 
-    /// Names the nodes at which no alarm could show, because they have printed nothing.
-    pub fn ignored(&self) -> Option<String> {
-        let silent =
-            self.logs.iter().filter(|log| !log.path.metadata().is_ok_and(|file| file.len() > 0));
-        let names = Vec::from_iter(silent.map(|log| format!("n{}", log.node))).join(" ");
-        (!names.is_empty()).then(|| format!("the field `alarm` at {names} (no output)"))
+    /// Whether some node has printed anything, so that an alarm could show; `None` without alarms.
+    pub fn has_log(&self) -> Option<bool> {
+        self.logs.iter().map(|log| log.searched_bytes > 0).max()
     }
 
     /// Searches the new lines, and records the first alarm of each cause at each node.

@@ -22,7 +22,7 @@ use super::disks::final_crash::DiskWatch;
 use super::replicas::digests;
 use crate::interrupts::Interrupts;
 use crate::output::{StatusLine, load_state};
-use crate::plan::WatchPlan;
+use crate::plan::{Accepted, WatchPlan};
 use crate::verdict::record::Fact;
 
 pub(super) mod alarms;
@@ -84,10 +84,7 @@ impl<'a> Watch<'a> {
         while !is_over.load(Ordering::Acquire) && !interrupts.received() && !self.must_end() {
             let state = || load_state(recorder, violation.as_deref());
             line.show(started.elapsed(), state);
-            if !line.is_seen()
-                && context.policy.pace.prints_progress
-                && printed.elapsed() >= PRINT_INTERVAL
-            {
+            if !line.is_seen() && self.plan.prints_progress && printed.elapsed() >= PRINT_INTERVAL {
                 printed = Instant::now();
                 stdio::print_error(format_args!("{} s · {}", started.elapsed().as_secs(), state()));
             }
@@ -150,7 +147,7 @@ impl<'a> Watch<'a> {
             return Some(String::from("an expectation failed"));
         }
         // Only the whole history shows the kind of a violation: a stale read may turn out to be a lost write.
-        if context.policy.accepts_violations {
+        if context.policy.accepted == Accepted::Violations {
             return None;
         }
         let sentence = early_check.poll(context.recorder)?;
@@ -160,9 +157,9 @@ impl<'a> Watch<'a> {
 
     fn must_end(&self) -> bool {
         let context = self.context;
-        let RunContext { policy, nodes, recorder, .. } = context;
+        let RunContext { nodes, recorder, .. } = context;
         // An active fault may still reveal more, such as the loss of the writes that a read missed.
-        let has_shown_enough = policy.pace.ends_at_violation
+        let has_shown_enough = self.plan.ends_at_violation
             && context.has_seen_violation()
             && (recorder.active_faults().is_empty() || self.has_storm_shown_enough());
         has_shown_enough
@@ -196,17 +193,14 @@ impl<'a> Watch<'a> {
         }
 
         // The verdict of a deterministic run follows at once.
-        if !context.policy.pace.prints_progress {
+        if !self.plan.prints_progress {
             return;
         }
         if self.plan.stop_at_first {
             stdio::print_error(format_args!("checker: invalid, nodes are frozen: {sentence}"));
         } else if !line.is_seen() {
-            let next = if context.policy.pace.ends_at_violation {
-                "the load ends"
-            } else {
-                "the run continues"
-            };
+            let next =
+                if self.plan.ends_at_violation { "the load ends" } else { "the run continues" };
             stdio::print_error(format_args!("checker: invalid, {next}: {sentence}"));
         }
     }

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use quorate_harness::internal::faults::{FaultRequest, Idle, Kind, Needs};
 use quorate_harness::internal::load::Tally;
+use quorate_terminal::counted;
 
-use super::{Extension, Gap, OK_MIN, QUORUM_NS_MIN, has_successes, shortage};
+use super::{Extension, Gap, OK_MIN, QUORUM_NS_MIN, has_successes};
 use crate::plan::Policy;
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
@@ -92,7 +93,7 @@ pub(super) fn explain_idle_fault(
     } else if policy.has_outside_faults {
         (
             "the node kept answering as before, or answered again before the heal",
-            "correct the command, so that the node stays out until `heal`; aim a partition at a node that serves; or remove the `alias`",
+            "correct the command, so that the node stays out until `heal`, or remove the `alias`",
         )
     } else if injected.fault.kind().needs == Needs::Commands {
         (
@@ -113,7 +114,7 @@ pub(super) fn explain_idle_fault(
 }
 
 fn remedy_for_missed_leader(policy: &Policy) -> &'static str {
-    if policy.has_foreign_client {
+    if policy.is_described() {
         "check the field `leader` with `checker try`; if elections take long, raise --nemesis-interval"
     } else {
         "the cluster had no leader at those times; raise --nemesis-interval, or use a quieter machine"
@@ -137,7 +138,7 @@ pub(crate) fn left_out(policy: &Policy, load: &LoadRecord) -> Vec<(Kind, &'stati
         }
     }
 
-    if policy.load.may_need_no_peers && load.are_links_unused {
+    if policy.has_maelstrom_nodes() && load.are_links_unused {
         let kinds: BTreeSet<Kind> =
             load.faults.iter().map(|injected| injected.fault.kind()).collect();
         for kind in kinds.into_iter().filter(|kind| kind.affects_only_messages) {
@@ -209,9 +210,10 @@ fn few_successes_during(
     if !(had_time || allows_operations && had_quorum) {
         return None;
     }
-    let (function, shortage) =
-        shortage(&policy.load.functions, &load.ok_during(request.kind), OK_MIN)?;
-    let reason = format!("{shortage} during {} faults", request.kind);
+    let ok = load.ok_during(request.kind);
+    let function = policy.load.functions.iter().find(|function| ok.of(function) < OK_MIN)?;
+    let operations = counted(ok.of(function), &format!("{function} operation"));
+    let reason = format!("only {operations} succeeded during {} faults", request.kind);
     Some(Gap::new(KIND_UNTESTED, reason, Extension::InjectLong(request)).for_shortage_of(function))
 }
 

@@ -1,25 +1,30 @@
-//! The minimum coverage of a valid run, and what a run still lacks of it. The load continues until
-//! it lacks nothing; a gap that remains makes the run vacuous.
+//! What a test claims, and the evidence that it still lacks. A run extends its load until it lacks nothing; a gap that
+//! remains makes it vacuous.
+//!
+//! `claims.rs` has the list, and `covered.rs` the evidence. A run that must test its faults alone knows more about them
+//! than a sum of seeds does: `kinds.rs`, `progress.rs` and `written.rs` find the fault that it needs next.
 
 use quorate_harness::internal::faults::{Fault, FaultRequest};
-use quorate_harness::internal::load::Tally;
 use quorate_harness::internal::workloads::key_name;
 use quorate_terminal::counted;
 
-use super::many::BrokenRule;
 use super::record::{Fact, LoadRecord, RunRecord};
-use super::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, NO_OVERLAP, Rule, UNWRITTEN_KEY};
-use crate::plan::{Claim, Policy};
+use super::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, Rule, UNWRITTEN_KEY};
+use crate::plan::{ClientKind, Coverage, DigestSource, Policy, ProgressClaim};
 
+mod claims;
 mod commands;
+mod covered;
 mod kinds;
 mod progress;
-pub(super) mod search;
+mod search;
 mod written;
 
+use claims::Claim;
+pub(crate) use covered::{Covered, has_reached_any};
 pub(crate) use kinds::{absent_function, has_misfired, left_out};
-pub(crate) use progress::{extension_of_seed, proven_claims, too_long_outage};
-use search::{Covered, Requirements};
+pub(crate) use progress::{extension_of_seed, too_long_outage};
+pub(crate) use search::Requirements;
 
 /// The least number of successes of each function, and of operations that overlap.
 pub(crate) const OK_MIN: u64 = 5;
@@ -38,7 +43,10 @@ const WRITES_PER_UNWRITTEN_KEY: u64 = 4;
 /// The time with a quorum that suffices for some elections and some operations.
 const QUORUM_NS_MIN: u64 = 1_000_000_000;
 
-/// Something that a run lacks.
+/// The totals of a run also count its final reads and writes.
+const IN_RUN: &str = "during the load";
+
+/// Something that a test lacks.
 #[derive(Clone, Debug)]
 pub(crate) struct Gap {
     pub rule: Rule,
@@ -81,74 +89,80 @@ pub(crate) enum Extension {
     /// Inject a fault for this request that leaves a quorum, and time for operations.
     InjectLong(FaultRequest),
     /// Inject a fault that decides this claim.
-    TestAim(Claim),
+    TestAim(ProgressClaim),
     /// Inject this fault again.
     Repeat(Fault),
     /// Only another run helps.
     None,
 }
 
-/// Something that a valid test must show. A run meets it alone, and a search in the sum of its seeds.
-struct Requirement {
-    /// Whether a run must meet it by itself.
-    applies: fn(&Policy, &LoadRecord) -> bool,
-    in_run: fn(&Policy, &LoadRecord) -> Vec<Gap>,
-    in_search: fn(&Requirements, &Covered) -> Option<BrokenRule>,
-}
-
-/// In the order in which their gaps are best closed.
-const REQUIREMENTS: [Requirement; 6] = [
-    Requirement {
-        applies: |_, _| true,
-        in_run: |policy, load| Vec::from_iter(few_successes(policy, load)),
-        in_search: search::few_successes,
-    },
-    Requirement {
-        applies: |policy, load| chooses_faults(policy) && has_successes(policy, load),
-        in_run: progress::gaps,
-        in_search: search::untested_claim,
-    },
-    Requirement {
-        applies: |policy, _| chooses_faults(policy),
-        in_run: kinds::gaps,
-        in_search: search::missing_fault,
-    },
-    // What the user has written must take place: the lines of a schedule, and the checks of a search.
-    Requirement { applies: |_, _| true, in_run: written::gaps, in_search: search::nothing_reached },
-    Requirement {
-        applies: |policy, load| !policy.is_search_seed && has_successes(policy, load),
-        in_run: |policy, load| Vec::from_iter(no_overlap(policy, load)),
-        in_search: search::no_overlap,
-    },
-    Requirement {
-        applies: |policy, _| !policy.is_search_seed && policy.load.needs_all_keys,
-        in_run: |policy, load| Vec::from_iter(unwritten_keys(policy, load)),
-        // Seeds share no keys.
-        in_search: |_, _| None,
-    },
-];
-
 /// Returns all that a finished run lacks.
 pub(super) fn gaps(policy: &Policy, record: &RunRecord) -> Vec<Gap> {
+    let mut claims = Vec::from_iter((policy.coverage != Coverage::Shared).then_some(Claim::Driver));
+    if policy.is_whole_test {
+        claims.extend([Claim::Alarms, Claim::Assertions]);
+    }
     let mut gaps = load_gaps(policy, &record.load);
     gaps.extend(missing_final_checks(policy, record));
-    gaps.extend(commands::gap(policy, record));
+    let of_checks = unmet(&claims, &Covered::of_run(policy, record), "");
+    if of_checks.is_empty() {
+        gaps.extend(commands::gap(policy, record));
+    }
+    gaps.extend(of_checks);
     gaps
 }
 
+/// Returns what the load of a run lacks, in the order in which that is best supplied.
 pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
-    let required = REQUIREMENTS.iter().filter(|row| (row.applies)(policy, load));
-    required.flat_map(|row| (row.in_run)(policy, load)).collect()
+    let mut gaps = Vec::from_iter(few_successes(policy, load));
+    let has_successes = gaps.is_empty();
+    match &policy.coverage {
+        Coverage::Shared => return gaps,
+        Coverage::FixedLength => {}
+        Coverage::Written { faults, conditions } => {
+            gaps.extend(written::gaps(faults, conditions, policy, load))
+        }
+        Coverage::Extended => {
+            if has_successes {
+                gaps.extend(progress::gaps(policy, load));
+            }
+            gaps.extend(kinds::gaps(policy, load));
+            // Each kind may have been left out. Nodes for Maelstrom may need no peers.
+            if gaps.is_empty() && policy.load.wants_faults && !policy.has_maelstrom_nodes() {
+                gaps.extend(Claim::AnyFault.gap(&Covered::of_load(policy, load), IN_RUN));
+            }
+        }
+    }
+    if has_successes && policy.load.needs_overlap {
+        let least = match policy.coverage {
+            Coverage::FixedLength => u64::from(load.availability.answered >= ANSWERED_FOR_OVERLAP),
+            _ => OK_MIN,
+        };
+        gaps.extend(Claim::Overlap { least }.gap(&Covered::of_load(policy, load), IN_RUN));
+    }
+    if matches!(policy.client, ClientKind::Quorate | ClientKind::Described) {
+        gaps.extend(unwritten_keys(policy, load));
+    }
+    gaps
 }
 
-/// Each rule that a search breaks, with its remedy.
-pub(super) fn search_gaps(search: &Requirements, covered: &Covered) -> Vec<BrokenRule> {
-    REQUIREMENTS.iter().filter_map(|row| (row.in_search)(search, covered)).collect()
+/// Returns what all runs of a command line lack together. `is_part`: whether other shards have further seeds.
+pub(super) fn gaps_of_seeds(
+    search: Option<&Requirements>,
+    covered: &Covered,
+    is_part: bool,
+) -> Vec<Gap> {
+    let mut claims = search.map(|search| search.claims(covered)).unwrap_or_default();
+    claims.extend(Claim::of_checks(covered));
+    claims.retain(|claim| !(is_part && claim.needs_all_shards()));
+    unmet(&claims, covered, "in valid seeds")
 }
 
-/// Whether a run may add the faults that it lacks.
-fn chooses_faults(policy: &Policy) -> bool {
-    !policy.is_search_seed && !policy.has_fixed_length && policy.load.written_lines.is_none()
+/// The first gap of each rule.
+fn unmet(claims: &[Claim], covered: &Covered, place: &str) -> Vec<Gap> {
+    let mut gaps = Vec::from_iter(claims.iter().filter_map(|claim| claim.gap(covered, place)));
+    gaps.dedup_by_key(|gap| gap.rule);
+    gaps
 }
 
 /// If too few operations succeed at all, that explains every other shortage.
@@ -156,37 +170,32 @@ fn has_successes(policy: &Policy, load: &LoadRecord) -> bool {
     few_successes(policy, load).is_none()
 }
 
-/// Without a write, the faults of a load had nothing to lose.
-fn no_write(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
-    if !policy.awaits_first_write || load.availability.writes.served > 0 {
-        return None;
-    }
-    Some(Gap::new(FEW_SUCCESSES, "no write of the load succeeded", Extension::None))
-}
-
 fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
-    if policy.is_search_seed {
-        return no_write(policy, load);
+    if policy.coverage == Coverage::Shared {
+        // Without a write, the faults of a seed had nothing to lose.
+        let lacks_write = policy.awaits_first_write && load.availability.writes.served == 0;
+        return lacks_write
+            .then(|| Gap::new(FEW_SUCCESSES, "no write of the load succeeded", Extension::None));
     }
     let mut functions = policy.load.functions.clone();
     let mut least = OK_MIN;
-    if policy.has_fixed_length {
+    if policy.coverage == Coverage::FixedLength {
         functions.retain(|function| !was_only_unlucky(function, policy, load));
         least = 1;
     }
+    let mut claims = Vec::from_iter(
+        functions.iter().map(|name| Claim::Function { name: name.to_string(), least }),
+    );
     // A rare function needs a success only if it was tried often enough.
-    let failures = load.availability.failures.iter();
-    let often_failed = failures.filter(|(_, failures)| failures.errors >= OK_MIN);
-    let rare: Vec<&str> = often_failed
-        .map(|(name, _)| name.as_str())
-        .filter(|name| !policy.load.functions.contains(name))
-        .collect();
-
-    let (function, shortage) =
-        shortage(&functions, &load.ok, least).or_else(|| shortage(&rare, &load.ok, 1))?;
-    // The totals of a run also count its final reads and writes.
-    let reason = format!("{shortage} during the load");
-    Some(Gap::new(FEW_SUCCESSES, reason, Extension::Wait).for_shortage_of(function))
+    for (name, failures) in &load.availability.failures {
+        if failures.errors >= OK_MIN
+            && load.ok.of(name) == 0
+            && !policy.load.functions.contains(&name.as_str())
+        {
+            claims.push(Claim::Function { name: name.clone(), least: 1 });
+        }
+    }
+    unmet(&claims, &Covered::of_load(policy, load), IN_RUN).pop()
 }
 
 /// Whether a conditional function was tried too seldom to find its value.
@@ -194,31 +203,6 @@ fn was_only_unlucky(function: &'static str, policy: &Policy, load: &LoadRecord) 
     let failures = load.availability.failures.get(function);
     policy.load.conditional_functions.contains(&function)
         && failures.is_none_or(|failures| (1..=MISMATCHES_MAX).contains(&failures.mismatches))
-}
-
-/// A function that has succeeded fewer than `least` times, and that fact in words.
-fn shortage<'a>(functions: &[&'a str], ok: &Tally, least: u64) -> Option<(&'a str, String)> {
-    let function = functions.iter().find(|function| ok.of(function) < least)?;
-    let operations = counted(ok.of(function), &format!("{function} operation"));
-    Some((function, format!("only {operations} succeeded")))
-}
-
-fn no_overlap(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
-    let overlapping = load.availability.overlapping;
-    let answered = load.availability.answered;
-    let is_enough = if policy.has_fixed_length {
-        overlapping > 0 || answered < ANSWERED_FOR_OVERLAP
-    } else {
-        overlapping >= OK_MIN
-    };
-    if is_enough || !policy.load.needs_overlap {
-        return None;
-    }
-    let reason = format!(
-        "only {overlapping} of {} overlapped another, so no race could show",
-        counted(answered, "operation")
-    );
-    Some(Gap::new(NO_OVERLAP, reason, Extension::Wait))
 }
 
 /// No read could show a lost write at a key that was never written.
@@ -245,9 +229,7 @@ fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
         )
     } else if policy.final_operations.has_writes() && !record.has(&Fact::FinalWritesDone) {
         String::from("the final writes are missing")
-    } else if (policy.compares_replicas || policy.has_digest_field)
-        && !record.has(&Fact::ReplicasCompared)
-    {
+    } else if policy.digests != DigestSource::None && !record.has(&Fact::ReplicasCompared) {
         let detail = record.facts().find_map(|fact| match fact {
             Fact::ReplicasNotCompared { detail } => Some(detail.as_str()),
             _ => None,
@@ -255,7 +237,7 @@ fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
         let detail = detail.unwrap_or("a node reports no digest of its state");
         let reason = format!("replicas were not compared: {detail}");
         let gap = Gap::new(FINAL_CHECK_MISSING, reason, Extension::None);
-        if !policy.has_foreign_client {
+        if !policy.is_described() {
             return Some(gap);
         }
         return Some(gap.with_remedy(

@@ -1,11 +1,11 @@
-//! The one rule for progress: while the active faults are among those that the system claims to survive, no outage of
-//! a function may be too long, on any key. Each claim also needs a fault that has lasted long enough to show that.
+//! The one rule for progress: while the active faults are among those that the system claims to survive, each function
+//! needs a success within each limit, on each key. Each claim also needs a fault that has lasted long enough to show that.
 
 use quorate_harness::internal::faults::FaultRequest;
 use quorate_harness::internal::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
 
 use super::{Extension, Gap, QUORUM_NS_MIN, Remedy, left_out};
-use crate::plan::{Claim, Policy};
+use crate::plan::{Coverage, Policy, ProgressClaim};
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{AIM_UNTESTED, OUTAGE, OUTAGE_UNPROVEN, OUTAGE_WITHOUT_FAILOVER, Rule};
 
@@ -29,26 +29,29 @@ pub(crate) fn too_long_outage<'a>(
     })
 }
 
+/// A time without a success is never valid. Only the failures in it decide whether it accuses the system.
 fn rule_of(outage: &ClaimedOutage, policy: &Policy, load: &LoadRecord) -> Option<Rule> {
+    match policy.coverage {
+        Coverage::Written { .. } => {}
+        Coverage::FixedLength => return None,
+        // If drawn faults have overlapped, their claims only count as untested.
+        _ if load.faults_during(&outage.time_ns).len() != 1 => return None,
+        Coverage::Extended | Coverage::Shared => {}
+    }
     let limit_ns = policy.outage_max_ns();
     let allowed_ns = limit_ns + outage.recovery_ns;
-    let rule = if policy.states_failover { OUTAGE } else { OUTAGE_WITHOUT_FAILOVER };
-    if policy.load.written_lines.is_none() {
-        // If drawn faults have overlapped, or left no time to recover, their claims only count as untested.
-        let is_alone = load.faults_during(&outage.time_ns).len() == 1;
-        return (outage.proven_ns > allowed_ns && is_alone && !policy.has_fixed_length)
-            .then_some(rule);
-    }
-
-    // A fault in the last line lasts just as long as the limit.
-    let outlasts =
-        |time_ns: u64| outage.length_ns() + IN_FLIGHT_NS > time_ns && !outage.ends_with_success;
+    // A fault in the last line lasts just as long as the limit, and no further fault can settle a doubt.
+    let outlasts = |time_ns: u64| {
+        policy.is_written()
+            && outage.length_ns() + IN_FLIGHT_NS > time_ns
+            && !outage.ends_with_success
+    };
     let is_mostly_proven = 4 * outage.proven_ns > 3 * outage.length_ns();
     if outage.proven_ns > allowed_ns || (outlasts(allowed_ns) && is_mostly_proven) {
-        return Some(rule);
+        return Some(if policy.states_failover { OUTAGE } else { OUTAGE_WITHOUT_FAILOVER });
     }
-    // No further fault can settle a doubt.
-    (outage.suspect_ns > allowed_ns || outlasts(limit_ns)).then_some(OUTAGE_UNPROVEN)
+    (outage.length_ns() > allowed_ns + IN_FLIGHT_NS || outlasts(limit_ns))
+        .then_some(OUTAGE_UNPROVEN)
 }
 
 /// The claims that a run has not tested: those of its faults, and those of its plan. In a sum over a kind, the kill
@@ -59,7 +62,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         return Vec::new();
     }
     let mut gaps: Vec<Gap> = Vec::new();
-    let mut require = |claim: Claim, faults: &[InjectedFault], lack: &str| {
+    let mut require = |claim: ProgressClaim, faults: &[InjectedFault], lack: &str| {
         let extension = Extension::TestAim(claim);
         let is_proven = faults.iter().any(|fault| proves(fault, claim, policy, load));
         if !is_proven && gaps.iter().all(|gap| gap.extension != extension) {
@@ -72,7 +75,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         // A system may fail over only once, so no earlier fault makes up for a long outage.
         let is_suspect = fault.open_gap_ns >= QUORUM_NS_MIN || has_long_outage(fault, policy, load);
         let faults = &load.faults[if is_suspect { at } else { 0 }..];
-        require(claim_of(fault, policy), faults, "no write succeeded in time");
+        require(claim_of(fault, policy), faults, "not every operation type succeeded in time");
     }
     let left_out = left_out(policy, load);
     for &claim in &policy.load.claims {
@@ -88,14 +91,14 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
 }
 
 /// The claims that a seed has proven for its search. The faults of storms are too short for that.
-pub(crate) fn proven_claims(policy: &Policy, load: &LoadRecord) -> Vec<Claim> {
+pub(super) fn proven_claims(policy: &Policy, load: &LoadRecord) -> Vec<ProgressClaim> {
     let mut proven = Vec::new();
     for (fault, _) in load.faults.iter().zip(&load.steps).filter(|(_, step)| step.awaits_progress) {
-        let of_kind = Claim { request: fault.record.kind.into(), node: None };
+        let of_kind = ProgressClaim { request: fault.record.kind.into(), node: None };
         let claims = policy.load.claims.iter().copied().chain([of_kind]);
         proven.extend(claims.filter(|claim| proves(fault, *claim, policy, load)));
         if has_missed_leader(fault) && untested_node(fault, policy, load).is_none() {
-            proven.push(Claim { request: fault.fault.request(), node: None });
+            proven.push(ProgressClaim { request: fault.fault.request(), node: None });
         }
     }
     proven
@@ -112,14 +115,19 @@ fn has_missed_leader(fault: &InjectedFault) -> bool {
     fault.record.kind.needs_failover && fault.fault.request().names_leader() && !fault.found_leader
 }
 
-fn untested_node(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> Option<Claim> {
+fn untested_node(
+    fault: &InjectedFault,
+    policy: &Policy,
+    load: &LoadRecord,
+) -> Option<ProgressClaim> {
     let request = FaultRequest::of_one_node(fault.record.kind, false);
-    let mut claims = policy.client_nodes.iter().map(|node| Claim { request, node: Some(*node) });
+    let mut claims =
+        policy.client_nodes.iter().map(|node| ProgressClaim { request, node: Some(*node) });
     claims.find(|claim| !load.faults.iter().any(|other| proves(other, *claim, policy, load)))
 }
 
-/// Whether a fault is one of `claim`, and writes have succeeded until its end.
-fn proves(fault: &InjectedFault, claim: Claim, policy: &Policy, load: &LoadRecord) -> bool {
+/// Whether a fault is one of `claim`, and each function has succeeded until its end.
+fn proves(fault: &InjectedFault, claim: ProgressClaim, policy: &Policy, load: &LoadRecord) -> bool {
     let is_leader_claim = claim.request == FaultRequest::of_one_node(claim.request.kind, true);
     let leader = fault.record.struck.as_ref().and_then(|struck| struck.leader);
     let node = if is_leader_claim { leader } else { claim.node };
@@ -131,13 +139,14 @@ fn proves(fault: &InjectedFault, claim: Claim, policy: &Policy, load: &LoadRecor
         && is_claimed(fault, policy)
         && fault.writes.first_ok_ns.is_some_and(|time_ns| time_ns <= fault.held_until_ns)
         && fault.open_gap_ns == 0
+        && !fault.lacks_function
         && !has_long_outage(fault, policy, load)
 }
 
 fn has_long_outage(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
     let mut outages =
         load.claimed_outages.iter().filter(|outage| fault.record.overlaps(&outage.time_ns));
-    outages.any(|outage| outage.suspect_ns > policy.outage_max_ns())
+    outages.any(|outage| outage.length_ns() > policy.outage_max_ns())
 }
 
 /// Whether a fault has hit its aim, and the system claims to accept writes during it.
@@ -152,11 +161,11 @@ fn is_claimed(fault: &InjectedFault, policy: &Policy) -> bool {
 
 /// The claim of a fault of a random node names that node, if the system may depend on it: it may be an unknown
 /// leader, or the fault has lasted long enough for a write.
-fn claim_of(fault: &InjectedFault, policy: &Policy) -> Claim {
+fn claim_of(fault: &InjectedFault, policy: &Policy) -> ProgressClaim {
     let request = fault.fault.request();
     let is_random = request == FaultRequest::of_one_node(request.kind, false);
     let is_suspect = !policy.load.finds_leader || fault.record.quorum_ns >= QUORUM_NS_MIN;
     let names_node =
         (request.kind.needs_failover || policy.has_outside_faults) && is_random && is_suspect;
-    Claim { request, node: if names_node { fault.minority.first().copied() } else { None } }
+    ProgressClaim { request, node: if names_node { fault.minority.first().copied() } else { None } }
 }

@@ -10,8 +10,13 @@ use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
 use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED, LINE_UNTESTED};
 
-pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
-    let Some(lines) = &policy.load.written_lines else { return Vec::new() };
+/// `lines` and `conditions`: see [`Coverage::Written`](crate::plan::Coverage::Written).
+pub(super) fn gaps(
+    lines: &[u32],
+    conditions: &[u32],
+    policy: &Policy,
+    load: &LoadRecord,
+) -> Vec<Gap> {
     let mut gaps = Vec::new();
     let last_healed = load.faults.iter().max_by_key(|fault| fault.record.healed);
     if has_successes(policy, load)
@@ -46,7 +51,7 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let ended_early = "look in the output for what ended the load";
     if let Some(line) = lines.get(load.faults.len()) {
         gaps.push(gap(FAULT_MISSING, format!("the load ended before line {line}"), ended_early));
-    } else if let Some(line) = policy.load.observed_lines.get(load.observations.len()) {
+    } else if let Some(line) = conditions.get(load.observations.len()) {
         let reason = format!("the load ended before line {line} was decided");
         gaps.push(gap(LINE_UNTESTED, reason, ended_early));
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::coverage;
+use super::coverage::{self, Gap, Remedy};
 use crate::exit_code::{CHECKER_FAILED, Verdict};
 
 pub(super) mod rules;
@@ -10,7 +10,7 @@ pub(super) mod rules;
 pub(crate) use rules::RUN_FAILED;
 use rules::Rule;
 
-pub(crate) use super::coverage::search::{Covered, Requirements};
+pub(crate) use super::coverage::{Covered, Requirements};
 
 /// All that the verdict on many runs depends on. None of it depends on their order.
 #[derive(Default)]
@@ -19,9 +19,11 @@ pub(crate) struct ManyRuns<'a> {
     pub results: BTreeSet<RunResult>,
     pub valid_seeds: u64,
     pub vacuous_seeds: u64,
-    pub search: Option<(&'a Requirements, &'a Covered)>,
-    /// Present for all seeds of a campaign, and not for a shard.
-    pub whole_series: Option<&'a Covered>,
+    pub search: Option<&'a Requirements>,
+    /// The sum of the seeds of one test.
+    pub covered: Option<&'a Covered>,
+    /// Whether other shards have further seeds.
+    pub is_part: bool,
     /// The reason why a search could run no seed.
     pub obstacle: Option<&'a str>,
     /// The file that has changed while the seeds ran.
@@ -53,17 +55,20 @@ pub(crate) struct Decision {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct BrokenRule {
+struct BrokenRule {
     rule: Rule,
     /// `None` if a single run explains it.
     reason: Option<String>,
-    remedy: &'static str,
+    remedy: String,
+    /// That of its rule, or of the rule of coverage.
+    name: &'static str,
 }
 
 pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
     let of_runs = runs.results.iter().filter_map(|result| result.rule(runs.search.is_some()));
-    let mut broken =
-        Vec::from_iter(of_runs.map(|rule| BrokenRule { rule, reason: None, remedy: rule.remedy }));
+    let mut broken = Vec::from_iter(
+        of_runs.map(|rule| BrokenRule { reason: None, ..BrokenRule::new(rule, "") }),
+    );
 
     let mut gaps = Vec::new();
     if let Some(file) = runs.changed_file {
@@ -92,19 +97,16 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
                 BrokenRule::new(rules::NO_VALID_RUN, "no seed was valid")
             });
         }
-    } else if let Some((requirements, covered)) = runs.search {
-        if runs.vacuous_seeds > runs.valid_seeds {
+    } else if let Some(covered) = runs.covered {
+        if runs.search.is_some() && runs.vacuous_seeds > runs.valid_seeds {
             let all = runs.vacuous_seeds + runs.valid_seeds;
             gaps.push(BrokenRule::new(
                 rules::MOSTLY_VACUOUS,
                 format!("most seeds were vacuous: {} of {all}", runs.vacuous_seeds),
             ));
         }
-        gaps.extend(coverage::search_gaps(requirements, covered));
-        // Another shard may have the seed that tests the claims.
-        gaps.retain(|gap| gap.rule != rules::AIM_UNTESTED || runs.whole_series.is_some());
-    } else if let Some(covered) = runs.whole_series {
-        gaps.extend(coverage::search::missing_ending(covered, "no seed"));
+        let untested = coverage::gaps_of_seeds(runs.search, covered, runs.is_part);
+        gaps.extend(untested.into_iter().map(|gap| BrokenRule::of_gap(gap, covered)));
     }
 
     broken.extend(gaps);
@@ -217,17 +219,38 @@ impl Decision {
 }
 
 impl BrokenRule {
-    pub fn new(rule: Rule, reason: impl Into<String>) -> BrokenRule {
-        BrokenRule { rule, reason: Some(reason.into()), remedy: rule.remedy }
+    fn new(rule: Rule, reason: impl Into<String>) -> BrokenRule {
+        BrokenRule {
+            rule,
+            reason: Some(reason.into()),
+            remedy: rule.remedy.to_string(),
+            name: rule.name,
+        }
+    }
+
+    fn of_gap(Gap { rule, mut reason, remedy, .. }: Gap, covered: &Covered) -> BrokenRule {
+        let remedy = match remedy {
+            Remedy::Exact(remedy) => remedy,
+            Remedy::ForShortage(Some(function))
+                if let Some(error) = covered.errors.get(&function) =>
+            {
+                reason += &format!("; others failed with: {error}");
+                String::from(
+                    "check the client and the system; `checker run` prints the mistakes of a client",
+                )
+            }
+            Remedy::ForShortage(_) | Remedy::OfRule => rule.remedy.to_string(),
+        };
+        BrokenRule { rule: rules::CLAIM_UNTESTED, reason: Some(reason), remedy, name: rule.name }
     }
 
     /// Replaces the remedy of the rule. `remedy`: empty if the output has one elsewhere.
-    pub fn with_remedy(self, remedy: &'static str) -> BrokenRule {
-        BrokenRule { remedy, ..self }
+    fn with_remedy(self, remedy: &'static str) -> BrokenRule {
+        BrokenRule { remedy: remedy.to_string(), ..self }
     }
 
     fn sentence(&self) -> Option<String> {
         let separator = if self.remedy.is_empty() { "" } else { "; " };
-        Some(format!("{}{separator}{} [{}]", self.reason.as_ref()?, self.remedy, self.rule.name))
+        Some(format!("{}{separator}{} [{}]", self.reason.as_ref()?, self.remedy, self.name))
     }
 }

@@ -76,30 +76,13 @@ rules! {
         remedy: "--resume continues it",
         details: "A summary sees only the missing seeds of such a campaign.";
     SEEDS_MISSING, "seeds-missing", Some(Vacuous), Vacuous,
-        condition: "`summary --complete` lacks a seed or a shard",
-        remedy: "finish each shard with --resume, and merge all of them";
+        condition: "a summary lacks a seed or a shard",
+        remedy: "finish each shard with --resume, and merge all of them; --no-complete accepts a part";
     MOSTLY_VACUOUS, "mostly-vacuous", Some(Vacuous), Vacuous,
         condition: "a search has more vacuous seeds than valid ones",
         remedy: "follow the remedies of the seeds";
-    FEW_SUCCESSES, "few-successes", Some(Vacuous), Vacuous,
-        condition: "in a whole search, an operation type succeeded fewer than five times, or no load command did",
-        remedy: "search for longer, or raise --rate";
-    NO_OVERLAP, "no-overlap", Some(Vacuous), Vacuous,
-        condition: "in a whole search, fewer than five operations overlapped",
-        remedy: "raise --rate or --concurrency";
-    FAULT_MISSING, "fault-missing", Some(Vacuous), Vacuous,
-        condition: "a named or essential kind of fault had no effect in any valid seed, or none reached some role",
-        remedy: "search for longer, or change --nemesis or --time-limit";
-    AIM_UNTESTED, "aim-untested", Some(Vacuous), Vacuous,
-        condition: "no valid seed of a search held a fault long enough to test progress",
-        remedy: "search for longer",
-        details: "A search tests the claims of progress in its first short seed. Its line `progress not tested \
-            during` lists the kinds of faults that lasted long enough in no seed.";
-    ENDING_MISSING, "ending-missing", Some(Vacuous), Vacuous,
-        condition: "an `eventually_` or `finally_` command ended in no seed",
-        remedy: "run more seeds. After a killed command, only eventually_ commands run",
-        details: "The rule applies to a whole campaign, not to a shard. A search counts only seeds with a fault.";
-    NOTHING_REACHED, "nothing-reached", Some(Vacuous), Vacuous,
-        condition: "a search reached none of its assertions",
-        remedy: "check that the system serves, or search for longer";
+    CLAIM_UNTESTED, "claim-untested", Some(Vacuous), Vacuous,
+        condition: "all seeds together break a rule of coverage, which the output names",
+        remedy: "follow the remedy of that rule",
+        details: "A shard leaves progress, workloads and test commands to the summary.";
 }

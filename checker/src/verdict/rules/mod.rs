@@ -4,7 +4,7 @@ use super::coverage::has_misfired;
 use super::observation::Observation;
 use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
 use crate::exit_code::Verdict;
-use crate::plan::{FinalOperations, Policy};
+use crate::plan::{Coverage, FinalOperations, Policy};
 
 mod table;
 
@@ -33,7 +33,7 @@ pub(super) fn of_history(verdict: Verdict, policy: &Policy, record: &RunRecord) 
         }
         Verdict::Valid => None,
         // The check of a history does not count commands.
-        Verdict::Vacuous if !policy.has_client => None,
+        Verdict::Vacuous if !policy.has_client() => None,
         Verdict::Vacuous => Some(FEW_SUCCESSES),
         Verdict::Unknown => Some(UNDECIDED),
         Verdict::Invalid => Some(VIOLATION),
@@ -82,7 +82,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         }
         // Transactions that only read have the same function as those that write.
         Fact::FinalWriteFailed { .. }
-            if policy.has_foreign_client && record.load.availability.writes.served == 0 =>
+            if policy.is_described() && record.load.availability.writes.served == 0 =>
         {
             CLIENT_FAILED
         }
@@ -104,7 +104,9 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::ReplicaDoesNotVote { .. }
         | Fact::MemberChangeUnfinished { .. } => REPLICA_BEHIND,
         Fact::ProtocolError { .. } => PROTOCOL_ERROR,
-        Fact::StartFailed { is_of_node: true, .. } if policy.must_start => PROTOCOL_ERROR,
+        Fact::StartFailed { is_of_node: true, .. } if policy.coverage == Coverage::FixedLength => {
+            PROTOCOL_ERROR
+        }
         Fact::BudgetExceeded { .. } => BUDGET_EXCEEDED,
 
         Fact::NodeGivenUp { .. } => NODE_STAYED_DOWN,
@@ -156,5 +158,5 @@ pub(crate) fn may_be_unsupported(
 ) -> bool {
     // Only the built-in client of Maelstrom's nodes has such reads.
     let is_built_in = matches!(policy.final_operations, FinalOperations::ReadsAfter(_));
-    policy.has_foreign_client && !is_built_in && record.ok.of(&failure.function) == 0
+    policy.is_described() && !is_built_in && record.ok.of(&failure.function) == 0
 }

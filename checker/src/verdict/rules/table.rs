@@ -177,8 +177,8 @@ rules! {
         details: "If the system may take that long, state `failover` in its description; if it need not survive the \
             fault, change `survives`.";
     OUTAGE_UNPROVEN, "aim-untested", Vacuous,
-        condition: "an outage in a schedule may be too long, but clients tried too seldom, or nodes were still recovering",
-        remedy: "raise --concurrency, or lower `timeout` in a description";
+        condition: "an operation type or a key had no success for too long, but clients tried too seldom to blame the system",
+        remedy: "set `client_reconnects` or lower `timeout` in a description, lower --keys, or raise `failover`";
 
     // The minimum coverage.
     NODE_STAYED_DOWN, "incomplete", Vacuous, is_coverage: true,
@@ -211,9 +211,9 @@ rules! {
             such faults leave a majority. If the system recovers slowly, raise `failover` in its description. \
             Without a client, a test command must succeed after the first fault.";
     AIM_UNTESTED, "aim-untested", Vacuous, is_coverage: true,
-        condition: "no fault has shown that writes continue during a fault that the system claims to survive",
+        condition: "no fault has shown that each operation type succeeds during a fault that the system claims to survive",
         remedy: "run for longer; if the system recovers slowly, raise `failover` in its description",
-        details: "Writes must succeed until the end of a fault, for each kind and target (\"aim\") that the system \
+        details: "Operations must succeed until the end of a fault, for each kind and target (\"aim\") that the system \
             claims to survive. The checker adds these faults if a run lacks them:\n\n\
             - `kill`, `pause` and `partition` of the leader, if the test has these kinds. If the checker cannot \
             find the leader, the first of these kinds hits each node in turn. With five nodes or more, `kill` also \
@@ -228,4 +228,20 @@ rules! {
         details: "For the comparison, `digest` must succeed on each replica, and print positions that the replicas \
             share. A run on one node or on a running cluster compares nothing. If the test has `eventually_` or \
             `finally_` commands, one must run to its end. After a killed command, only `eventually_` commands run.";
+    ENDING_MISSING, "ending-missing", Vacuous, is_coverage: true,
+        condition: "an `eventually_` or `finally_` command ran to its end in no seed",
+        remedy: "run more seeds. After a killed command, only eventually_ commands run",
+        details: "A single run adds a seed for each further one. A search counts only seeds with a fault.";
+    COMMAND_MISSING, "command-missing", Vacuous, is_coverage: true,
+        condition: "another test command ran to its end in no seed",
+        remedy: "run more seeds, and let it end within `command_timeout`; give a program that is no check the prefix helper_";
+    NOTHING_REACHED, "nothing-reached", Vacuous, is_coverage: true,
+        condition: "some assertions must be reached, but none was",
+        remedy: "check that the system serves, or run for longer";
+    ALARM_UNTESTED, "alarm-untested", Vacuous, is_coverage: true,
+        condition: "the description has an `alarm`, but no node has printed anything",
+        remedy: "let the nodes log to standard output or standard error, or remove `alarm`";
+    WORKLOAD_MISSING, "workload-missing", Vacuous, is_coverage: true,
+        condition: "a workload of a search ran in no valid seed",
+        remedy: "search for longer, or select one with --workload";
 }

@@ -5,7 +5,7 @@ use quorate_harness::internal::nodes::subject::Serving;
 use quorate_harness::internal::service::ClaimedOutage;
 
 use super::*;
-use crate::plan::Claim;
+use crate::plan::ProgressClaim;
 use crate::verdict::coverage::{Extension, load_gaps};
 
 fn without_writes(aim: &str) -> InjectedFault {
@@ -17,7 +17,7 @@ fn extensions(policy: &Policy, faults: &[InjectedFault]) -> Vec<Extension> {
 }
 
 fn test_of(aim: &str, node: Option<u16>) -> Extension {
-    Extension::TestAim(Claim { request: request(aim), node })
+    Extension::TestAim(ProgressClaim { request: request(aim), node })
 }
 
 #[test]
@@ -48,14 +48,15 @@ fn early_write_or_one_after_the_restart_does_not_count() {
 #[test]
 fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
     let mut policies = [(); 3].map(|()| policy("kill"));
-    policies[1].load.written_lines = Some(vec![7]);
-    policies[2].is_search_seed = true;
+    policies[1].coverage = Coverage::Written { faults: vec![7], conditions: Vec::new() };
+    policies[2].coverage = Coverage::Shared;
     for (length_s, proven_s, ends_with_success, recovery_ns, expected) in [
         (3, 3, true, 0, [0, 0, 0]),
         (20, 20, true, 0, [3, 3, 3]),
         (29, 29, false, 0, [3, 3, 3]),
-        (9, 0, true, 0, [0, 0, 0]),
-        (9, 0, false, 0, [0, 3, 0]),
+        (9, 0, true, 0, [3, 3, 3]),
+        (9, 0, false, 0, [3, 3, 3]),
+        (3, 0, false, 0, [0, 3, 0]),
         (5, 5, true, 3 * SECOND, [3, 0, 0]),
         (9, 9, true, 3 * SECOND, [3, 3, 3]),
     ] {
@@ -66,7 +67,6 @@ fn gap_is_too_long_in_a_run_a_schedule_and_a_seed_alike() {
             proven_ns,
             ends_with_success,
             recovery_ns,
-            suspect_ns: proven_ns,
             lost_nodes: vec![1],
             ..ClaimedOutage::default()
         };

@@ -103,7 +103,7 @@ fn doubt_weakens_only_a_later_violation() {
 
 #[test]
 fn final_operation_that_a_foreign_client_never_performed_accuses_no_system() {
-    let policy = Policy { has_foreign_client: true, ..policy("kill") };
+    let policy = Policy { client: ClientKind::Described, ..policy("kill") };
     for (function, expected) in [("read", Crashed), ("drain", Vacuous)] {
         let record = record(&[(99, Fact::FinalReadFailed { node: 1, failure: failure(function) })]);
         assert_eq!(judged(&policy, &record).0, expected);
@@ -112,7 +112,7 @@ fn final_operation_that_a_foreign_client_never_performed_accuses_no_system() {
 
 #[test]
 fn load_of_fixed_length_may_lack_a_cas_only_after_a_few_mismatches() {
-    let policy = Policy { has_fixed_length: true, ..policy("kill") };
+    let policy = Policy { coverage: Coverage::FixedLength, ..policy("kill") };
     for (mismatches, errors, expected) in [(3, 0, Valid), (0, 3, Vacuous), (156, 0, Vacuous)] {
         let mut record = record(&[]);
         record.load.ok = tally([20, 20, 0]);
@@ -141,7 +141,7 @@ fn low_availability_is_invalid_unless_a_crash_explains_it() {
 
 #[test]
 fn default_kinds_count_as_unnamed() {
-    assert_eq!(policy_of("--nodes 3").load.unnamed.len(), 3);
+    assert_eq!(policy_of("--nodes 3").load.unnamed.len(), 5);
     assert_eq!(policy_of("--nemesis kill,pause,partition").load.unnamed, []);
 }
 

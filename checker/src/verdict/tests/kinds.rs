@@ -122,9 +122,12 @@ fn only_all_leaves_out_slow_disks_that_no_node_syncs() {
     let slow = serde_json::from_str(r#"{"disk":{"fault":"slow","target":"all"}}"#);
     let slow = vec![idle(slow.expect("a fault")); IDLE_MAX];
     let all = unnamed(disk::SLOW);
-    assert_eq!(gaps(&all, &slow), []);
-    assert_eq!(gaps(&all, &slow[1..]).len(), 1);
-    assert_eq!(gaps(&policy("disk-slow"), &slow).len(), 1);
+    assert_eq!(gaps(&all, &[&slow[..], &[hit("kill", "one")]].concat()), []);
+    let reason = String::from("no fault had an effect during the load");
+    assert_eq!(gaps(&all, &slow), [(reason, Extension::None)]);
+    for (policy, slow) in [(&all, &slow[1..]), (&policy("disk-slow"), &slow[..])] {
+        assert_eq!(gaps(policy, &[slow, &[hit("kill", "one")]].concat()).len(), 1);
+    }
 }
 
 #[test]

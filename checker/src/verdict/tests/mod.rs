@@ -10,7 +10,7 @@ use super::record::{Event, Fact, FinalFailure, InjectedFault, LoadRecord, RunRec
 use super::{HistoryVerdict, Outcome, decide};
 use crate::commands::line::tests::plan_of;
 use crate::exit_code::Verdict;
-use crate::plan::Policy;
+use crate::plan::{ClientKind, Coverage, Policy};
 use crate::verdict::record::WritesDuringFault;
 
 mod aims;
@@ -63,6 +63,7 @@ fn good(fault: Fault) -> InjectedFault {
         write_due_ns: 3 * SECOND,
         held_until_ns: 4 * SECOND,
         open_gap_ns: 0,
+        lacks_function: false,
     }
 }
 

@@ -46,6 +46,8 @@ enum Reply {
 /// What the probes so far show.
 #[derive(Default)]
 struct Probes {
+    /// A partition need not change how a backup refuses, and claims no failover there.
+    is_partition: bool,
     /// The reply before the command, and the time that it took.
     first: Option<(Reply, Duration)>,
     /// The start of the probe that has not ended yet.
@@ -73,7 +75,8 @@ impl SilenceWatch {
         let probe = probe.with_key_prefix(prefix);
         let access = Access { client: 0, node, is_pinned: true, timeout: PROBE_TIMEOUT };
 
-        let probes = Arc::<Mutex<Probes>>::default();
+        let probes =
+            Arc::new(Mutex::new(Probes { is_partition: !alias.stops_node(), ..Probes::default() }));
         let shared = probes.clone();
         let (stop, stopped) = mpsc::channel();
         let (ready, is_ready) = mpsc::channel();
@@ -144,7 +147,9 @@ impl Probes {
         self.has_returned |= reply == Reply::Served && self.shown == Some(CommandEffect::Seen);
         self.shown = Some(match reply {
             Reply::Served => CommandEffect::Absent,
-            Reply::Refused(_) if reply == *first => CommandEffect::Unobservable,
+            Reply::Refused(_) if reply == *first && !self.is_partition => {
+                CommandEffect::Unobservable
+            }
             _ => CommandEffect::Seen,
         });
     }

@@ -5,6 +5,7 @@ import sys
 
 MISTAKES = "none"
 
+print("started", file=sys.stderr, flush=True)
 with open("log", "a+", buffering=1) as log:
     log.seek(0)
     values = {} if "forgets" in MISTAKES else dict(map(json.loads, log))

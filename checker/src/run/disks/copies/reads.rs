@@ -36,7 +36,7 @@ impl<'a> Reads<'a> {
             return Ok(None);
         }
         let keys = (0..recorder.keys(load.keys))
-            .chain(recorder.write_once_keys())
+            .chain(recorder.with_cold_keys(|cold| cold.all()))
             .chain(recorder.background_keys());
         Ok(Some(Reads {
             context,

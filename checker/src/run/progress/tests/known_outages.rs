@@ -10,9 +10,9 @@ use quorate_harness::internal::service::{
     PROBES_PER_SECOND_MAX, Prober, Sender, Service,
 };
 
-use super::super::{ActiveFaults, Lines, View, demand};
+use super::super::{ActiveFaults, Lines, View, claimed_outages, demand};
 use super::MS;
-use crate::plan::{Policy, Probes};
+use crate::plan::{Coverage, Policy, Probes};
 use crate::verdict::observation::LineResult;
 use crate::verdict::record::LoadRecord;
 use crate::verdict::tests::{has_too_long_outage, seeded};
@@ -269,7 +269,7 @@ fn simulate(system: &System, load: Load, policy: &Policy, random: &mut Rng) -> M
     }
 
     let record = LoadRecord {
-        claimed_outages: service.claimed(policy.proof, 0, END_MS * MS),
+        claimed_outages: claimed_outages(policy, &service, END_MS * MS),
         ..LoadRecord::default()
     };
     let is_too_long = has_too_long_outage(policy, &record);
@@ -341,7 +341,7 @@ fn seeds(count: usize) -> Vec<u64> {
 /// The differences from the truth in the simulations of `systems` systems, each under three loads.
 fn differences(systems: usize, probes: Probes) -> Vec<String> {
     let mut policy = super::policy();
-    policy.load.written_lines = Some(vec![1]);
+    policy.coverage = Coverage::Written { faults: vec![1], conditions: Vec::new() };
     policy.probes = probes;
     policy.proof.has_reserved_clients = probes == Probes::Reserved;
 
@@ -372,7 +372,7 @@ fn measured_outage_is_the_true_one_and_the_verdict_does_not_depend_on_the_load()
 #[test]
 fn slow_system_without_an_outage_is_not_accused() {
     let mut policy = super::policy();
-    policy.load.written_lines = Some(vec![1]);
+    policy.coverage = Coverage::Written { faults: vec![1], conditions: Vec::new() };
     for seed in seeds(60) {
         let random = &mut Rng::with_seed(seed);
         let system = System {
@@ -392,7 +392,7 @@ fn slow_system_without_an_outage_is_not_accused() {
 #[test]
 fn probes_do_not_overload_a_system_that_copes_with_its_load() {
     let mut policy = super::policy();
-    policy.load.written_lines = Some(vec![1]);
+    policy.coverage = Coverage::Written { faults: vec![1], conditions: Vec::new() };
     let mut accused = Vec::new();
     for seed in seeds(60) {
         let random = &mut Rng::with_seed(seed);

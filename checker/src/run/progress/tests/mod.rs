@@ -10,7 +10,7 @@ use quorate_harness::internal::service::{
 
 use super::*;
 use crate::commands::line::tests::plan_of;
-use crate::plan::{Policy, Probes};
+use crate::plan::{Coverage, Policy, Probes};
 use crate::verdict::observation::LineResult::{self, Failed, Held, Untested};
 
 mod known_outages;
@@ -175,8 +175,8 @@ fn lines_about_the_leader_compare_nodes_and_terms() {
 fn probes_need_a_claim_a_written_fault_or_a_line() {
     let run = policy();
     let mut written = policy();
-    written.load.written_lines = Some(vec![1]);
-    let seed = Policy { is_search_seed: true, ..policy() };
+    written.coverage = Coverage::Written { faults: vec![1], conditions: Vec::new() };
+    let seed = Policy { coverage: Coverage::Shared, ..policy() };
     let unclaimed = ActiveFaults { count: 1, changed_ns: 5 * MS, ..ActiveFaults::default() };
     let claimed = ActiveFaults { are_claimed: true, ..unclaimed };
     let healed = ActiveFaults { count: 0, ..unclaimed };
@@ -233,5 +233,34 @@ fn load_shows_a_stall_only_by_three_failures_since_the_heal() {
         let service = service_of(&format!("0-1 write ok; 1000 fault; 1900 heal; {failures}"));
         let parts = failing_parts(&policy(), &availability, None, &service, 3_000 * MS);
         assert_eq!(Vec::from_iter(parts.into_iter().map(|(_, is_shown)| is_shown)), [expected]);
+    }
+}
+
+#[test]
+fn slow_command_hides_no_outage_from_the_line_after_it() {
+    let policy = &Policy { has_outside_faults: true, ..policy() };
+    let failures = tries("probe write fail", 1_000..4_000);
+    let events = format!("0-1 write ok; 900 fault; {failures}; 4000-4001 write ok");
+    for (limit_ms, expected) in [(1_000, LineResult::Untested), (5_000, LineResult::Held)] {
+        let service = &mut service_of(&events);
+        let leader = |node, round| Some((NodeId(node), Ballot::Term(round)));
+        let mut lines = Lines::default();
+        lines.note_leader(leader(1, 1));
+        let now_ns = 9_000 * MS;
+        lines.start(
+            2,
+            Condition::NewLeaderWithin { ms: limit_ms },
+            900 * MS..now_ns,
+            service,
+            now_ns,
+        );
+        let view = View {
+            policy,
+            key_at: &|place| place,
+            leader: leader(2, 2),
+            is_leader_hidden: false,
+            now_ns,
+        };
+        assert_eq!(lines.poll(true, service, &view).expect("it is decided").outcome, expected);
     }
 }
