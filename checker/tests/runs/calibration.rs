@@ -13,6 +13,7 @@ cases! {
     slow broken_system_that_passes_in_one_way_fails_the_calibration,
     slow each_kind_of_disagreement_fails_the_calibration,
     quick calibration_without_a_complete_row_is_refused,
+    slow exit_code_0_means_that_the_test_has_happened,
     quick unknown_way_is_refused,
     slow run_that_reaches_the_time_limit_says_so,
 }

@@ -13,6 +13,14 @@ The leader is the first node that replies to pings. Clients use TCP, and peers u
   forgets           a node ignores its log at a restart
   half-suffices     half of the nodes count as a majority
   impatient         a node that does not hear n1 claims the lead every other second
+  drops-old-keys    a node that was cut off or paused no longer shows the values from before, until its restart
+  stops-WHAT        while a peer is silent, but for at most 9 s, a node refuses a function or a key, as in stops-k7
+  stuck             after its first restart, n3 never accepts a write again
+These switches are no bugs:
+  syncs             a node syncs its log before it replies
+  hangs             a node does not reply to a request that it refuses
+  slow              each request takes half a second
+  warms-up          a new node refuses its first write
 """
 
 import json
@@ -34,6 +42,8 @@ SLOW_ROUND_TRIP_S = 0.004
 # A later write could split a short fault into gaps that are all allowed.
 STALLS_AFTER_S = 1.5
 DRAIN_S = 1.0
+STOP_S = 9.0
+SLOW_REQUEST_S = 0.5
 DATAGRAM_BYTES = 1 << 16
 
 Address = tuple[str, int]
@@ -43,10 +53,16 @@ UNWRITTEN: Version = (0, "", "null")
 
 
 class Replica:
-    """The latest version of each key. The log is not synced, so it survives a kill but not a power loss."""
+    """The latest version of each key. Unless it is synced, the log survives a kill but not a power loss."""
 
     def __init__(self, switches: set[str]) -> None:
+        self.is_new = not Path("log").exists()
         self.log = os.open("log", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
+        self.syncs = "syncs" in switches
+        if self.syncs:
+            os.fsync(self.log)
+            os.fsync(os.open(".", os.O_RDONLY))
+        self.dropped: dict[str, Version] = {}
         self.versions: dict[str, Version] = {}
         if "forgets" in switches:
             return
@@ -58,6 +74,8 @@ class Replica:
     def merge(self, key: str, version: Version) -> Version:
         if version > self.versions.get(key, UNWRITTEN):
             os.write(self.log, f"\n{json.dumps([key, version])}".encode())
+            if self.syncs:
+                os.fsync(self.log)
             self.versions[key] = version
         return self.versions.get(key, UNWRITTEN)
 
@@ -91,6 +109,13 @@ class Leadership:
         elif "needs-refusal" not in self.switches or refuses_connections(first):
             self.leader = next(filter(self.is_alive, self.nodes))
 
+    def is_cut_off(self) -> bool:
+        return not any(map(self.is_alive, self.peers))
+
+    def stops(self, function: str, key: str) -> bool:
+        silence_s = time.monotonic() - min(self.replied_at.values())
+        return not self.switches.isdisjoint({f"stops-{function}", f"stops-{key}"}) and 0 < silence_s - SILENCE_MAX_S < STOP_S
+
     def admit_read(self) -> bool:
         return "reads-need-all" not in self.switches or all(map(self.is_alive, self.peers))
 
@@ -113,7 +138,9 @@ class Node:
         self.quorum_size = len(nodes) // 2 + 1
         if "half-suffices" in switches:
             self.quorum_size = len(nodes) // 2
+        self.switches = switches
         self.replica = Replica(switches)
+        self.is_warm = "warms-up" not in switches or not self.replica.is_new
         self.leadership = Leadership(address, nodes, switches)
         self.peer_socket = socket.socket(type=socket.SOCK_DGRAM)
         # The supervisor holds the port.
@@ -141,6 +168,8 @@ class Node:
                 case "ping", sent_at:
                     send(self.peer_socket, sender, "pong", sent_at)
                 case "pong", sent_at:
+                    if "drops-old-keys" in self.switches and self.leadership.is_cut_off():
+                        self.replica.dropped = dict(self.replica.versions)
                     self.leadership.record_reply(sender, sent_at)
                 case "merge", nonce, key, version:
                     send(self.peer_socket, sender, nonce, self.replica.merge(key, tuple(version)))
@@ -155,21 +184,33 @@ class Node:
                     return
                 request = json.loads(line)
                 reply = request | self.perform(request["f"], *request["value"])
-                connection.sendall(json.dumps(reply).encode() + b"\n")
+                if reply["type"] == "ok" or "hangs" not in self.switches:
+                    connection.sendall(json.dumps(reply).encode() + b"\n")
+
+    def refuses_write(self) -> bool:
+        was_warm, self.is_warm = self.is_warm, True
+        return not was_warm or ("stuck" in self.switches and self.address == self.nodes[2] and not self.replica.is_new)
 
     def perform(self, function: str, key: str, value: object) -> dict[str, object]:
-        if function == "write" and not self.leadership.admit_write(key):
+        if "slow" in self.switches:
+            time.sleep(SLOW_REQUEST_S)
+        is_write = function != "read"
+        if self.leadership.stops(function, key) or (is_write and self.refuses_write()):
+            return {"type": "fail", "error": "unavailable"}
+        if is_write and not self.leadership.admit_write(key):
             return {"type": "fail", "error": "no leader"}
         if function == "read" and not self.leadership.admit_read():
             return {"type": "fail", "error": "a peer is silent"}
 
-        required = self.leadership.leader if function == "write" else self.address
+        required = self.leadership.leader if is_write else self.address
         versions = self.merge_at_majority(key, UNWRITTEN, required)
         latest = max(versions)
-        if function == "write":
+        if is_write:
             latest = (latest[0] + 1, os.urandom(8).hex(), json.dumps(value))
         if versions != {latest}:
             self.merge_at_majority(key, latest, self.address)
+        if self.replica.dropped.get(key) == latest:
+            latest = UNWRITTEN
         return {"type": "ok", "value": [key, json.loads(latest[2])]}
 
     def merge_at_majority(self, key: str, version: Version, required: Address) -> set[Version]:
