@@ -55,6 +55,7 @@ class Node:
         if "starts-late" in self.switches and not Path("started").exists():
             Path("started").touch()
             sys.exit("not ready to start")
+        print("started", file=sys.stderr)
         if "spins" in self.switches:
             threading.Thread(target=spin, daemon=True).start()
         if self.name != self.primary:

@@ -5,11 +5,12 @@ import sys
 
 MISTAKES = "none"
 
-print("started", file=sys.stderr, flush=True)
 with open("log", "a+", buffering=1) as log:
     log.seek(0)
     values = {} if "forgets" in MISTAKES else dict(map(json.loads, log))
     is_restarted = bool(values)
+    if not is_restarted:
+        print("started", file=sys.stderr, flush=True)
     for count, line in enumerate(sys.stdin):
         request = json.loads(line)
         key, value = request["value"]
