@@ -47,7 +47,10 @@ pub fn bytes(bytes: &[u8]) -> Vec<u8> {
 /// Lets the process 1 that `command` starts mask its log. In virtual time, logs stay in memory until
 /// the end, and the run must not depend on the passwords that this process happens to know.
 pub fn pass_on(command: &mut Command) {
-    let Some(masker) = MASKER.get().filter(|_| !guest::is_scheduled()) else { return };
+    if guest::is_scheduled() {
+        return;
+    }
+    let Some(masker) = MASKER.get() else { return };
     for (number, password) in (masker.passwords)().into_iter().enumerate() {
         if password.len() <= PASSWORD_BYTES_MAX && !password.contains('\0') {
             command.env(format!("{VARIABLE_START}{number}{VARIABLE_END}"), password);

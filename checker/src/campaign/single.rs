@@ -95,9 +95,10 @@ pub(super) fn run_until_covered(
         let plan = plan_of(seed)?;
         let conclusion = run(&plan, options, junit, &mut rows, &mut covered)?;
         let missing = covered.commands.iter().find(|(_, has_ended)| !**has_ended);
-        let Some((name, _)) = missing.filter(|_| conclusion.exit_code == 0 && plan.is_new()) else {
+        let Some((name, _)) = missing else { return Ok(conclusion) };
+        if conclusion.exit_code != 0 || !plan.is_new() {
             return Ok(conclusion);
-        };
+        }
         if awaited.replace(name.clone()).as_ref() == Some(name) || options.interrupts.received() {
             let results = BTreeSet::from([RunResult::Valid]);
             let decision =

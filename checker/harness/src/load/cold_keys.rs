@@ -66,7 +66,7 @@ impl ColdKeys {
         self.unread.get_mut(&node)?.pop_first()
     }
 
-    /// See [`ColdKeys::take_unread`].
+    /// Makes a key due again at a node, after a failed read.
     pub fn put_back(&mut self, node: u16, key: usize) {
         self.unread.entry(node).or_default().insert(key);
     }

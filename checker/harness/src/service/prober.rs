@@ -191,7 +191,7 @@ impl Prober {
         // After the shortest pause, the node of the latest probe is known.
         let known_ns = self.latest_ns.map_or(0, |latest_ns| latest_ns + PAUSE_NS_MIN);
         let due_ns = if now_ns < known_ns { known_ns } else { self.due_ns(view) };
-        let silent = self.most_silent(view).filter(|_| now_ns >= known_ns);
+        let silent = if now_ns < known_ns { None } else { self.most_silent(view) };
         let silent_probe =
             silent.filter(|(silent_ns, _)| *silent_ns <= now_ns).map(|(_, probe)| probe);
         if now_ns < due_ns && silent_probe.is_none() {
@@ -200,7 +200,7 @@ impl Prober {
             );
         }
 
-        let repetition = self.repetition(view).filter(|_| silent_probe.is_none());
+        let repetition = if silent_probe.is_some() { None } else { self.repetition(view) };
         let urgent = self
             .first_of_line(view)
             .or(silent_probe)
@@ -337,7 +337,7 @@ impl Prober {
         let due = untried.map(|function| {
             let served_ns = service.served_ns(Part::AllKeys(function)).unwrap_or(0);
             let sent_ns = self.dependent.get(&function).copied().unwrap_or(0);
-            let key = self.key_at_cursor(view).filter(|_| !function.is_dependent());
+            let key = if function.is_dependent() { None } else { self.key_at_cursor(view) };
             let since_ns = served_ns.max(sent_ns).max(demand.since_ns);
             (since_ns + DEPENDENT_AGE_NS_MAX + demand.latency_ns, Probe { function, key })
         });

@@ -266,7 +266,7 @@ fn start_copier(output: PipeReader, prefix: String, limit_bytes: u64, is_open: S
 fn copy_output(output: PipeReader, prefix: &str, limit_bytes: u64, is_on_time: bool) {
     let mut output = BufReader::new(output);
     let mut copied_bytes = 0;
-    // The output of other commands is no log, but an answer to the checker.
+    // The output of other commands is not a log, but an answer to the checker.
     let masks = masking::passed_variables().next().is_some();
     while copied_bytes <= limit_bytes {
         let Some(lines) = next_lines(&mut output) else { return };

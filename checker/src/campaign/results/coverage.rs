@@ -240,8 +240,10 @@ impl Coverage {
         *has_reached = has_reached.or(has_reached_any(&seed.assertions));
         let is_valid = row.verdict() == Some(Verdict::Valid);
         self.covered.add(&seed.covered, is_valid, wants_faults);
-        for (function, count) in seed.rare_successes.iter().filter(|_| is_valid) {
-            *self.rare_successes.entry(function.clone()).or_default() += count;
+        if is_valid {
+            for (function, count) in &seed.rare_successes {
+                *self.rare_successes.entry(function.clone()).or_default() += count;
+            }
         }
 
         let failed = seed.assertions.iter().filter(|record| record.failed_ns.is_some());
@@ -324,7 +326,7 @@ impl Coverage {
     }
 
     /// Lines with the kinds that never had an effect in a valid seed, with the styles and settings that no seed
-    /// had, and with what is no check. None of these is a claim. Empty if there are none.
+    /// had, and with the ignored files and events. None of these is a claim. Empty if there are none.
     pub fn untested(&self, requirements: Option<&Requirements>) -> String {
         let mut kinds = requirements.map_or(Vec::new(), |search| search.kinds.clone());
         kinds.retain(|kind| !self.covered.faults.contains_key(kind));

@@ -123,12 +123,12 @@ fn why_not_by_default(plan: &Plan, kind: Kind, machine: &Machine) -> Option<Stri
         ));
     }
     let of_disks = match &machine.obstacle_to_disks {
+        _ if kind.needs != Needs::Disks => None,
         Some(_) if machine.lacks_sandbox => {
             Some(String::from("no sandbox here; see `checker doctor`"))
         }
         obstacle => obstacle.clone(),
     };
-    let of_disks = of_disks.filter(|_| kind.needs == Needs::Disks);
     refusal(plan, kind, machine).or(of_disks)
 }
 

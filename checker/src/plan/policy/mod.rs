@@ -82,13 +82,13 @@ pub(crate) struct Policy {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Coverage {
-    /// It adds the faults that it lacks.
+    /// The run adds the faults that it lacks.
     Extended,
     /// Each of the lines `faults` must have an effect, and each of the lines `conditions` must be decided.
     Written { faults: Vec<u32>, conditions: Vec<u32> },
-    /// It is a seed of a search, which as a whole must cover the faults and the functions.
+    /// The run is a seed of a search, which as a whole must cover the faults and the functions.
     Shared,
-    /// It ends at its time limit, as `maelstrom test` does.
+    /// The run ends at its time limit, as `maelstrom test` does.
     FixedLength,
 }
 
@@ -97,7 +97,7 @@ pub(crate) enum Coverage {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ClientKind {
     Quorate,
-    /// It may lack a function of the workload, or fail single operations.
+    /// The client of a description, which may lack a function of the workload, or fail single operations.
     Described,
     /// Each client stays at its node. The nodes report no leader, may need no peers, and have no data after an exit.
     Maelstrom,
@@ -170,8 +170,6 @@ pub(crate) struct LoadRequirements {
     /// Whether faults can be aimed at the leader.
     pub finds_leader: bool,
     pub needs_overlap: bool,
-    /// Whether the load continues for unwritten keys: phases with few keys may have taken their time.
-    pub awaits_all_keys: bool,
 }
 
 impl Policy {
@@ -455,7 +453,6 @@ impl LoadRequirements {
             needs_overlap: load.concurrency > 1
                 && workload.has_clients()
                 && (!load.is_maelstrom_test() || workload.final_read.is_some()),
-            awaits_all_keys: !load.phases().is_empty(),
         }
     }
 }

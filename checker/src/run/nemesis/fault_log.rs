@@ -133,9 +133,10 @@ impl<'a> FaultLog<'a> {
     /// The start of the user's command that has delayed a line until `reached_ns`; otherwise that time itself.
     pub fn before_command(&self, reached_ns: u64) -> u64 {
         let latest = self.active.values().map(|active| active.number).max();
-        let Some(number) = latest.filter(|_| self.policy.has_outside_faults) else {
+        let Some(number) = latest else { return reached_ns };
+        if !self.policy.has_outside_faults {
             return reached_ns;
-        };
+        }
         let phases = self.started[&number].record.struck.iter().flat_map(|struck| &struck.phases);
         match Vec::from_iter(phases.map(|phase| phase.from_ns))[..] {
             [started_ns, effect_ns] if effect_ns + 2 * service::IN_FLIGHT_NS >= reached_ns => {

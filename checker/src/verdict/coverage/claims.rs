@@ -42,7 +42,7 @@ pub(crate) enum Claim {
 }
 
 impl Claim {
-    /// Those of the user's own checks. `covered` names the test commands.
+    /// The claims of the user's own checks. `covered` names the test commands.
     pub(super) fn of_checks(covered: &Covered) -> Vec<Claim> {
         let commands = covered.commands.keys().cloned().map(Claim::Command);
         [Claim::Driver, Claim::Alarms, Claim::Assertions].into_iter().chain(commands).collect()

@@ -41,10 +41,10 @@ pub(crate) struct Covered {
     /// `None` without drivers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub has_driver_succeeded: Option<bool>,
-    /// See [`has_reached_any`].
+    /// `None` if no assertion must be reached, and none was.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub has_reached_assertion: Option<bool>,
-    /// See [`RunRecord::has_log`].
+    /// Whether a node has printed anything; `None` without alarms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub has_log: Option<bool>,
 }

@@ -36,12 +36,6 @@ const MISMATCHES_MAX: u64 = 40;
 /// A load of fixed length with fewer answered operations may have had no burst.
 const ANSWERED_FOR_OVERLAP: u64 = 50;
 
-/// A load waits for its unwritten keys if it has made this many writes for each of them. With fewer,
-/// the wait would be far longer than the run.
-const WRITES_PER_UNWRITTEN_KEY: u64 = 4;
-/// A load waits for this many unwritten keys at any rate. It is the default of `--keys`.
-const AWAITED_KEYS: usize = 10;
-
 /// The time with a quorum that suffices for some elections and some operations.
 const QUORUM_NS_MIN: u64 = 1_000_000_000;
 
@@ -143,7 +137,7 @@ pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         gaps.extend(Claim::Overlap { least }.gap(&Covered::of_load(policy, load), IN_RUN));
     }
     if matches!(policy.client, ClientKind::Quorate | ClientKind::Described) {
-        gaps.extend(unwritten_keys(policy, load));
+        gaps.extend(unwritten_keys(load));
     }
     gaps
 }
@@ -208,16 +202,11 @@ fn was_only_unlucky(function: &'static str, policy: &Policy, load: &LoadRecord) 
 }
 
 /// No read could show a lost write at a key that was never written.
-fn unwritten_keys(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+fn unwritten_keys(load: &LoadRecord) -> Option<Gap> {
     let name = key_name(*load.unwritten_keys.first()?);
     let keys = counted(load.unwritten_keys.len() as u64, "key");
     let reason = format!("no write succeeded on {keys}, such as {name}");
-    let unwritten = load.unwritten_keys.len();
-    let are_few = unwritten <= AWAITED_KEYS
-        || unwritten as u64 * WRITES_PER_UNWRITTEN_KEY <= load.availability.writes.served;
-    let extension =
-        if are_few || policy.load.awaits_all_keys { Extension::Wait } else { Extension::None };
-    Some(Gap::new(UNWRITTEN_KEY, reason, extension))
+    Some(Gap::new(UNWRITTEN_KEY, reason, Extension::Wait))
 }
 
 fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {

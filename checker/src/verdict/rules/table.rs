@@ -234,7 +234,7 @@ rules! {
         details: "A single run adds a seed for each further one. A search counts only seeds with a fault.";
     COMMAND_MISSING, "command-missing", Vacuous, is_coverage: true,
         condition: "another test command ran to its end in no seed",
-        remedy: "run more seeds, and let it end within `command_timeout`; give a program that is no check the prefix helper_";
+        remedy: "run more seeds, and let it end within `command_timeout`; if it is not a check, give it the prefix helper_";
     NOTHING_REACHED, "nothing-reached", Vacuous, is_coverage: true,
         condition: "some assertions must be reached, but none was",
         remedy: "check that the system serves, or run for longer";

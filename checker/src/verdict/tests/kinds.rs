@@ -174,15 +174,10 @@ fn power_loss_may_lose_nothing_only_if_the_data_is_on_the_disks() {
 }
 
 #[test]
-fn slow_load_waits_for_the_default_number_of_keys() {
-    let mut policy = policy("kill");
-    policy.load.awaits_all_keys = false;
-    let extensions = |keys| {
-        let mut load = load(&[hit("kill", "one")]);
-        load.availability.writes.served = 9;
-        load.unwritten_keys = (0..keys).collect();
-        Vec::from_iter(load_gaps(&policy, &load).into_iter().map(|gap| gap.extension))
-    };
-    assert_eq!(extensions(10), [Extension::Wait]);
-    assert_eq!(extensions(11), [Extension::None]);
+fn slow_load_waits_for_its_unwritten_keys() {
+    let mut load = load(&[hit("kill", "one")]);
+    load.availability.writes.served = 9;
+    load.unwritten_keys = (0..11).collect();
+    let gaps = load_gaps(&policy("kill"), &load);
+    assert_eq!(Vec::from_iter(gaps.into_iter().map(|gap| gap.extension)), [Extension::Wait]);
 }

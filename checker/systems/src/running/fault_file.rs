@@ -93,11 +93,11 @@ impl FaultFile {
         FaultFile::read(self.file.as_ref().filter(|file| file.is_file())?).ok()
     }
 
-    /// Its file, if that now has other faults.
+    /// The path of the original file, if its faults have changed since.
     pub fn edited_file(&self) -> Option<&Path> {
         let values = |file: &FaultFile| serde_json::json!([&file.leader, &file.faults]);
         let present = self.read_again()?;
-        self.file.as_deref().filter(|_| values(&present) != values(self))
+        if values(&present) == values(self) { None } else { self.file.as_deref() }
     }
 
     /// Takes the aliases that an earlier release has not stored from its file, for the commands that are unchanged.
