@@ -47,8 +47,8 @@ pub(crate) use results::junit::{Suite, write_suites};
 pub(crate) use results::row::Row;
 use results::row::State;
 pub(crate) use seeds::{Seeds, Shard};
-pub(crate) use shrink::{TRIES, shrink};
-pub(crate) use single::{ReplayRequest, plan_replay, run_once};
+pub(crate) use shrink::shrink;
+pub(crate) use single::{ReplayRequest, plan_replay};
 
 /// The runs of one command line.
 pub enum Request {

@@ -1,7 +1,7 @@
 //! A single run, new or replayed, which has the terminal for itself.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use quorate_harness::internal::nodes;
@@ -10,13 +10,13 @@ use quorate_terminal::printable::printable;
 use quorate_terminal::{counted, stdio};
 
 use super::conclusion::{Conclusion, Failure, Kind};
-use super::execute::{execute, worker};
+use super::execute::worker;
 use super::results::describe_gaps;
 use super::results::junit::{Junit, JunitFile, Suite};
 use super::results::row::{Row, State};
 use super::{OutputOptions, check_running_cluster, shrink};
 use crate::error::Error;
-use crate::exit_code::{BAD_ARGUMENTS, Verdict};
+use crate::exit_code::BAD_ARGUMENTS;
 use crate::interrupts::Interrupts;
 use crate::plan::{Plan, Planned, Replay};
 use crate::run::{Frozen, RunOptions, has_turn};
@@ -66,7 +66,6 @@ impl ReplayRequest {
             stop_at: self.stop_at,
             trace: self.trace.clone(),
             captures: true,
-
             ..self.output.run_options()?
         };
         run(&plan, &options, &junit, &mut Vec::new(), &mut Covered::default())
@@ -169,17 +168,6 @@ fn run(
         .map_err(|error| Failure { error, dir: Some(dir.into()) })?;
     let exit_code = if run.is_accepted { 0 } else { run.verdict.code() };
     Ok(Conclusion::of_run(dir, Some(run.verdict), exit_code))
-}
-
-/// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
-/// because nodes end with the thread that starts them.
-pub fn run_once(plan: &Plan, store: &Path) -> Result<Verdict, Error> {
-    let options = RunOptions { is_latest: true, ..RunOptions::new(store)? };
-    print_start(plan);
-    let run = execute(plan.clone(), &options)?;
-    stdio::print(run.headline + &run.details).map_err(Error::io("standard output"))?;
-    hold(run.frozen, &options.interrupts)?;
-    Ok(run.results.verdict)
 }
 
 /// Prints the seed and the caveats of a run.

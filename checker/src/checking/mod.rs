@@ -20,6 +20,8 @@ mod program;
 mod register_levels;
 mod registers;
 
+#[cfg(test)]
+mod round_trip;
 mod settings;
 pub mod source;
 mod transactions;

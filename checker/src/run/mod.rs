@@ -58,11 +58,6 @@ pub(crate) use options::RunOptions;
 pub(crate) use performed::{FailedRun, PerformedRun};
 pub(crate) use test_commands::has_turn;
 
-#[allow(deprecated, reason = "only its users are to be warned")]
-pub use crate::compat::run::{
-    Counts, DEFAULT_STORE, Error, Plan, Recorder, Replay, Shrink, replay, run, shrink,
-};
-
 /// Performs a run in the new directory `dir`.
 pub(crate) fn perform(
     plan: &plan::Plan,

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use checker::cluster::Nodes;
 use checker::proxy::{Endpoint, Link, Proxy};
 use node::client::{self, Client, Outcome, Pipeline, Request, Secret};
 use node::wire::NodeId;
+use quorate_harness::cluster::Nodes;
 use quorate_harness::internal::nodes::subject::Site;
 use quorate_systems::quorate::LocalCluster;
 use rustix::process::{Pid, Signal, kill_process};

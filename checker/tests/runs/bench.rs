@@ -4,9 +4,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use checker::cluster::Nodes;
 use node::client::{Client, Cluster, Outcome};
 use node::wire::NodeId;
+use quorate_harness::cluster::Nodes;
 use quorate_systems::quorate::LocalCluster;
 use serde_json::Value as Json;
 

@@ -6,8 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The name of each crate with a module `compat`, and the directory of its sources.
-const CRATES: [(&str, &str); 7] = [
-    ("checker", "checker/src"),
+const CRATES: [(&str, &str); 6] = [
     ("quorate_consistency", "checker/consistency/src"),
     ("quorate_harness", "checker/harness/src"),
     ("quorate_lab", "checker/lab/src"),
@@ -56,7 +55,8 @@ fn uses(statement: &str, root: &str, name: &str) -> bool {
 fn only_exports_name_the_compatible_modules() {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let read = |path: &Path| fs::read_to_string(path).expect("a source");
-    let dirs = CRATES.iter().map(|(_, dir)| *dir).chain(["node/etcd/src", "models/src"]);
+    let dirs =
+        CRATES.iter().map(|(_, dir)| *dir).chain(["checker/src", "node/etcd/src", "models/src"]);
     let files: Vec<PathBuf> = dirs.flat_map(|dir| sources(&top.join(dir))).collect();
     let texts: Vec<Vec<String>> = files.iter().map(|file| statements(&read(file))).collect();
     let mut found = Vec::new();
@@ -76,21 +76,6 @@ fn only_exports_name_the_compatible_modules() {
         }
     }
     assert_eq!(found, [""; 0]);
-}
-
-/// `checker::run` has the code of a run, and also exports released items.
-#[test]
-fn released_items_of_run_are_not_used() {
-    let read = |path: &Path| statements(&fs::read_to_string(path).expect("a source"));
-    let module = read(Path::new("src/run/mod.rs"));
-    let list =
-        module.iter().find_map(|statement| statement.strip_prefix("pub use crate::compat::run::"));
-    let names =
-        list.expect("the exports").split(['{', '}', ',', ' ']).filter(|name| !name.is_empty());
-    let names: Vec<&str> = names.collect();
-    for statement in sources(Path::new("src")).iter().flat_map(|file| read(file)) {
-        assert!(!names.iter().any(|name| uses(&statement, "run", name)), "{statement}");
-    }
 }
 
 #[test]
@@ -136,9 +121,7 @@ fn uses_of(dir: &Path, root: &str, name: &str, others: &[String]) -> Vec<String>
             path.strip_prefix(dir).expect("it is inside").iter().filter(|part| *part != "mod");
         let relative_root = vec!["super"; module.count()].join("::");
         for statement in statements(&fs::read_to_string(&file).expect("a source")) {
-            // Only the released path of a compatible item may lead upwards.
-            let statement =
-                statement.replace("pub use crate::compat::", "").replace("pub use ", "use ");
+            let statement = statement.replace("pub use ", "use ");
             let is_used = |other: &String| {
                 let without_longer_paths =
                     statement.replace(&format!("super::{relative_root}"), "");

@@ -48,7 +48,8 @@ fn plan_faults(project: &Project, mode: &str, kind: &str, faults: &[Json]) {
     let mut test = recorded_test(700 + faults.len() as u32 * PERIOD_MS, &steps);
     let file = project.path("db.toml");
     let set = [format!("mode={mode}")];
-    let system = checker::systems::Source::read(file.to_str().expect("a plain path"), &set);
+    let system =
+        quorate_systems::described::Source::read(file.to_str().expect("a plain path"), &set);
     let fields = json!({
         "system": system.expect("it is correct"), "workload": "set", "nemesis": [kind],
         "nodes": 1, "concurrency": 2, "rate": 60, "keys": 1,

@@ -187,7 +187,7 @@ fn directory_without_a_finished_run_prints_one_line() {
 fn report_names_system_version_settings_and_nodes() {
     let history = stale("a", "b").replace(r#""f":"read""#, r#""node":3,"f":"read""#);
     let project = run_dir(&history);
-    let source = checker::systems::Source::read("etcd", &[String::from("flags=<i>")]);
+    let source = quorate_systems::described::Source::read("etcd", &[String::from("flags=<i>")]);
     project.edit_json("test.json", |test| {
         test["system"] = json!(source.expect("it is built in"));
         test["system_version"] = json!("etcd Version: 3.4");

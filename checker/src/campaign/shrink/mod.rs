@@ -36,7 +36,7 @@ use removals::Removal;
 use tries::discard;
 
 /// The usual number of tries of a plan, and the most for a deterministic plan with many faults.
-pub(crate) const TRIES: u32 = 3;
+const TRIES: u32 = 3;
 const TRIES_MAX: u32 = 30;
 
 /// After this many runs without a success, only single faults are still tried, with the usual number of tries.

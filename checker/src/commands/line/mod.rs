@@ -277,6 +277,18 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn report_needs_one_directory() {
+        let command = |line: &str| parse(line.split(' ').map(OsString::from));
+        let Ok((Command::Report { dir }, _)) = command("checker report store/latest") else {
+            panic!("no report")
+        };
+        assert_eq!(dir, PathBuf::from("store/latest"));
+        for line in ["checker report", "checker report a b", "checker report --json a"] {
+            assert!(command(line).is_err(), "{line}");
+        }
+    }
+
+    #[test]
     fn options_are_consistent() {
         Line::command().debug_assert();
     }

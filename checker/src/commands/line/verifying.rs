@@ -226,3 +226,48 @@ fn check_program(program: &str, given: &Given) -> Result<(), clap::Error> {
         None => Ok(()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsString;
+
+    use super::super::{Command, Stop, parse};
+    use super::*;
+    use crate::exit_code::BAD_ARGUMENTS;
+
+    /// Fails with the exit code.
+    fn settings<'a>(options: impl IntoIterator<Item = &'a str>) -> Result<Settings, u8> {
+        let words = ["checker", "verify"].into_iter().chain(options).chain(["FILE"]);
+        let (command, given) = parse(words.map(OsString::from)).map_err(|stop| stop.code())?;
+        let Command::Verify(line) = command else { unreachable!("the subcommand is verify") };
+        line.settings(&given).map_err(|error| Stop::from(error).code())
+    }
+
+    #[test]
+    fn switches_are_the_given_options_that_can_change_a_verdict() {
+        let switches = |line: &str| settings(line.split(' ')).expect(line).switches.join(" ");
+        assert_eq!(switches("--json --proof p"), "");
+        let all = "--format log --model kv-append --consistency serializable --keyed no \
+                   --initial 0 --nil any --failed-cas constraint --max-configurations 1 \
+                   --max-memory-mib 2 --max-time-s 3";
+        assert_eq!(switches(all), all);
+    }
+
+    #[test]
+    fn initial_values_are_edn_or_json() {
+        let initial = |text| Ok(settings(["--initial", text])?.initial.expect("it was given"));
+        let value = |bytes: &[u8]| Ok(Some(bytes.to_vec()));
+        assert_eq!(initial("nil"), Ok(None));
+        assert_eq!(initial("null"), Ok(None));
+        assert_eq!(initial("\"\""), value(b""));
+        for word in ["word", "a.b", "a:b", "a/b", "-a", "user@host"] {
+            assert_eq!(initial(word), value(word.as_bytes()));
+        }
+        assert_eq!(initial("{\"a\":1}"), value(b"\xff{\"a\" 1}"));
+        assert_eq!(initial("\"4\""), value(b"4"));
+        assert_eq!(initial("-4"), value(b"\xff-4"));
+        for unreadable in ["[1", "", "a b", "007"] {
+            assert_eq!(initial(unreadable), Err(BAD_ARGUMENTS));
+        }
+    }
+}

@@ -5,14 +5,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use quorate_client::wire::NodeId;
 use quorate_harness::internal::nodes::{CrashHit, CrashPoints};
 use quorate_systems::described::Source;
 use quorate_systems::running::Risk;
 
 use super::{
-    BudgetOption, Deployment, Determinism, FaultSource, FinalCrash, OriginalRun, Plan, Purpose,
-    Selection, Test, Time,
+    BudgetOption, Deployment, Determinism, FinalCrash, OriginalRun, Plan, Purpose, Test, Time,
 };
 
 pub(super) mod bounds;
@@ -217,27 +215,6 @@ impl Plan {
     /// Lets each fault hit the same crash point as in an earlier run, whichever other faults are left.
     pub(crate) fn with_crash_points(mut self, hits: Option<Vec<CrashHit>>) -> Plan {
         self.faults.crash_selection.repeated = hits;
-        self
-    }
-
-    /// Adds what a user's program passes beside the stored test.
-    pub(crate) fn with_options(mut self, is_all: bool, node_bin: Option<PathBuf>) -> Plan {
-        if let FaultSource::Drawn(drawn) = &mut self.faults.source
-            && is_all
-        {
-            drawn.selection = Selection::All;
-        }
-        self.target.set_node_bin(node_bin);
-        self
-    }
-
-    /// Completes the plan of a user's program, which gets only random faults.
-    pub(crate) fn with_drawn_faults(mut self, ids: &[NodeId]) -> Plan {
-        if self.is_new() {
-            self.faults.schedule =
-                quorate_harness::internal::faults::draw(self.seed, &self.options(ids));
-        }
-        self.load.consistency = self.target.promised_level(self.load.workload);
         self
     }
 
