@@ -14,6 +14,7 @@ use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::Path;
 use std::sync::Mutex;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_harness::internal::faults::Kind;
 use quorate_harness::internal::workloads::Workload;
@@ -166,7 +167,7 @@ fn learn(password: &str) {
     lock(&KNOWN).extend(spellings(password));
 }
 
-/// A password as it is, and as programs quote it: in JSON, in a shell and in a URL.
+/// A password as it is, and as programs quote it: in JSON, in a shell, in a URL and in a header of HTTP.
 fn spellings(password: &str) -> Vec<String> {
     const IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
@@ -185,6 +186,7 @@ fn spellings(password: &str) -> Vec<String> {
         in_url.replace("%2F", "/"),
         in_url.replace("%20", "+"),
         in_url,
+        BASE64_STANDARD.encode(password),
     ]
 }
 
@@ -295,7 +297,7 @@ mod tests {
         assert_eq!(restore(&masked), text);
     }
 
-    /// The copies are those of Python's `quote`, `quote_plus` and `json.dumps`.
+    /// The copies are those of Python's `quote`, `quote_plus`, `json.dumps` and `b64encode`.
     #[test]
     fn encoded_copies_are_masked() {
         learn("hunter2 é&x/y=");
@@ -304,5 +306,6 @@ mod tests {
         {
             assert!(!mask(copy).contains("hunter"), "{copy}");
         }
+        assert!(mask("Basic aHVudGVyMiDDqSZ4L3k9").starts_with("Basic HIDDEN_"));
     }
 }
