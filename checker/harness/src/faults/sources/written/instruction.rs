@@ -168,7 +168,7 @@ impl Vocabulary {
             "restart" | "resume" | "start" | "recover" => {
                 String::from("`heal` ends a fault, and so restarts or resumes its nodes")
             }
-            _ => format!("expected wait, expect, heal or a fault: {known}"),
+            _ => format!("expected wait, expect, heal or a fault: {known}; start a comment with #"),
         };
         Err(format!("unknown word {word:?}; {remedy}"))
     }

@@ -235,7 +235,7 @@ impl Parser<'_> {
     fn let_last(&mut self, positions: &[usize]) -> Result<(), String> {
         let WrittenSchedule { faults, directives, end_ms, .. } = &self.schedule;
         let mut added_ms = 0;
-        for fault in positions.iter().map(|at| &faults[*at]).filter(|fault| !fault.is_instant) {
+        for fault in positions.iter().map(|at| &faults[*at]) {
             let later = directives.iter().filter(|directive| directive.line > fault.line);
             let latest_ms = later
                 .filter_map(Directive::condition)
@@ -246,6 +246,7 @@ impl Parser<'_> {
             let heals = || format!("this heals `{fault}` of line {}", fault.line);
             if let Some(heal_ms) = fault.heal_ms
                 && latest_ms < heal_ms
+                && !self.open_restarts.contains(&fault.line)
             {
                 let wait = Instruction::Wait { ms: heal_ms - end_ms };
                 return Err(format!(

@@ -67,9 +67,10 @@ fn fault_whose_effect_is_its_duration_is_never_healed_at_once() {
     let instant = "kill terminate restart-all power-loss memory member disk-error disk-corrupt";
     for kind in ALL {
         let is_instant = instant.split(' ').any(|name| name == kind.name);
-        for rest in ["/heal", " for 0s", " for 15s/heal", "/wait 0s/heal", "/wait 1ms/heal"] {
+        for rest in ["/heal", " for 0s", "/wait 0s/heal", "/wait 1ms/heal"] {
             assert_eq!(parse(&format!("{kind}{rest}")).is_ok(), is_instant, "{kind}{rest}");
         }
+        assert!(parse(&format!("{kind} for 15s/heal")).is_err(), "{kind}");
     }
     for (text, line, words) in [
         ("partition n1/heal", 2, "`partition n1` of line 1 at once; add `wait 5s`"),
@@ -80,6 +81,7 @@ fn fault_whose_effect_is_its_duration_is_never_healed_at_once() {
         ("pause n1/expect no writes for 1ms/heal", 3, "at once"),
         ("pause n1 for 1ms", 1, "`for 5s`"),
         ("partition n1 for 15s/heal", 2, "write `wait 15s` in place of this line"),
+        ("kill n1 for 15s/wait 1s/heal", 3, "`wait 14s`"),
         ("partition n1 for 15s/wait 1s/heal n1", 3, "`wait 14s`"),
         ("partition n1 for 15s/expect writes within 2s/heal", 3, "before its time"),
     ] {
