@@ -85,6 +85,9 @@ fn replay_is_refused_in_another_checkout_and_after_an_edit_of_the_description() 
     replay("two", "", 254, "to test it: checker run db.toml --replay /").has_one_line();
     replay("two/src", "--shrink", 254, "two/db.toml --replay /").has_one_line();
     replay("empty", "", 0, "valid · ");
+    write_store(&project, "branch/one", "forgets", "");
+    replay("branch", "", 254, "checker run one/db.toml --replay /").has_one_line();
+    replay(".", "", 0, "valid · ");
 
     write_store(&project, "one", "", "# A comment.");
     replay("one", "", 0, "valid · ");

@@ -30,20 +30,22 @@ impl Source {
         let run = run.canonicalize().unwrap_or_default();
         let dirs = Vec::from_iter([&*here].into_iter().chain(above).chain(run.ancestors().skip(1)));
 
-        let find = |used: &Path, names: &[&Path]| {
+        // A name is an end of the whole path, the longest first, because the user may be above the run's directory.
+        let find = |used: &Path, shortest: &Path| {
+            let ends = used.ancestors().filter_map(|dir| used.strip_prefix(dir).ok());
+            let mut names = Vec::from_iter(ends.filter(|end| end.ends_with(shortest)));
+            names.reverse();
             let mut files = dirs.iter().flat_map(|dir| names.iter().map(|name| dir.join(name)));
             let found = files.find(|file| file.is_file())?;
             let is_other = found.canonicalize().ok() != used.canonicalize().ok();
             is_other.then(|| found.strip_prefix(&here).unwrap_or(&found).to_path_buf())
         };
-        let description = self.original_file().and_then(|used| {
-            let relative = used.strip_prefix(&self.cwd).ok().into_iter();
-            find(&used, &Vec::from_iter(relative.chain(used.file_name().map(Path::new))))
-        });
+        let description =
+            self.original_file().and_then(|used| find(&used, Path::new(used.file_name()?)));
         let settings = self.set.iter().filter_map(|(name, value)| {
             let used =
                 Some(self.cwd.join(value)).filter(|used| value.contains('/') || used.is_file())?;
-            Some((name.clone(), find(&used, &[used.strip_prefix(&self.cwd).ok()?])?))
+            Some((name.clone(), find(&used, used.strip_prefix(&self.cwd).ok()?)?))
         });
         Namesakes { description, settings: settings.collect() }
     }
