@@ -1,6 +1,7 @@
 //! Nothing that a user wrote as a check is ignored in silence.
 
 use crate::fixtures::{EMBEDDED, SERVER, own_server, with_commands};
+use crate::shared::Text;
 
 const RUN: &str = "run db.toml --time-limit 1 --nemesis none";
 const SEARCH: &str = "search db.toml --time-limit 3 --nemesis none --seed 1 --seeds 1";
@@ -30,6 +31,19 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
         for line in [&format!("{RUN} --deterministic"), SEARCH] {
             project.expect(line, code, &[part]);
         }
+    }
+}
+
+#[test]
+fn check_that_could_never_run_is_refused() {
+    let Some(project) = with_commands(SERVER, &[DRIVER]) else { return };
+    project.write("commands/more/finally_a", "");
+    project.expect(RUN, 254, &["commands/more would never run", "helper_"]).has_one_line();
+
+    for field in ["alarm = ['corrupted']", "digest = 'true'"] {
+        project.write("db.toml", format!("client = ['true']\n{field}"));
+        let line = "run db.toml --endpoints 127.0.0.1:0";
+        project.expect(line, 254, &["need nodes that the checker starts"]).has_one_line();
     }
 }
 

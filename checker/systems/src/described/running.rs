@@ -49,6 +49,12 @@ impl Source {
                 "{name}: commands need nodes that the checker starts; remove the field, or leave --endpoints out"
             ));
         }
+        // If the description can start nodes, other runs test these fields.
+        if self.check().is_err() && (self.has_digest() || !self.alarms().is_empty()) {
+            return Err(format!(
+                "{name}: alarm and digest need nodes that the checker starts; remove these fields"
+            ));
+        }
         if catalogue::find(name).is_some() && self.built_in_client().is_none() {
             return Err(format!(
                 "the client of {name} needs the ports and the setup of nodes that the checker starts; copy it \

@@ -2,8 +2,8 @@
 //!
 //! Each test command must be executable. Each run lists the programs without a known prefix as
 //! `ignored`, unless their names start with `helper_`. A name such as `finally-check` counts as
-//! misspelt and makes the run vacuous, unless a test command calls that program. Subdirectories,
-//! and files whose names end in `~`, `.orig` or `.bak`, never run.
+//! misspelt and makes the run vacuous, unless a test command calls that program. Files whose names
+//! end in `~`, `.orig` or `.bak` never run. A subdirectory with further commands is refused.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -194,8 +194,11 @@ impl Description {
                 continue;
             }
             if file.is_dir() {
-                if has_commands_inside(&file) {
-                    ignored.push(name + "/");
+                if has_further_commands(&file, &dir) {
+                    return Err(format!(
+                        "commands: those in {shown}/{} would never run; move them up, or give their directory the prefix {HELPER}",
+                        printable(&name)
+                    ));
                 }
                 continue;
             }
@@ -285,9 +288,12 @@ fn calls(script: &Path, name: &str) -> bool {
         .any(|call| text.contains(call))
 }
 
-fn has_commands_inside(dir: &Path) -> bool {
-    let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    entries.any(|entry| CommandKind::of(&entry.file_name().to_string_lossy()).is_some())
+/// Whether `inner` has a command that `outer` lacks. A bundle has only copies.
+fn has_further_commands(inner: &Path, outer: &Path) -> bool {
+    let entries = fs::read_dir(inner).into_iter().flatten().flatten();
+    entries.map(|entry| entry.file_name()).any(|name| {
+        CommandKind::of(&name.to_string_lossy()).is_some() && !outer.join(name).exists()
+    })
 }
 
 /// Whether a file is executable, or is a script.
