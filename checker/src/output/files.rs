@@ -80,7 +80,7 @@ impl Output<'_> {
 
     /// Writes all files but the report. `calls`: the record of a deterministic run.
     pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
-        let Output { plan, policy, dir, record, checked, .. } = self;
+        let Output { plan, dir, record, checked, .. } = self;
         let mut json = results.json(&plan.all_functions());
         if !record.ignored.is_empty() {
             json["ignored"] = json!(record.ignored);
@@ -111,7 +111,7 @@ impl Output<'_> {
             maelstrom::write_files(self, results, messages)?;
         }
         dir.write_schedule(&self.schedule_text())?;
-        dir.write_record(&json!({ "policy": policy, "record": record }))
+        dir.write_record(&json!({ "record": record }))
     }
 
     fn stored(&self, finding: &Finding) -> StoredFinding {

@@ -110,8 +110,7 @@ impl Profile {
 }
 
 /// The nodes of a healthy system that serve requests.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Serving {
     /// Each node serves a request, or forwards it.
     EveryNode,

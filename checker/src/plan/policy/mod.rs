@@ -1,7 +1,6 @@
 //! The policy of a run: what the system claims, and what the run must do and show.
 //!
-//! It follows from the plan alone. Several phases and the verdict read it, and `record.json` stores it. What only one phase
-//! needs is in `parts.rs`.
+//! It follows from the plan alone. Several phases and the verdict read it. What only one phase needs is in `parts.rs`.
 
 use std::time::Duration;
 
@@ -14,7 +13,6 @@ use quorate_harness::internal::nodes::subject::{Profile, Serving};
 use quorate_harness::internal::service::{Function, Proof};
 use quorate_harness::internal::workloads::register::REGISTER;
 use quorate_systems::described::Source;
-use serde::Serialize;
 
 use crate::plan::{FaultSource, Plan, ProgressClaim, Selection};
 
@@ -26,12 +24,11 @@ pub(super) mod parts;
 pub(crate) const VIOLATION_RULE: &str = "violation";
 
 /// All that a run and its verdict need to know about the test.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub(crate) struct Policy {
     /// The nodes that clients may use, ascending.
     pub client_nodes: Vec<u16>,
     pub serving: Serving,
-    #[serde(skip)]
     pub roles: Roles,
     /// Whether the user runs the nodes, and so may cause faults of which the run does not know.
     pub has_outside_faults: bool,
@@ -43,21 +40,15 @@ pub(crate) struct Policy {
     pub states_failover: bool,
     pub probes: Probes,
     /// The number of the keys that probes try one by one; 0 if they do not.
-    #[serde(skip)]
     pub probed_places: usize,
     /// See [`Plan::probed_functions`].
-    #[serde(skip)]
     pub probed_functions: Vec<Function>,
-    #[serde(skip)]
     pub proof: Proof,
     /// See [`Faults::written_latency`](crate::plan::Faults::written_latency).
-    #[serde(skip)]
     pub written_latency: Duration,
     /// If writes may show late: how long they may take while no fault is active.
-    #[serde(skip)]
     pub lag_max: Option<Duration>,
     /// Whether stale reads of registers fail no run, so that the replicas must converge instead.
-    #[serde(skip)]
     pub awaits_convergence: bool,
     /// The least share of operations that must succeed.
     pub availability_min: Option<f64>,
@@ -69,18 +60,15 @@ pub(crate) struct Policy {
     pub client: ClientKind,
     /// Whether some client reaches the leader, whichever node that is.
     pub reaches_any_leader: bool,
-    #[serde(skip)]
     pub accepted: Accepted,
     pub final_operations: FinalOperations,
     pub digests: DigestSource,
     pub load: LoadRequirements,
-    #[serde(skip)]
     pub pace: Pace,
 }
 
 /// How a run gets the evidence for its faults.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Coverage {
     /// The run adds the faults that it lacks.
     Extended,
@@ -93,8 +81,7 @@ pub(crate) enum Coverage {
 }
 
 /// What makes the load.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ClientKind {
     Quorate,
     /// The client of a description, which may lack a function of the workload, or fail single operations.
@@ -115,8 +102,7 @@ pub(crate) enum Accepted {
 }
 
 /// The source of the digests by which a run must compare its replicas.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum DigestSource {
     None,
     /// The status of Quorate's nodes.
@@ -126,8 +112,7 @@ pub(crate) enum DigestSource {
 }
 
 /// The clients that send the probes of a run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Probes {
     None,
     Reserved,
@@ -136,8 +121,7 @@ pub(crate) enum Probes {
 }
 
 /// The operations after the load.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum FinalOperations {
     None,
     /// The workload has no read.
@@ -148,7 +132,7 @@ pub(crate) enum FinalOperations {
 }
 
 /// What the faults and the operations of the load must cover.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub(crate) struct LoadRequirements {
     /// The functions of the load.
     pub functions: Vec<&'static str>,
