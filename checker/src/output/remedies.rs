@@ -1,7 +1,7 @@
 //! What the user should change after a finding. Each rule and waiver has a general remedy; this file
 //! has those that the evidence of a run makes more exact.
 
-use quorate_harness::internal::faults::kinds::kill::{POWER_LOSS, RESTART_ALL};
+use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 
 use super::Output;
 use super::shortage::Shortage;
@@ -47,7 +47,8 @@ impl Output<'_> {
             _ => None,
         });
         let follows_loss = of_load.chain(of_end).any(|(kind, time_ns)| {
-            [RESTART_ALL, POWER_LOSS].contains(&kind) && time_ns < finding.time_ns
+            let hits_all = kind == RESTART_ALL || (kind == KILL && plan.target.nodes == 1);
+            (hits_all || kind == POWER_LOSS) && time_ns < finding.time_ns
         });
         let is_own = plan.target.description().is_some_and(|system| !system.is_built_in())
             && !plan.target.is_embedded()

@@ -42,16 +42,11 @@ pub(crate) fn omit_impossible_faults(
             let error = with_schedule_name(error.to_string(), plan.schedule_name.as_deref());
             return Err(Error::WithCode(BAD_ARGUMENTS, error));
         }
-        // The kill of a single node is a restart of all.
-        let is_fatal_kill = kind == KILL
-            && plan.target.nodes == 1
-            && plan.load.workload.has_clients()
-            && !plan.survives_restart_all();
         let is_of_durability =
             [RESTART_ALL, POWER_LOSS].contains(&kind) && !plan.target.is_embedded();
         if plan.is_new()
             && plan.faults.selection() == Selection::Default
-            && (is_of_durability || is_fatal_kill)
+            && (is_of_durability || is_fatal_kill(plan, kind))
         {
             let why = why_not_by_default(plan, kind, machine);
             if why.is_some() || (kind == RESTART_ALL && plan.target.nodes == 1) {
@@ -164,8 +159,19 @@ fn refusal(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
             return Some(why.to_string());
         }
     }
+    if is_fatal_kill(plan, kind) && plan.is_new() {
+        return Some(String::from("the only node need not survive them; see the field `unfair`"));
+    }
     let of_system = plan.subject().refusal(kind, plan.load.workload, plan.target.nodes);
     of_system.or_else(|| machine.obstacles_to_faults.get(&kind).cloned())
+}
+
+/// The kill of a single node is a restart of all.
+fn is_fatal_kill(plan: &Plan, kind: Kind) -> bool {
+    kind == KILL
+        && plan.target.nodes == 1
+        && plan.load.workload.has_clients()
+        && !plan.survives_restart_all()
 }
 
 impl Plan {
@@ -343,6 +349,23 @@ mod tests {
             assert_eq!(kinds, expected);
             assert!(planned.remarks.join("\n").contains(reason), "{:?}", planned.remarks);
         }
+    }
+
+    #[test]
+    fn only_node_is_never_killed_if_a_restart_of_all_is_unfair() {
+        let text = "run = 'true'\nclient = ['true']\nunfair = 'restart-all'";
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("a.toml");
+        std::fs::write(&file, text).expect("ours");
+        let kills = |options: &str| {
+            let test = campaign_of("run", &format!("{} {options}", file.display())).ok()?.test;
+            let planned = crate::plan::plan(&test, &Machine::default(), 1).ok()?;
+            Some(planned.plan.faults.kinds.contains(&KILL))
+        };
+        assert_eq!(kills("--nodes 1"), Some(false));
+        assert_eq!(kills("--nodes 1 --nemesis all"), Some(false));
+        assert_eq!(kills("--nodes 1 --nemesis kill"), None);
+        assert_eq!(kills("--nodes 3 --nemesis kill"), Some(true));
     }
 
     #[test]
