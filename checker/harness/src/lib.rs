@@ -8,8 +8,7 @@
 //!
 //! - [`cluster`]: starts, stops and observes the processes of nodes;
 //! - [`nemesis`]: plans faults, injects and heals them;
-//! - [`workload`]: chooses operations, which each [`process`] performs with one of the [`clients`];
-//! - [`recorder`]: writes the history.
+//! - [`workload`]: chooses operations, which each [`process`] performs with one of the [`clients`].
 
 // The checker itself uses these modules. They may change in any release.
 mod assertions;
@@ -24,7 +23,7 @@ mod workloads;
 
 mod compat;
 
-pub use compat::{clients, cluster, nemesis, process, recorder, workload};
+pub use compat::{clients, cluster, nemesis, process, workload};
 use quorate_lab::internal::lock;
 use quorate_lab::{disk, proxy, sandbox};
 use quorate_terminal::stdio;

@@ -11,10 +11,10 @@ use std::thread::{self, JoinHandle};
 
 use checker::clients::{Access, Client};
 use checker::process::{ClientLoad, Process, Shared, run_client};
-use checker::recorder::Recorder;
 use checker::workload::{
     Action, Completion, Generator, Operation, RateLimit, SeenValues, Workload,
 };
+use quorate_harness::internal::load::Recorder;
 
 use crate::harness::shared::{Run, checker};
 use crate::harness::{CLIENTS, Cluster, TIMEOUT, eventually};
@@ -63,8 +63,8 @@ impl<'a> Load<'a> {
     /// over damaged links, large values make progress slow.
     pub fn wait_for(&self, more: usize) {
         let completed = || {
-            let counts = self.state.recorder.counts();
-            counts.ok.iter().sum::<u64>() + counts.failed
+            let counts = self.state.recorder.totals();
+            counts.ok.sum() + counts.failed
         };
         let goal = completed() + more as u64;
         while let Some(done) = Some(completed()).filter(|done| *done < goal) {

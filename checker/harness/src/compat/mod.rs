@@ -5,7 +5,6 @@ pub mod clients;
 pub mod cluster;
 pub mod nemesis;
 pub mod process;
-pub mod recorder;
 pub mod workload;
 
 /// Converts between two types that have the same stored form.

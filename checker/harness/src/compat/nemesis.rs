@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::convert;
 use crate::disk::DiskFault;
-use crate::faults::{self, Aim, Clock, Needs, numbers};
+use crate::faults::{self, Clock, numbers};
 pub use crate::faults::{Cluster, Event, EventKind, RunClock, Shape, Target};
 use crate::proxy::{LinkFaults, Proxy};
 
@@ -42,16 +42,6 @@ pub struct Options {
 pub struct Plan {
     /// The faults. They are independent and may overlap.
     pub steps: Vec<Step>,
-}
-
-impl Plan {
-    /// Returns a plan that repeats the latest fault that is `wanted`, from `at_ms` on and for
-    /// `lasts_ms`. Empty if there is no such fault.
-    pub fn again(&self, wanted: impl Fn(Fault) -> bool, at_ms: u64, lasts_ms: u64) -> Plan {
-        let same = |step: &&Step| wanted(step.fault);
-        let again = |step: &Step| Step { at_ms, heal_ms: at_ms + lasts_ms, ..step.clone() };
-        Plan { steps: self.steps.iter().rev().find(same).map(again).into_iter().collect() }
-    }
 }
 
 /// One fault with its start and end.
@@ -233,34 +223,7 @@ impl faults::Run for Caller<'_> {
     }
 }
 
-impl Kind {
-    /// Whether the fault needs disks that the checker simulates.
-    pub fn needs_disk(self) -> bool {
-        convert::<faults::Kind>(self).needs == Needs::Disks
-    }
-}
-
 impl Fault {
-    /// The kind of this fault.
-    pub fn kind(&self) -> Kind {
-        convert(self.current().kind())
-    }
-
-    /// Whether the target depends on the current leader.
-    pub fn wants_leader(self) -> bool {
-        self.current().wants_leader()
-    }
-
-    /// Returns the same fault, but aimed at a random node if its target is the leader.
-    pub fn without_leader(self) -> Fault {
-        convert(self.current().without_leader())
-    }
-
-    /// The target of the fault; `None` if this kind of fault has no [`Target`].
-    pub fn target(self) -> Option<Target> {
-        if let Some(Aim::Nodes(target)) = self.current().aim() { Some(target) } else { None }
-    }
-
     fn current(self) -> faults::Fault {
         convert(self)
     }
