@@ -206,7 +206,7 @@ impl Parser<'_> {
             aim.is_empty() || faults[*at].request.aim.is_some_and(|own| own.to_string() == aim)
         });
         if !healed.is_empty() {
-            self.let_last(&healed)?;
+            self.let_last(&healed, &[])?;
             return self.end(line, &healed);
         }
 
@@ -220,7 +220,7 @@ impl Parser<'_> {
                 .all(|name| of_kind.iter().any(|at| self.may_hold(&faults[*at], *name)))
         {
             of_kind.retain(|at| named.all().iter().any(|name| self.may_hold(&faults[*at], *name)));
-            self.let_last(&of_kind)?;
+            self.let_last(&of_kind, named.all())?;
             return self.free(line, &of_kind, named.all());
         }
         let lines = open.iter().take(LISTED_MAX).map(|at| format!("`heal {}`", faults[*at]));
@@ -232,7 +232,8 @@ impl Parser<'_> {
 
     /// Fails if a heal would now end one of the faults at these positions at once, or surely before its duration.
     /// A line that waits for an event may be over at once, so a fault with no other time gets some after it.
-    fn let_last(&mut self, positions: &[usize]) -> Result<(), String> {
+    /// `freed`: the nodes, if the heal frees only some. The duration then stays that of the others.
+    fn let_last(&mut self, positions: &[usize], freed: &[NodeName]) -> Result<(), String> {
         let WrittenSchedule { faults, directives, end_ms, .. } = &self.schedule;
         let mut added_ms = 0;
         for fault in positions.iter().map(|at| &faults[*at]) {
@@ -244,9 +245,14 @@ impl Parser<'_> {
                 .fold(*end_ms, u64::saturating_add);
 
             let heals = || format!("this heals `{fault}` of line {}", fault.line);
+            let is_left = |node: &NodeName| !freed.contains(node) && self.may_hold(fault, *node);
+            let is_ended = freed.is_empty()
+                || fault.request.fixed_nodes().is_some_and(|nodes| !nodes.iter().any(is_left));
+            // `restart-all` has a duration even if its user wrote none, and is always printed with one.
             if let Some(heal_ms) = fault.heal_ms
+                && is_ended
                 && latest_ms < heal_ms
-                && !self.open_restarts.contains(&fault.line)
+                && fault.request.kind != RESTART_ALL
             {
                 let wait = Instruction::Wait { ms: heal_ms - end_ms };
                 return Err(format!(

@@ -54,7 +54,7 @@ fn only_waits_let_time_pass() {
             "kill n1 0..2000, kill n2 0..1000, end 3000",
         ),
         ("kill n1/heal/kill n1/heal all", "kill n1 0..1, kill n1 1..2, end 1002"),
-        ("kill n1 for 9s/wait 1s/heal", "kill n1 0..1000, end 2000"),
+        ("kill n1 n2 for 9s/wait 1s/heal n1", "kill n1 n2 0..9000, end 10000"),
         ("pause/wait 1s/kill follower", "pause one 0..4000, kill follower 1000..4000, end 5000"),
         ("restart-all/wait 5s/heal", "restart-all 0..1000, end 5000"),
     ] {
@@ -70,7 +70,7 @@ fn fault_whose_effect_is_its_duration_is_never_healed_at_once() {
         for rest in ["/heal", " for 0s", "/wait 0s/heal", "/wait 1ms/heal"] {
             assert_eq!(parse(&format!("{kind}{rest}")).is_ok(), is_instant, "{kind}{rest}");
         }
-        assert!(parse(&format!("{kind} for 15s/heal")).is_err(), "{kind}");
+        assert_eq!(parse(&format!("{kind} for 15s/heal")).is_ok(), kind.name == "restart-all");
     }
     for (text, line, words) in [
         ("partition n1/heal", 2, "`partition n1` of line 1 at once; add `wait 5s`"),
