@@ -142,12 +142,18 @@ pub fn text_of_written(
                     lasting.retain(|&number| {
                         steps[number].heal_ms > time_ms || !has_duration(&steps[number])
                     });
+                    // A line also frees the twins of a lasting fault.
+                    let mut freed = schedule.steps_of(lines);
+                    freed.retain(|&one| {
+                        lasting.iter().any(|&other| requests[one] == requests[other])
+                    });
                     for node in nodes {
-                        printer.free(NodeName::Id(NodeId(*node)), &lasting, &mut active);
+                        printer.free(NodeName::Id(NodeId(*node)), &freed, &mut active);
                     }
                 }
             },
         }
+        healed.retain(|number| active.iter().any(|fault| fault.step == *number));
         for request in healed.into_iter().flat_map(|number| &requests[number]) {
             if active.extract_if(.., |other| other.request == *request).count() > 0 {
                 printer.add(&Instruction::heal(*request), "");
