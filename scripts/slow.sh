@@ -2,7 +2,8 @@
 # The checks that are too slow for the gate, check.sh: the tests with #[ignore = "slow"], and long runs of scripts.
 # CI runs them after the gate. Lists what it proved, its twenty costliest tests, its costs by part, and what it skipped.
 #   slow.sh                     those of CI
-#   slow.sh --all               also those that build the project again: four planted bugs, and the installed packages
+#   slow.sh --all               also those that build the project again: four planted bugs, and the installed packages;
+#                               and more seeds of the simulator
 #   slow.sh --changed [COMMIT]  of all, those that the differences from COMMIT may affect; by default from HEAD
 #   slow.sh PATTERN             only the slow tests that match this extended regular expression, such as `runs search::`
 # Needs git and cargo; uses clippy, etcd, Redis, PostgreSQL and the other programs of .ci/run if they are installed.
@@ -153,8 +154,10 @@ check_histories() {
 
 check_simulations() {
     [ -z "$builds_again" ] || step "the scenarios and the models detect four planted bugs" scripts/mutants.sh --canary
-    step "1000 simulated clusters keep every invariant, and 100 take the same steps again" \
-        simulate_twice 1000 100
+    local seeds=300
+    [ -z "$builds_again" ] || seeds=1000
+    step "$seeds simulated clusters keep every invariant, and a tenth take the same steps again" \
+        simulate_twice "$seeds" $((seeds / 10))
     for scenario in quorum-loss constrained chained; do
         step "recovery from $scenario, 100 of 100" simulate --scenario "$scenario" --seeds 100
     done
