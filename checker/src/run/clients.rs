@@ -5,7 +5,7 @@
 
 use std::io;
 use std::thread::{self, Scope, ScopedJoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::{Access, Client};
@@ -31,8 +31,12 @@ const TIMEOUT_PINNED: Duration = Duration::from_millis(250);
 /// The least timeout of the background client, whose values are large.
 const TIMEOUT_BACKGROUND: Duration = Duration::from_secs(5);
 
+/// If clients take this long to start, those of the probes start before they are needed.
+const SLOW_START: Duration = Duration::from_millis(500);
+
 pub(super) struct Clients<'a> {
     plan: &'a ClientsPlan,
+    start_slowly: bool,
     regular: Vec<Box<dyn Client>>,
     background: Option<Box<dyn Client>>,
 }
@@ -43,10 +47,16 @@ impl<'a> Clients<'a> {
     pub fn connect(context: &RunContext<'_>, plan: &'a ClientsPlan) -> io::Result<Clients<'a>> {
         let RunContext { load, policy, nodes, .. } = context;
         if !policy.has_client() {
-            return Ok(Clients { plan, regular: Vec::new(), background: None });
+            return Ok(Clients {
+                plan,
+                start_slowly: false,
+                regular: Vec::new(),
+                background: None,
+            });
         }
         let ids = nodes.ids();
 
+        let started = Instant::now();
         let mut regular = Vec::new();
         for number in 0..load.concurrency {
             let is_patient = number < plan.patient.count;
@@ -64,6 +74,7 @@ impl<'a> Clients<'a> {
                 Access { client: number as u32, node: ids[turn % ids.len()], is_pinned, timeout };
             regular.push(context.client(&access, load.value_bytes.clone())?);
         }
+        let start_slowly = started.elapsed() >= SLOW_START * regular.len() as u32;
 
         let mut background = None;
         if load.background_bytes_max.is_some() {
@@ -76,7 +87,7 @@ impl<'a> Clients<'a> {
             };
             background = Some(context.client(&access, None)?);
         }
-        Ok(Clients { plan, regular, background })
+        Ok(Clients { plan, start_slowly, regular, background })
     }
 
     pub fn spawn<'scope>(
@@ -90,11 +101,11 @@ impl<'a> Clients<'a> {
     where
         'a: 'scope,
     {
-        let plan = self.plan;
+        let Clients { plan, start_slowly, .. } = self;
         let RunContext { load, policy, recorder, sizes, .. } = context;
         let mut threads = Vec::new();
         if let Some(dispatcher) = dispatcher.take_if(|_| policy.probes == Probes::Reserved) {
-            let run = move || run_reserved_clients(context, plan, dispatcher, shared);
+            let run = move || run_reserved_clients(context, plan, start_slowly, dispatcher, shared);
             threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
         }
 
@@ -162,6 +173,7 @@ fn probe_timeout(context: &RunContext<'_>) -> Duration {
 fn run_reserved_clients(
     context: &RunContext<'_>,
     plan: &ClientsPlan,
+    start_slowly: bool,
     dispatcher: Dispatcher,
     shared: &Shared<'_>,
 ) -> io::Result<()> {
@@ -176,10 +188,12 @@ fn run_reserved_clients(
         };
         context.client(&access, load.value_bytes.clone())
     };
+    let has_conditions =
+        matches!(&policy.coverage, Coverage::Written { conditions, .. } if !conditions.is_empty());
     let reserved = Reserved {
         connect: &connect,
         can_roam: !policy.has_maelstrom_nodes(),
-        connect_early: matches!(&policy.coverage, Coverage::Written { conditions, .. } if !conditions.is_empty()),
+        connect_early: start_slowly || has_conditions,
         latency: policy.written_latency,
     };
     dispatcher.run(&reserved, shared)

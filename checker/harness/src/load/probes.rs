@@ -11,16 +11,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::session::{Processes, Session};
-use super::{AUDIT_PROCESSES, Shared, wait_until};
+use super::{AUDIT_PROCESSES, Shared};
 use crate::client::Client;
 use crate::service::{Demand, NextProbe, PROBE_CLIENTS, Prober};
 use crate::workloads::{Generator, Operation};
 
 /// The first process number of probes. The background client has lower numbers, and audits have higher numbers.
 pub const PROBE_PROCESSES: u64 = 920_000_000;
-
-/// If the load has no success in this time, its clients may be slow to start.
-const SLOW_START: Duration = Duration::from_millis(500);
 
 /// Sends the demand for probes to the [`Dispatcher`]. The probes end when it is dropped.
 pub struct ProbeControl(Sender<Message>);
@@ -45,7 +42,7 @@ pub struct Reserved<'a> {
     pub connect: &'a (dyn Fn(usize, Duration) -> io::Result<Box<dyn Client>> + Sync),
     /// Whether a client moves to the next node by itself after a failure.
     pub can_roam: bool,
-    /// Whether all connect at the start, so that no expectation waits for a client program. Slow clients always do.
+    /// Whether all connect at the start, so that no probe waits for a client program.
     pub connect_early: bool,
     /// The most that slow links and disks may add to an operation. For those faults, each client has a second connection.
     pub latency: Duration,
@@ -138,11 +135,7 @@ impl Dispatcher {
                 Ok::<Sender<Job>, io::Error>(queue)
             };
             let mut queues = BTreeMap::new();
-            let is_slow = || {
-                wait_until(shared.started + SLOW_START, shared.is_over)
-                    && shared.recorder.totals().ok.sum() == 0
-            };
-            if reserved.connect_early || is_slow() {
+            if reserved.connect_early {
                 for client in 0..PROBE_CLIENTS {
                     queues.insert(client, start(client, true)?);
                 }

@@ -36,6 +36,12 @@ impl Config {
         let node_count = if is_pinned { 1 } else { nodes.len() };
         let pool = self.pool();
         let connect = self.connect(timeout, pool.clone(), mistakes.clone());
+        // Otherwise each move to another node would wait for a start, perhaps for longer than a failover may take.
+        if !is_pinned && self.client_startup.loads_slowly() {
+            for id in &nodes {
+                drop(connect(*id));
+            }
+        }
         let roaming = Roaming::new(connect, first, nodes, is_pinned);
         match self.description.client {
             ClientName::BuiltIn(_) | ClientName::Store(_) | ClientName::None => Box::new(roaming),

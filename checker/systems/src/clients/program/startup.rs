@@ -49,6 +49,11 @@ impl Startup {
         lock(&self.0).map_or(START, |least| START.min(2 * least.connecting))
     }
 
+    /// Whether an instance needs long before it reads a request, so that it should be started ahead.
+    pub fn loads_slowly(&self) -> bool {
+        lock(&self.0).is_some_and(|least| least.loading >= SLOW)
+    }
+
     /// The most instances that a client of this many nodes starts before an operation, so that their start does not
     /// count as latency. Each needs a read outside the history, which may wait in place of a recorded attempt.
     pub fn early_starts_max(&self, nodes: usize) -> usize {
@@ -73,6 +78,7 @@ mod tests {
 
         startup.record(ms(90), ms(3_000));
         assert_eq!(limits(), (ms(6_000), 3));
+        assert!(!startup.loads_slowly());
 
         startup.record(ms(95), ms(2));
         startup.record(ms(900), ms(9_000));
