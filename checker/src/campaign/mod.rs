@@ -98,7 +98,8 @@ pub struct OutputOptions {
 
 impl Request {
     /// Performs all runs, and prints their results. Fails if the arguments
-    /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
+    /// are wrong, or if a single run has no verdict. Call it only from the main thread, because nodes
+    /// end with the thread that starts them.
     pub fn run(&self) -> Result<Conclusion, Failure> {
         match self {
             Request::Test(campaign) => {

@@ -12,7 +12,7 @@ use quorate_terminal::printable::printable;
 pub struct Stop(quorate_terminal::Stop);
 
 impl Stop {
-    /// The exit code: 0 for help and version, otherwise [`BAD_ARGUMENTS`](crate::exit::BAD_ARGUMENTS).
+    /// The exit code: 0 for help and version, otherwise [`BAD_ARGUMENTS`](quorate_terminal::BAD_ARGUMENTS).
     pub fn code(&self) -> u8 {
         self.0.code()
     }
