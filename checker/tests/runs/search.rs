@@ -57,12 +57,12 @@ fn classic_bugs_are_found_without_an_option() {
     let relays = "3/28";
     let relays_with_restarts = "5/28";
     let storms_on_five_nodes = "12/28";
-    let all_styles = "1/1";
+    let event_storms = "14/28";
     for (bug, transport, likely_shard) in [
         ("longest-log", "udp", relays),
         ("vote-counted-twice", "udp", storms_on_five_nodes),
         ("ack-before-sync", "udp", relays_with_restarts),
-        ("old-vote", "tcp", all_styles),
+        ("old-vote", "tcp", event_storms),
     ] {
         let Some(project) = with_examples() else { return };
         let search = |shard: &str| {
@@ -75,8 +75,8 @@ fn classic_bugs_are_found_without_an_option() {
 
         // A seed has the same run in a shard as in the whole search, so the shard only saves time.
         let mut output = search(likely_shard);
-        if matches!(output.code, Some(0 | 3)) && likely_shard != all_styles {
-            output = search(all_styles);
+        if matches!(output.code, Some(0 | 3)) {
+            output = search("1/1");
         }
         assert!(matches!(output.code, Some(1 | 4)), "{bug}: {output}");
     }
