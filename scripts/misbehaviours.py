@@ -8,8 +8,6 @@ Exit codes: 0 all seeds are right; 1 one is not; 2 bad arguments.
 """
 
 import argparse
-import itertools
-import os
 import random
 import shlex
 import shutil
@@ -105,9 +103,7 @@ def main() -> int:
 
     print(f"seeds: {options.seeds} from {' and '.join(map(str, options.seed))} on", flush=True)
     cases = [draw(first + offset) for first in options.seed for offset in range(options.seeds)]
-    # A deterministic run stays on one processor, and two checkers may choose the same one.
-    processors = itertools.cycle(os.sched_getaffinity(0))
-    with ThreadPoolExecutor(options.jobs, initializer=lambda: os.sched_setaffinity(0, {next(processors)})) as jobs:
+    with ThreadPoolExecutor(options.jobs) as jobs:
         results = list(jobs.map(lambda case: check(case, checker, options.store), cases))
     print(f"{sum(results)} of {len(results)} seeds are right")
     return 0 if all(results) else 1

@@ -65,7 +65,8 @@ fn main() -> io::Result<()> {
         assert_eq!(summary.exit_code, Some(0));
         println!("{} calls, hash {:x}", summary.calls, summary.hash);
     } else {
-        isolation::enter(0)?;
+        let _reservation = quorate_scheduler::processor::reserve()?;
+        isolation::enter()?;
         // The end of its input would interrupt the scheduler.
         let (input, _writer) = io::pipe()?;
         assert!(itself.stdin(input).status()?.success());

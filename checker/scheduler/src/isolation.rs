@@ -14,7 +14,7 @@ use rustix::mount::{
     unmount,
 };
 use rustix::process::{getegid, geteuid, pivot_root};
-use rustix::thread::{CpuSet, UnshareFlags, sched_getaffinity, sched_setaffinity};
+use rustix::thread::UnshareFlags;
 use rustix::time::{ClockId, clock_gettime};
 
 /// An empty directory in memory, for the files of the guest.
@@ -43,22 +43,15 @@ const NOT_INIT: &str =
     "the scheduler must be process 1 of its own PID namespace; use `checker run --deterministic`";
 
 /// Moves this process into new namespaces. Its next child becomes process 1 there, and must call [`prepare`].
-/// `turn`: selects the processor of the run, among those that this process may use.
 #[expect(deprecated, reason = "safe without the flag FILES")]
-pub fn enter(turn: usize) -> io::Result<()> {
+pub fn enter() -> io::Result<()> {
     let (user, group) = (geteuid().as_raw(), getegid().as_raw());
     rustix::thread::unshare(UnshareFlags::NEWUSER)?;
     fs::write("/proc/self/setgroups", "deny")?;
     fs::write("/proc/self/uid_map", format!("0 {user} 1"))?;
     fs::write("/proc/self/gid_map", format!("0 {group} 1"))?;
     let flags = UnshareFlags::NEWPID | UnshareFlags::NEWNS | UnshareFlags::NEWIPC;
-    rustix::thread::unshare(flags | UnshareFlags::NEWNET)?;
-    // One thread runs at a time, and a switch within one processor is the fastest.
-    let allowed = sched_getaffinity(None)?;
-    let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu)).collect();
-    let mut one = CpuSet::new();
-    one.set(allowed[turn % allowed.len()]);
-    Ok(sched_setaffinity(None, &one)?)
+    Ok(rustix::thread::unshare(flags | UnshareFlags::NEWNET)?)
 }
 
 /// Mounts `/proc` and `/tmp` of the run, and creates [`DIR`]. What is in `/tmp` now stays visible. Fails

@@ -28,8 +28,6 @@ pub(crate) struct RunOptions {
     // Only for deterministic runs.
     /// Whether the run prints nothing, and leaves nothing if it fails.
     pub is_quiet: bool,
-    /// Selects the processor.
-    pub turn: usize,
     /// The real time at which the run is abandoned.
     pub deadline: Option<Instant>,
     /// Whether its files then remain, even without a finding.
@@ -62,8 +60,6 @@ impl RunOptions {
             replay_command: None,
             newest_dir: Arc::default(),
             narrates: false,
-            // Checkers that run side by side should not all take the first processor.
-            turn: std::process::id() as usize,
             is_quiet: false,
             deadline: None,
             keeps_unfinished: false,

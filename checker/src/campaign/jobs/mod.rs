@@ -48,7 +48,7 @@ const FIRST_SEED_GRACE: Duration = Duration::from_secs(15);
 /// What a campaign does around its seeds. The defaults run each seed of the test as it is.
 pub(super) trait Strategy: Sync {
     /// Performs the runs that come before the first seed of a job.
-    fn start_job(&self, _jobs: &Jobs<'_>, _job: usize, _options: &RunOptions) -> Result<(), Error> {
+    fn start_job(&self, _jobs: &Jobs<'_>, _job: usize) -> Result<(), Error> {
         Ok(())
     }
 
@@ -262,18 +262,17 @@ impl Jobs<'_> {
     }
 
     fn work(&self, job: usize) -> Result<(), Error> {
-        let options = RunOptions { turn: self.options.turn + job, ..self.options.clone() };
-        self.strategy.start_job(self, job, &options)?;
+        self.strategy.start_job(self, job)?;
         while let Some(taken) = self.strategy.take_seed(self)
-            && self.run_and_record(taken, &options)?
+            && self.run_and_record(taken)?
         {}
         Ok(())
     }
 
     /// Runs one seed whose plan does not need the survey, if there is one.
-    pub fn run_seed_before_survey(&self, options: &RunOptions) -> Result<(), Error> {
+    pub fn run_seed_before_survey(&self) -> Result<(), Error> {
         if let Some(taken) = self.take_seed(false) {
-            self.run_and_record(taken, options)?;
+            self.run_and_record(taken)?;
         }
         Ok(())
     }
@@ -285,9 +284,9 @@ impl Jobs<'_> {
     }
 
     /// Returns whether the job may go on.
-    fn run_and_record(&self, taken: Taken, options: &RunOptions) -> Result<bool, Error> {
+    fn run_and_record(&self, taken: Taken) -> Result<bool, Error> {
         let Taken { number, seed, deadline } = taken;
-        let options = RunOptions { deadline, ..options.clone() };
+        let options = RunOptions { deadline, ..self.options.clone() };
         let (mut plan, mut row, mut result) = self.plan_and_run(seed, &options)?;
         match self.strategy.review(self, &plan, &row, &options)? {
             Review::Counts => {}

@@ -138,8 +138,8 @@ impl Search<'_> {
 }
 
 impl Strategy for Search<'_> {
-    fn start_job(&self, jobs: &Jobs<'_>, job: usize, options: &RunOptions) -> Result<(), Error> {
-        self.survey.take_part(jobs, job, options)
+    fn start_job(&self, jobs: &Jobs<'_>, job: usize) -> Result<(), Error> {
+        self.survey.take_part(jobs, job)
     }
 
     /// Waits if all seeds that are left need the survey.

@@ -85,12 +85,7 @@ impl Survey {
 
     /// Performs the first runs of a job. Adds their findings and any obstacle to the journal. Fails if an
     /// option is wrong.
-    pub fn take_part(
-        &self,
-        jobs: &Jobs<'_>,
-        job: usize,
-        options: &RunOptions,
-    ) -> Result<(), Error> {
+    pub fn take_part(&self, jobs: &Jobs<'_>, job: usize) -> Result<(), Error> {
         // Only the trial shows whether a stored result counts, and which seeds are resumed.
         let follows_trial = self.cache.is_filled() || jobs.campaign.resumes || jobs.count == 1;
         let measures = job == usize::from(!follows_trial);
@@ -98,7 +93,7 @@ impl Survey {
 
         if job == 0 {
             let _build = NoneOnDrop(&self.build);
-            self.run_trial(jobs, options).inspect_err(|_| jobs.close())?;
+            self.run_trial(jobs).inspect_err(|_| jobs.close())?;
         } else if jobs.campaign.resumes {
             self.await_start();
         }
@@ -107,9 +102,9 @@ impl Survey {
         }
         if jobs.count == 1 && self.failover_run.is_some() && self.stored_measurement(jobs).is_none()
         {
-            jobs.run_seed_before_survey(options)?;
+            jobs.run_seed_before_survey()?;
         }
-        self.measure_failover(jobs, options)
+        self.measure_failover(jobs)
     }
 
     /// Waits for the trial. Returns whether the system has started in it.
@@ -202,11 +197,11 @@ impl Survey {
         jobs.count_or_remove(&self.trial, &again)
     }
 
-    fn run_trial(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
+    fn run_trial(&self, jobs: &Jobs<'_>) -> Result<(), Error> {
         let options = &RunOptions {
             deadline: jobs.first_deadline(),
             spin: Default::default(),
-            ..options.clone()
+            ..jobs.options.clone()
         };
         let (trial, _) = perform(jobs, &self.trial, options);
         let build = match trial.finished() {
@@ -250,7 +245,7 @@ impl Survey {
         self.cache.get(self.build.get()?.as_ref()?, &jobs.base)
     }
 
-    fn measure_failover(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
+    fn measure_failover(&self, jobs: &Jobs<'_>) -> Result<(), Error> {
         let Some(plan) = &self.failover_run else { return Ok(()) };
         if !jobs.has_seeds_left() {
             return Ok(());
@@ -269,7 +264,7 @@ impl Survey {
             .budget
             .map(|time| FAILOVER_TIME_MIN.max(time.mul_f64(FAILOVER_SHARE_MAX)));
         let deadline = time_max.map(|time| Instant::now() + time).min(jobs.first_deadline());
-        let options = &RunOptions { deadline, keeps_unfinished: true, ..options.clone() };
+        let options = &RunOptions { deadline, keeps_unfinished: true, ..jobs.options.clone() };
         let (row, coverage) = perform(jobs, plan, options);
         let measurement = Measurement::of(plan, &row, coverage.as_ref(), options.is_late());
         let Some(build) = self.build.wait() else {

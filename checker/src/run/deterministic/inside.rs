@@ -42,8 +42,6 @@ const OBSTACLE: &str = "obstacle.txt";
 
 #[derive(Args)]
 pub struct ScheduleLine {
-    #[arg(long, default_value_t = 0)]
-    turn: usize,
     #[arg(long)]
     repeats: Option<PathBuf>,
     #[arg(long)]
@@ -105,8 +103,7 @@ pub fn probe() -> Result<(), String> {
 
 /// Runs `checker schedule`: first outside the new namespaces, and then again as their process 1.
 pub fn schedule(line: &ScheduleLine) -> u8 {
-    let ended =
-        if process::id() == 1 { run(line).map(Some) } else { enter(line.turn).map(|()| None) };
+    let ended = if process::id() == 1 { run(line).map(Some) } else { enter().map(|()| None) };
     let Some(ended) = ended.map_err(|error| with_remedy(&error)).transpose() else { return 0 };
     let is_frozen = ended.as_ref().is_ok_and(|ended| ended.summary.frozen.is_some());
     if stdio::print(format_args!("{}\n", json!(ended))).is_ok() && is_frozen {
@@ -116,8 +113,9 @@ pub fn schedule(line: &ScheduleLine) -> u8 {
     if ended.is_ok() { 0 } else { CHECKER_FAILED }
 }
 
-fn enter(turn: usize) -> io::Result<()> {
-    isolation::enter(turn).map_err(|error| {
+fn enter() -> io::Result<()> {
+    let _reservation = quorate_scheduler::processor::reserve()?;
+    isolation::enter().map_err(|error| {
         io::Error::other(quorate_lab::sandbox::Error::Namespaces(error).to_string())
     })?;
     Command::new(std::env::current_exe()?).args(std::env::args_os().skip(1)).status().map(drop)

@@ -236,7 +236,7 @@ fn command(
     options: &RunOptions,
 ) -> Result<Command, Error> {
     let mut command = Command::new(std::env::current_exe().map_err(Error::io("the scheduler"))?);
-    command.arg(SCHEDULE).arg(format!("--turn={}", options.turn));
+    command.arg(SCHEDULE);
     command.args(options.stop_at.map(|time| format!("--stop-at-ns={}", time.as_nanos())));
     if let Some(original) = original {
         command.arg("--repeats").arg(original.dir);
