@@ -61,7 +61,7 @@ pub(crate) fn plan_replay(
     }
     let checked = plan.subject().check().and_then(|()| plan::check_bounds(&plan));
     checked.map_err(|why| refused(&dir.join(storage::TEST), &why))?;
-    variables::check(&plan, plan.target.description()).map_err(|why| refused(dir, &why))?;
+    variables::check_replay(&plan).map_err(|why| refused(dir, &why))?;
     if plan.target.is_running() && (replay.deterministic.is_some() || replay.stop_at_first) {
         return Err(refused(
             dir,

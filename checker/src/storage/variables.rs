@@ -84,11 +84,24 @@ pub(crate) fn without_values(plan: &Plan) -> Json {
     stored
 }
 
-/// Fails if this process lacks a variable that the run of `earlier` had, and that `system` names.
-pub(crate) fn check(earlier: &Plan, system: Option<&Source>) -> Result<(), String> {
-    let Some(earlier) = earlier.target.description() else { return Ok(()) };
+/// Fails if this process lacks a variable that the run of `earlier` had, and that its replay needs.
+pub(crate) fn check_replay(earlier: &Plan) -> Result<(), String> {
+    require(earlier.target.description(), |name| has_hash(earlier, name))
+}
+
+/// As [`check_replay`], for a new test of `system`, which does not use the [`stored_values`].
+pub(crate) fn check_regression(earlier: &Plan, system: Option<&Source>) -> Result<(), String> {
+    let has_value = |name: &str| stored_values(earlier).any(|(stored, _)| stored == name);
+    require(system, |name| has_hash(earlier, name) || has_value(name))
+}
+
+fn has_hash(plan: &Plan, name: &str) -> bool {
+    plan.target.description().is_some_and(|system| system.variables.contains_key(name))
+}
+
+fn require(system: Option<&Source>, was_set: impl Fn(&str) -> bool) -> Result<(), String> {
     let mut missing = named(system);
-    missing.retain(|name| earlier.variables.contains_key(name) && env::var_os(name).is_none());
+    missing.retain(|name| was_set(name) && env::var_os(name).is_none());
     if missing.is_empty() {
         return Ok(());
     }

@@ -102,6 +102,7 @@ fn value_in_a_run_of_an_earlier_release_is_used_but_not_stored_again() {
         test["system"].as_object_mut().expect("a map").remove("variables");
         test["deterministic"]["environment"]["LOGIN"] = LOGIN.into();
     });
+    project.expect("run db.toml --replay old/latest", 254, &["set LOGIN again"]);
     project.expect("run --replay old/latest", 4, &["repeated exactly"]).lacks(&[MARK]);
     project.expect("bundle old/latest --no-shrink --to store/bundle", 0, &[]);
     assert_no_login(&project);
@@ -116,5 +117,20 @@ fn killed_checker_leaves_no_value_in_a_log() {
          kill -KILL $!; wait; cat store/latest/nodes/1/node.log"
     );
     project.shell(&line, 0, &["as HIDDEN_PASSWORD_"]);
+    assert_no_login(&project);
+}
+
+#[test]
+#[ignore = "slow"]
+fn masked_value_hides_no_alarm_and_no_path_of_the_user() {
+    let node = SERVER.replace("exec sleep", "echo $LEVEL $CI_LOGIN $REGION; exec sleep");
+    let description = format!("{node}\nalarm = ['WARN']");
+    let Some(project) = with_commands(&description, &[("parallel_driver_a", "true")]) else {
+        return;
+    };
+    let mut run =
+        project.checker("run db.toml --time-limit 1 --nemesis none --store store/eu-west-1");
+    run.env("LEVEL", "WARNING").env("CI_LOGIN", LOGIN).env("REGION", "eu-west-1");
+    run.expect(1, &["rule: alarm", "--replay store/eu-west-1/"]).lacks(&[MARK]);
     assert_no_login(&project);
 }

@@ -51,7 +51,7 @@ pub(super) fn test(
             error.to_string().trim().trim_start_matches("error: ").trim_start_matches("checker: "),
         )
     })?;
-    storage::variables::check(&finding, test.target.description()).map_err(refuse)?;
+    storage::variables::check_regression(&finding, test.target.description()).map_err(refuse)?;
     let test = Test { finding: Some(Box::new(finding)), ..test };
     check(&test.requested(1)).map_err(|why| unfit(&why))?;
     Ok(test)

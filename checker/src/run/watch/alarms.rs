@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use quorate_harness::internal::nodes::Nodes;
 
 use crate::run::context::RunContext;
+use crate::storage::passwords;
 use crate::verdict::record::Fact;
 
 /// Longer lines are searched in parts.
@@ -92,7 +93,8 @@ impl Log {
             let mut bytes = Vec::new();
             let size_bytes =
                 file.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes)? as u64;
-            let line = String::from_utf8_lossy(&bytes);
+            // In real time, the log is already masked, and a masked value may contain a word.
+            let line = passwords::restore(&String::from_utf8_lossy(&bytes));
             // The rest of an incomplete line may still come.
             let is_complete = line.ends_with('\n') || size_bytes == LINE_BYTES_MAX || is_final;
             if size_bytes == 0 || !is_complete {

@@ -52,7 +52,11 @@ pub(crate) const MISSING: &str = "a run stores no password; restore the file tha
 
 static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-/// The names and paths of the descriptions.
+/// The options whose value is a path that need not exist yet.
+const OUTPUT_OPTIONS: [&str; 3] = ["--store", "--junit", "--to"];
+
+/// The names of the descriptions, and the paths that the user has given, in lower case. The checker prints these for
+/// further commands, so a part of one is not a secret.
 static PUBLIC: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Learns the passwords in the arguments and the environment of this process, and lets all logs be masked.
@@ -60,7 +64,13 @@ pub(crate) fn learn_from_process() {
     masking::install(Masker { mask, passwords: || lock(&KNOWN).iter().cloned().collect() });
     let arguments =
         Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned()));
+    let here = std::env::current_dir().unwrap_or_default();
+    lock(&PUBLIC).insert(here.to_string_lossy().to_lowercase());
     for pair in arguments.windows(2) {
+        let (option, value) = pair[1].split_once('=').unwrap_or((&pair[0], &pair[1]));
+        if OUTPUT_OPTIONS.contains(&option) || Path::new(value).is_dir() {
+            lock(&PUBLIC).insert(value.to_lowercase());
+        }
         learn_from_text(&pair[1], Syntax::Shell);
         if pair[0].starts_with('-') {
             learn_from_setting(&pair[0], &pair[1]);
@@ -154,7 +164,11 @@ fn mask_fragments(text: &str, password: &str) -> String {
     masked
 }
 
-fn restore(text: &str) -> String {
+/// Replaces each placeholder by its password, if that is known.
+pub(crate) fn restore(text: &str) -> String {
+    if !text.contains(PLACEHOLDER) {
+        return text.to_string();
+    }
     lock(&KNOWN)
         .iter()
         .fold(text.to_string(), |text, password| text.replace(&placeholder(password), password))

@@ -48,7 +48,9 @@ pub(crate) fn learn_from_plan(plan: &Plan) {
 
 /// Learns the values of the description's variables. `files`: the texts of its files.
 pub(crate) fn learn_variables(system: &Source, files: &[String]) {
-    for value in variables::named(Some(system)).into_iter().filter_map(|name| env::var(name).ok()) {
+    // In real time, the nodes also get the variables of a login or a CI job.
+    let names = system.used_variables().into_iter().chain(variables::named(Some(system)));
+    for value in names.filter_map(|name| env::var(name).ok()) {
         learn_value(&value, system, files);
     }
 }
