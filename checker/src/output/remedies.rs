@@ -140,6 +140,9 @@ impl Output<'_> {
                     self.source_of_faults()
                 )
             }
+            Fact::TestCommandMisspelt { name, prefix } if name.ends_with('/') => {
+                format!("move them up, or give their directory the prefix {prefix}")
+            }
             Fact::TestCommandMisspelt { prefix, .. } => {
                 format!("start its name with {prefix}, or with helper_ if it is not a check")
             }

@@ -146,6 +146,9 @@ impl Output<'_> {
                 format!("the command {name} failed at {time}: {status}")
             }
             Fact::ExpectationFailed(observation) => observation.to_string(),
+            Fact::TestCommandMisspelt { name, .. } if name.ends_with('/') => {
+                format!("the commands in {name} never run")
+            }
             Fact::TestCommandMisspelt { name, .. } => format!("the command {name} never runs"),
             Fact::TestCommandNotStarted { name, error } => {
                 format!("the command {name} could not start a program: {error}")

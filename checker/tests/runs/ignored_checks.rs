@@ -35,10 +35,11 @@ fn near_miss_is_not_valid_and_all_else_is_named() {
 }
 
 #[test]
-fn check_that_could_never_run_is_refused() {
+fn check_that_could_never_run_is_vacuous_or_refused() {
     let Some(project) = with_commands(SERVER, &[DRIVER]) else { return };
     project.write("commands/more/finally_a", "");
-    project.expect(RUN, 254, &["commands/more would never run", "helper_"]).has_one_line();
+    let parts = ["the commands in more/ never run", "give their directory the prefix helper_"];
+    project.expect(&format!("{RUN} --deterministic"), 3, &parts);
 
     for field in ["alarm = ['corrupted']", "digest = 'true'"] {
         project.write("db.toml", format!("client = ['true']\n{field}"));

@@ -14,7 +14,7 @@ pub struct TestCommands {
     pub all: Vec<TestCommand>,
     /// The names of the other programs, except for helpers.
     pub ignored: Vec<String>,
-    /// Those that seem to be meant as commands, each with the likely prefix.
+    /// Those that seem to be meant as commands, each with the likely prefix. A directory with commands ends in `/`.
     pub misspelt: Vec<(String, &'static str)>,
     /// The host of the clients; `None` if they run on the only node.
     pub host: Option<Host>,

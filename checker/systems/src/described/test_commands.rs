@@ -3,7 +3,7 @@
 //! Each test command must be executable. Each run lists the programs without a known prefix as
 //! `ignored`, unless their names start with `helper_`. A name such as `finally-check` counts as
 //! misspelt and makes the run vacuous, unless a test command calls that program. Files whose names
-//! end in `~`, `.orig` or `.bak` never run. A subdirectory with further commands is refused.
+//! end in `~`, `.orig` or `.bak` never run. A subdirectory with further commands counts as misspelt.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -195,10 +195,7 @@ impl Description {
             }
             if file.is_dir() {
                 if has_further_commands(&file, &dir) {
-                    return Err(format!(
-                        "commands: those in {shown}/{} would never run; move them up, or give their directory the prefix {HELPER}",
-                        printable(&name)
-                    ));
+                    misspelt.push((format!("{name}/"), HELPER));
                 }
                 continue;
             }
@@ -239,7 +236,8 @@ impl Description {
         }
         ignored.sort();
         misspelt.retain(|(name, _)| {
-            !commands.iter().any(|command| calls(&dir.join(&command.name), name))
+            name.ends_with('/')
+                || !commands.iter().any(|command| calls(&dir.join(&command.name), name))
         });
         misspelt.sort();
         Ok(Listing { commands, ignored, misspelt })
