@@ -28,6 +28,7 @@ SCHEDULES = {
     "stops-write": OUTAGE,
     "stops-delete": OUTAGE,
     "stops-key": OUTAGE,
+    "stalls-at-return": "kill n2; wait 2s; heal; wait 14s",
     "stuck": "kill n3 for 1s; wait 2s",
 }
 KEYS = 10

@@ -22,8 +22,10 @@ impl Output<'_> {
         };
         let limit = seconds(self.policy.outage_max_ns());
         let start = if rule == OUTAGE_UNPROVEN { "" } else { "outage too long: " };
+        let has_fault = !self.record.load.faults_during(&outage.time_ns).is_empty();
+        let claim = if has_fault { "to survive that with outages" } else { "outages" };
         format!(
-            "{start}{}. The system claims to survive that with outages below {limit}{doubt}",
+            "{start}{}. The system claims {claim} below {limit}{doubt}",
             self.outage_in_words(outage)
         )
     }

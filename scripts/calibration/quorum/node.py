@@ -15,6 +15,7 @@ The leader is the first node that replies to pings. Clients use TCP, and peers u
   impatient         a node that does not hear n1 claims the lead every other second
   drops-old-keys    a node that was cut off or paused no longer shows the values from before, until its restart
   stops-WHAT        while a peer is silent, but for at most 9 s, a node refuses a function or a key, as in stops-k7
+  stalls-at-return  for 13 s after its restart or the return of a peer, a node refuses writes
   stuck             after its first restart, n3 never accepts a write again
 These switches are no bugs:
   syncs             a node syncs its log before it replies
@@ -43,6 +44,7 @@ SLOW_ROUND_TRIP_S = 0.004
 STALLS_AFTER_S = 1.5
 DRAIN_S = 1.0
 STOP_S = 9.0
+RETURN_STALL_S = 13.0
 SLOW_REQUEST_S = 0.5
 DATAGRAM_BYTES = 1 << 16
 
@@ -90,9 +92,12 @@ class Leadership:
         self.writes_since_failover = 0
         self.peers = [node for node in nodes if node != address]
         self.replied_at = dict.fromkeys(self.peers, time.monotonic())
+        self.returned_at = -RETURN_STALL_S
         self.round_trips_s = {peer: deque([0.0], maxlen=3) for peer in self.peers}
 
     def record_reply(self, peer: Address, sent_at: float) -> None:
+        if not self.is_alive(peer):
+            self.returned_at = time.monotonic()
         self.replied_at[peer] = time.monotonic()
         self.round_trips_s[peer].append(time.monotonic() - sent_at)
 
@@ -120,6 +125,8 @@ class Leadership:
         return "reads-need-all" not in self.switches or all(map(self.is_alive, self.peers))
 
     def admit_write(self, key: str) -> bool:
+        if "stalls-at-return" in self.switches and time.monotonic() - self.returned_at < RETURN_STALL_S:
+            return False
         if "loses-shard" in self.switches and self.leader != self.nodes[0] and key[-1] in "13579":
             return False
         if "needs-fast-links" in self.switches and max(map(min, self.round_trips_s.values())) >= SLOW_ROUND_TRIP_S:
@@ -142,6 +149,8 @@ class Node:
         self.replica = Replica(switches)
         self.is_warm = "warms-up" not in switches or not self.replica.is_new
         self.leadership = Leadership(address, nodes, switches)
+        if not self.replica.is_new:
+            self.leadership.returned_at = time.monotonic()
         self.peer_socket = socket.socket(type=socket.SOCK_DGRAM)
         # The supervisor holds the port.
         self.peer_socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

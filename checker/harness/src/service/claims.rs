@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::{End, Function, IN_FLIGHT_NS, OUTAGE_NS_MIN, Outage, Service};
+use super::{End, Function, IN_FLIGHT_NS, OUTAGE_NS_MIN, Outage, Period, Service};
 
 /// Fewer failures prove no outage, however few clients there are.
 const FAILURES_MIN: u64 = 5;
@@ -61,6 +61,38 @@ impl Service {
         }
         all.sort_by_key(|claimed| claimed.time_ns.end);
         all
+    }
+
+    /// The parts of outages in which no fault is active: before the first one, or after one that the system claims to
+    /// survive. `recovery_ns`: how long nodes may recover from that fault, or from their start.
+    pub fn calm_outages(&self, proof: Proof, recovery_ns: u64, now_ns: u64) -> Vec<ClaimedOutage> {
+        let mut all = Vec::new();
+        for outage in self.of_functions(0, now_ns) {
+            let Some(calm) = self.calm_from(outage.time_ns.start) else { continue };
+            // No probe surveys these times, so one slow or failed operation of a slow load shows nothing.
+            if outage.failures_in(calm.clone()) < FAILURES_MIN
+                || !ends_with_claimed_fault(&self.periods[..calm.start], outage.served_before_ns)
+            {
+                continue;
+            }
+
+            let healed_ns = self.periods[calm.start].from_ns;
+            let mut claimed = self.cut(&outage, calm, proof, now_ns);
+            claimed.time_ns.start = outage.time_ns.start.max(healed_ns);
+            claimed.proven_ns = claimed.proven_ns.min(claimed.length_ns());
+            claimed.recovery_ns = (healed_ns + recovery_ns).saturating_sub(claimed.time_ns.start);
+            all.push(claimed);
+        }
+        all
+    }
+
+    /// The run of periods without a fault that includes this time, or else the next one.
+    fn calm_from(&self, time_ns: u64) -> Option<Range<usize>> {
+        let is_calm = |position: &usize| self.periods[*position].active_faults == 0;
+        let inside = (self.period_at(time_ns)..self.periods.len()).find(is_calm)?;
+        let first = (0..=inside).rev().take_while(is_calm).last()?;
+        let last = (inside..self.periods.len()).take_while(is_calm).last()?;
+        Some(first..last + 1)
     }
 
     /// The longest outage that lasts now during a claim, unless it is only the latency of an operation.
@@ -155,4 +187,20 @@ impl Service {
             recovery_ns: last.recovering_until_ns.saturating_sub(from_ns),
         }
     }
+}
+
+/// Whether `periods` are empty, or end with a single fault that the system claims to survive, and that has met a
+/// recovered system. After other faults, a recovery may take longer than a failover. `served_ns`: the latest success.
+fn ends_with_claimed_fault(periods: &[Period], served_ns: u64) -> bool {
+    let Some(calm) = periods.iter().rposition(|period| period.active_faults == 0) else {
+        return true;
+    };
+    let (earlier, faulty) = periods.split_at(calm + 1);
+    let previous_fault = earlier.iter().rposition(|period| period.active_faults > 0);
+    let has_recovered = previous_fault.is_none_or(|fault| served_ns > earlier[fault + 1].from_ns)
+        && faulty[0].recovering_until_ns <= faulty[0].from_ns;
+
+    has_recovered
+        && faulty.iter().all(|period| period.active_faults == 1)
+        && faulty.iter().any(|period| period.lost_nodes.is_some())
 }

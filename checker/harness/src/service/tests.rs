@@ -279,3 +279,25 @@ fn slow_command_hides_no_outage() {
     service.record(8_000 * MS, Event::ClaimedSince(900 * MS));
     assert_eq!(in_ms(&service.claimed(RESERVED, 0, 9_000 * MS)[0].time_ns), 900..7_001);
 }
+
+#[test]
+fn outage_without_a_fault_counts_unless_an_unclaimed_fault_may_explain_it() {
+    let failures = tries("write fail", 3_000..8_000);
+    for (faults, expected) in [
+        ("2900-2901 write ok", vec![(3_000..9_000, 0)]),
+        ("1000 lost 1; 2000 heal", vec![(3_000..9_000, 1_500)]),
+        ("10 fault; 20 heal; 30-31 write ok; 40 lost 1; 2000 heal", vec![(3_000..9_000, 1_500)]),
+        ("10 fault; 20 heal; 40 lost 1; 2000 heal", vec![]),
+        ("6100 fault", vec![(3_000..6_100, 0)]),
+        ("3500 fault", vec![]),
+        ("1000 lost 1; 4100 heal", vec![(4_100..9_000, 2_500)]),
+        ("1000 fault; 2000 heal", vec![]),
+        ("1000 lost 1; 1500 lost 1 2; 1900 heal; 2000 heal", vec![]),
+        ("10 lost 2; 20 heal; 21 recovers 2500; 30-31 write ok; 40 lost 1; 2000 heal", vec![]),
+    ] {
+        let service = service_of(&format!("0-1 write ok; {faults}; {failures}"));
+        let outages = service.calm_outages(RESERVED, 2_500 * MS, 9_000 * MS);
+        let found = outages.iter().map(|outage| (in_ms(&outage.time_ns), outage.recovery_ns / MS));
+        assert_eq!(Vec::from_iter(found), expected, "{faults}");
+    }
+}

@@ -34,7 +34,7 @@ mod fault_log;
 mod floods;
 mod recovery;
 mod schedule_lines;
-mod writers;
+pub(super) mod writers;
 
 /// How long the first fault waits for a successful write.
 const FIRST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -152,16 +152,23 @@ impl<'a> Nemesis<'a> {
 
     /// The record of the load so far.
     pub fn load_record(&self) -> LoadRecord {
-        let RunContext { load, policy, proxy, recorder, sizes, .. } = self.context;
+        let RunContext { load, policy, proxy, recorder, sizes, facts, .. } = self.context;
         let faults = self.recovery.faults.borrow();
         let availability = recorder.availability();
-        let measured = recorder.with_service(|service, now_ns| LoadRecord {
+        let mut measured = recorder.with_service(|service, now_ns| LoadRecord {
             availability: availability.with_outages(service, now_ns),
             outages: service.list(now_ns),
             claimed_outages: progress::claimed_outages(policy, service, now_ns),
             longest_gap_ns: service.longest_write_gap(now_ns),
             ..LoadRecord::default()
         });
+        // A node that has exited, even if it may, gets the recovery time.
+        if !facts.any(|fact| matches!(fact, Fact::NodeExited { .. } | Fact::SupervisedExit { .. }))
+        {
+            let calm = recorder
+                .with_service(|service, now_ns| progress::calm_outages(policy, service, now_ns));
+            measured.claimed_outages.extend(calm);
+        }
         LoadRecord {
             ok: recorder.totals().ok,
             unwritten_keys: recorder.keys_to_write(load.keys),

@@ -15,5 +15,5 @@ pub(super) use demand::{ActiveFaults, demand};
 pub(super) use line::View;
 pub(super) use lines::Lines;
 pub(super) use waits::{
-    Deadlines, Next, claimed_outages, failing_parts, has_progress, stalled_progress,
+    Deadlines, Next, calm_outages, claimed_outages, failing_parts, has_progress, stalled_progress,
 };

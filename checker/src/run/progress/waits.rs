@@ -87,6 +87,21 @@ pub(in crate::run) fn claimed_outages(
     outages
 }
 
+/// The outages without a fault that failures prove to be above their limit.
+pub(in crate::run) fn calm_outages(
+    policy: &Policy,
+    service: &Service,
+    now_ns: u64,
+) -> Vec<ClaimedOutage> {
+    if policy.has_outside_faults || !policy.reaches_any_leader {
+        return Vec::new();
+    }
+    let limit_ns = policy.outage_max_ns();
+    let mut outages = service.calm_outages(policy.proof, limit_ns, now_ns);
+    outages.retain(|outage| outage.proven_ns > limit_ns + outage.recovery_ns);
+    outages
+}
+
 /// Whether the system serves steadily during a fault. `writes`: the count of that fault.
 pub(in crate::run) fn has_progress(
     policy: &Policy,

@@ -35,7 +35,7 @@ fn rule_of(outage: &ClaimedOutage, policy: &Policy, load: &LoadRecord) -> Option
         Coverage::Written { .. } => {}
         Coverage::FixedLength => return None,
         // If drawn faults have overlapped, their claims only count as untested.
-        _ if load.faults_during(&outage.time_ns).len() != 1 => return None,
+        _ if load.faults_during(&outage.time_ns).len() > 1 => return None,
         Coverage::Extended | Coverage::Shared => {}
     }
     let limit_ns = policy.outage_max_ns();

@@ -100,6 +100,8 @@ rules! {
             may need another failover.\n\
             - The attempts do not prove its whole length: it counts only until the last attempt that was not served.\n\
             - A fault had just been healed. Its nodes get additional time to recover, as long as the limit.\n\
+            - No fault was active, but a node had exited, or the last fault was not a single one that the system \
+            claims to survive. Then the recovery time applies.\n\
             - Random faults overlapped. The run then repeats each alone, and only those repetitions count.";
     CONGESTION_COLLAPSE, "congestion-collapse", Crashed,
         condition: "no write succeeded for the recovery time during `bandwidth`, although the links sufficed",
