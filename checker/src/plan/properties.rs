@@ -6,6 +6,7 @@ use std::time::Duration;
 use quorate_consistency::history::Keyed;
 use quorate_consistency::internal::Opening;
 use quorate_consistency::internal::Weak;
+use quorate_consistency::transactions::Level;
 use quorate_harness::internal::faults::{Kind, Needs};
 use quorate_harness::internal::nodes::subject::{Profile, Subject};
 use quorate_harness::internal::service::Function;
@@ -81,6 +82,12 @@ impl Plan {
         *self.load.workload == REGISTER
             && self.load.consistency.is_none()
             && self.target.description().is_some_and(Source::has_eventual_registers)
+    }
+
+    /// Whether its transactions may read an old state, so that no history shows the loss of a commit.
+    pub(crate) fn has_stale_transactions(&self) -> bool {
+        self.load.workload.has_transactions()
+            && self.load.consistency.is_some_and(|level| level != Level::StrictSerializable)
     }
 
     /// Whether the workload has a read that changes nothing, and the system supports that read.

@@ -1,10 +1,13 @@
-//! The last acknowledged write to each register, which all replicas must show sooner or later.
+//! The last acknowledged write to each register, which all replicas must show sooner or later. Of the keys of
+//! transactions, only the cold ones count: a weak level may lose an update of a key that others write, too.
 
 use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value as Json;
 
-use crate::workloads::{Completion, Operation};
+use super::COLD_KEYS;
+use crate::workloads::register::REGISTER;
+use crate::workloads::{Completion, Operation, transactions};
 
 /// Of the acknowledged writes to a key, the one that was invoked last.
 #[derive(Clone)]
@@ -42,6 +45,10 @@ impl LastWrites {
     }
 
     pub(super) fn invoke(&mut self, process: u64, operation: &Operation, time_ns: u64) {
+        let is_cold = operation.workload.has_transactions() && operation.key >= COLD_KEYS;
+        if *operation.workload != REGISTER && !is_cold {
+            return;
+        }
         self.invoked_ns.insert(process, time_ns);
         if operation.function.name == "delete" {
             // A missing value does not show which delete has caused it.
@@ -61,6 +68,7 @@ impl LastWrites {
         let key = operation.key;
         let value = match operation.function.name {
             "read" => result,
+            _ if operation.workload.has_transactions() => transactions::first_value(result),
             "cas" => &operation.argument[1],
             _ => &operation.argument,
         };

@@ -25,7 +25,6 @@ use super::{
 use crate::faults::Kind;
 use crate::lock::lock;
 use crate::service::{Attempt, Event, Function, Part, Sender, Service};
-use crate::workloads::register::REGISTER;
 use crate::workloads::watch::WATCH;
 use crate::workloads::{Completion, Found, Operation};
 
@@ -358,9 +357,7 @@ impl Recorder {
         let is_final = process >= FINAL_READERS && may_lag;
         let mark = is_final.then_some(("final?", &Json::Bool(true)));
         let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
-        if let Some(writes) = &mut records.last_writes
-            && operation.workload.name == REGISTER.name
-        {
+        if let Some(writes) = &mut records.last_writes {
             writes.invoke(process, operation, time);
         }
         if let Some(sender) = records.sender_of(process) {

@@ -6,6 +6,7 @@
 use super::bank::BANK;
 use super::counter::COUNTER;
 use super::lock::LOCK;
+use super::transactions::{APPEND, RW_REGISTER};
 use super::{Draws, Operation, Origin, SeenValues, Workload};
 use crate::load::BACKGROUND_KEYS;
 
@@ -58,6 +59,16 @@ impl Workload {
     /// Whether its plain write takes a lock, which a healthy system may refuse.
     pub fn takes_locks(&self) -> bool {
         *self == LOCK
+    }
+
+    /// The operation that gives up the lock which a plain write has taken; `None` in other workloads.
+    pub fn release(&'static self, key: usize) -> Option<Operation> {
+        self.takes_locks().then(|| self.call("release", key, ()))
+    }
+
+    /// Whether it is `append` or `rw-register`.
+    pub fn has_transactions(&self) -> bool {
+        *self == APPEND || *self == RW_REGISTER
     }
 
     /// Whether some operation changes a key.

@@ -77,6 +77,14 @@ pub fn of(workload: &'static Workload, steps: &[(usize, Option<String>)]) -> Ope
     workload.call(TXN, steps[0].0, Json::from_iter(steps.iter().map(step)))
 }
 
+/// The value that the first of these steps writes or has read; of a list its last element. Null if there is none.
+pub fn first_value(steps: &Json) -> &Json {
+    match &steps[0][2] {
+        Json::Array(elements) => elements.last().unwrap_or(&Json::Null),
+        value => value,
+    }
+}
+
 /// Most writes follow a read of their key. That shows the order of the writes, which the check would
 /// otherwise have to search for.
 fn next_on_registers(draws: &mut Draws, seen_values: &SeenValues) -> Operation {

@@ -100,7 +100,7 @@ pub(super) fn perform(
     if policy.lag_max.is_some() {
         recorder.allow_lag();
     }
-    if policy.awaits_convergence {
+    if policy.awaits_convergence || plan.has_stale_transactions() {
         recorder.keep_last_writes();
     }
     if plan.has_cold_keys() {

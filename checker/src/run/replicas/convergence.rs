@@ -1,5 +1,6 @@
-//! If reads of registers may be stale, waits until each node shows the last write to each key. The history alone
-//! cannot distinguish a replica that lags from one that is stuck. These operations are not recorded.
+//! If reads may be stale, waits until each node shows the last write to each register, or to each cold key of
+//! transactions. The history alone cannot distinguish a replica that lags from one that is stuck. These operations
+//! are not recorded.
 //!
 //! After the recovery time, a run is crashed with the cause `replica-behind` if some node shows an
 //! older value, or if the write shows only after a further write. It is invalid with the cause
@@ -11,7 +12,7 @@ use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::Client;
 use quorate_harness::internal::load::LastWrite;
 use quorate_harness::internal::nodes::subject::Serving;
-use quorate_harness::internal::workloads::{Completion, key_name, register};
+use quorate_harness::internal::workloads::{Completion, key_name, transactions};
 use serde_json::Value as Json;
 
 use super::settling::Pause;
@@ -122,12 +123,17 @@ impl<'a> Readers<'a> {
 
     /// Drops the client of a node that keeps failing, because other rules judge that.
     fn read(&mut self, write: &LastWrite) -> Vec<Outdated> {
-        let RunContext { policy, recorder, .. } = self.context;
+        let RunContext { load, policy, recorder, .. } = self.context;
+        let read =
+            load.workload.final_read.expect("registers and transactions have reads")(write.key);
         let mut outdated = Vec::new();
         self.clients.retain_mut(|(id, client)| {
             for _ in 0..=policy.client_nodes.len() {
-                match client.perform(0, &register::read(write.key)) {
-                    Completion::Ok(value) => {
+                match client.perform(0, &read) {
+                    Completion::Ok(mut value) => {
+                        if load.workload.has_transactions() {
+                            value = transactions::first_value(&value).clone();
+                        }
                         let node = client.served_by().unwrap_or(*id);
                         let written_ns = recorder
                             .with_last_writes(|writes| writes.outdated_ns(write, &value))
@@ -154,8 +160,9 @@ impl<'a> Readers<'a> {
         if self.context.policy.has_outside_faults {
             return false;
         }
+        let further = (self.context.load.workload.final_write)(SPARE_KEY, String::from("1"));
         for (_, client) in &mut self.clients {
-            let completion = client.perform(0, &register::write(SPARE_KEY, String::from("1")));
+            let completion = client.perform(0, &further);
             if matches!(completion, Completion::Indeterminate(_)) && client.reconnect().is_err() {
                 return false;
             }
