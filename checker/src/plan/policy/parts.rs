@@ -241,8 +241,7 @@ impl Plan {
             ends_at_violation: self.ends_at_violation(),
             finds_writers: !faults.kinds.is_empty()
                 && target.may_have_several_writers()
-                && policy.final_operations.has_writes()
-                && !self.load.workload.takes_locks(),
+                && policy.final_operations.has_writes(),
             // A written schedule may expect that no write succeeds.
             needs_first_write: knows_all_faults && faults.directives().is_empty(),
             awaits_last_recovery: knows_all_faults && may_wait,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::Retried;
 use quorate_harness::internal::load::{COLD_KEYS, FINAL_VALUE_PREFIX};
 use quorate_harness::internal::workloads::{Completion, Operation, Origin, register};
 
@@ -10,6 +11,7 @@ use super::client::FinalClient;
 use super::{FinalChecks, WRITTEN_KEYS_MAX};
 use crate::error::Error;
 use crate::run::context::RunContext;
+use crate::run::nemesis::writers::written_key;
 use crate::verdict::record::Fact;
 
 /// No load uses this key.
@@ -78,7 +80,9 @@ pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
         let mut client = FinalClient::new(checks, first, node.is_some())?;
         // A node that has refused a write may serve only some keys, but it has accepted the first one.
         let is_selective = node.is_some() && recorder.availability().had_refused_write;
-        for &key in if is_selective { &keys[..1] } else { &keys } {
+        let is_lock = node.is_some() && load.workload.takes_locks();
+        let one_key = [written_key(load.workload)];
+        for &key in if is_selective || is_lock { &one_key[..] } else { &keys } {
             if !write_key(checks, &mut client, key, node)? {
                 return Ok(());
             }
@@ -121,8 +125,9 @@ pub(super) fn write_before_restart(checks: &FinalChecks<'_>) -> Result<(), Error
             }
         }
     }
+    let key = written_key(load.workload);
     for id in ids {
-        if !write_key(checks, &mut FinalClient::new(checks, id, true)?, 0, Some(id))? {
+        if !write_key(checks, &mut FinalClient::new(checks, id, true)?, key, Some(id))? {
             break;
         }
     }
@@ -163,6 +168,11 @@ fn write_key(
             node: node.map(|id| id.0),
             failure: client.failure(&final_write(key, String::new()), &completion),
         });
+    } else if node.is_some()
+        && let Some(release) = checks.context.load.workload.release(key)
+    {
+        // If that fails, the next node waits until the lock expires.
+        client.try_once(&release);
     }
     Ok(completion.is_ok())
 }

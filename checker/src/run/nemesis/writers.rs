@@ -1,6 +1,6 @@
 //! Finds out before the first fault which nodes accept writes. If several do, each must also accept one at the end.
 //!
-//! The nodes write the first key in turn, twice. So a change of the leader does not pass for two writers, nor do two
+//! The nodes write one key in turn, twice. So a change of the leader does not pass for two writers, nor do two
 //! nodes that serve different keys.
 
 use std::collections::BTreeSet;
@@ -8,8 +8,8 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::{Process, WRITER_PROCESSES};
-use quorate_harness::internal::workloads::Completion;
+use quorate_harness::internal::load::{COLD_KEYS, Process, WRITER_PROCESSES};
+use quorate_harness::internal::workloads::{Completion, Workload};
 
 use crate::run::context::RunContext;
 
@@ -22,6 +22,11 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Maelstrom's workloads keep only the number of a value. Those of the final writes are lower.
 const FIRST_VALUE: u64 = 900_000;
+
+/// The key that each such node must accept. The load may hold any of its locks, so a lock is one that it does not use.
+pub(in crate::run) fn written_key(workload: &Workload) -> usize {
+    if workload.takes_locks() { COLD_KEYS - 1 } else { 0 }
+}
 
 pub(super) fn find(context: &RunContext<'_>) {
     let RunContext { load, policy, nodes, recorder, .. } = context;
@@ -45,15 +50,20 @@ pub(super) fn find(context: &RunContext<'_>) {
     let candidates = policy.client_nodes.iter().copied().filter(|node| !is_backup(node));
     let mut writers = Vec::from_iter(candidates.filter_map(connect));
 
+    let key = written_key(load.workload);
     let mut value = FIRST_VALUE;
     let mut accepts = |process: &mut Process<'_>| {
         for _ in 0..TRIES {
             value += 1;
-            match process.run(&(load.workload.final_write)(0, format!("first.0.{value}"))) {
+            match process.run(&(load.workload.final_write)(key, format!("first.0.{value}"))) {
                 Completion::NotExecuted(_) if !process.was_redirected() => {
                     thread::sleep(RETRY_PAUSE)
                 }
-                completion => return completion.is_ok(),
+                completion if completion.is_ok() => {
+                    let release = load.workload.release(key);
+                    return release.is_none_or(|release| process.run(&release).is_ok());
+                }
+                _ => return false,
             }
         }
         false
