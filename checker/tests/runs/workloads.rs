@@ -12,7 +12,7 @@ use quorate_harness::internal::workloads::{
     Completion, Generator, Operation, SeenValues, Workload, bank, counter,
 };
 
-use crate::shared::machine::Feature;
+use crate::shared::machine::{FOR_SEARCH, Feature};
 use crate::shared::{Project, Text};
 
 const CLIENTS: usize = 4;
@@ -316,4 +316,54 @@ fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
             _ => {}
         }
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn lost_commit_is_invalid_at_a_level_that_allows_stale_reads() {
+    let Some(project) = Project::with_python(FOR_SEARCH) else { return };
+    project.write("store.py", include_str!("descriptions/transactions.py"));
+    project.describe(&[
+        "store = ['PYTHON', '-S', 'store.py', '{{set.flaw}}']\nset.flaw = 'none'",
+        "operations = ['txn']\nworkloads = ['append', 'rw-register']\npromises.append = 'read-committed'",
+    ]);
+    let run =
+        "run db.toml --deterministic --seed 1 --time-limit 3 --rate 20 --nemesis kill --workload";
+    for workload in ["append", "rw-register"] {
+        project.expect(&format!("{run} {workload}"), 0, &[]);
+    }
+    let line = format!("{run} rw-register --set flaw=forgets");
+    project.expect(&line, 1, &["violation lost-data", "k900010000"]);
+}
+
+/// Runs the toy's client on three idle nodes. `flaw`: lines at the start of its function `perform`.
+fn run_toy(flaw: &str, options: &str, code: i32, part: &str) {
+    let Some(project) = Project::with_python(FOR_SEARCH) else { return };
+    let start = "    match WORKLOAD, f:";
+    let toy = include_str!("workloads_toy.py").replace(start, &format!("    {flaw}\n{start}"));
+    project.write("toy.py", toy);
+    project.write("state.json", "{}");
+    project.write("faults.txt", "wait 1s\nkill n3\nheal\nwait 2s");
+    project.describe(&[
+        "run = 'echo >>{{here | quote}}/starts-{{node}}; exec sleep 1000'\nready = 'true'",
+        "client = ['PYTHON', 'toy.py']\nworkloads = ['lock', 'queue']\npromises.queue = 'at-least-once'",
+    ]);
+    let line = format!("run db.toml --deterministic --seed 1 --rate 20 --keys 2 {options}");
+    project.expect(&line, code, &[part]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn node_that_never_grants_a_lock_again_fails() {
+    let flaw = "if f == 'acquire' and os.environ['NODE'] == 'n3' and os.path.getsize('starts-n3') > 1: raise Refused";
+    run_toy(flaw, "--workload lock --schedule faults.txt", 4, "final-write-failed");
+    run_toy("", "--workload lock --schedule faults.txt", 0, "valid");
+}
+
+#[test]
+#[ignore = "slow"]
+fn queue_that_delivers_only_at_the_end_is_vacuous() {
+    let options = "--workload queue --nemesis none --time-limit 1";
+    run_toy("if f == 'dequeue': return None", options, 3, "no dequeue returned an element");
+    run_toy("", options, 0, "valid");
 }

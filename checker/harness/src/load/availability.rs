@@ -35,6 +35,9 @@ pub struct Availability {
     pub answered: u64,
     /// Number of those that overlapped another one of them.
     pub overlapping: u64,
+    /// Number of the operations `dequeue` that have returned an element.
+    #[serde(default)]
+    pub deliveries: u64,
     /// The operations that did not succeed, by the name of their function.
     pub failures: BTreeMap<String, Failures>,
     /// The times without a write. Only [`Availability::with_outages`] fills this and the next field.
@@ -192,6 +195,8 @@ impl Tracker {
             self.refusals = 0;
             self.availability.writers.extend(reply.node.map(|node| node.0));
         }
+        let has_result = matches!(reply.completion, Completion::Ok(result) if !result.is_null());
+        self.availability.deliveries += u64::from(has_result && reply.function.name == "dequeue");
         let Some(node) = reply.node else { return };
         let usage = self.availability.nodes.entry(node.0).or_default();
         usage.serve(invoked_ns);

@@ -24,6 +24,8 @@ pub(crate) enum Claim {
     Overlap {
         least: u64,
     },
+    /// A `dequeue` has returned an element, if the load has any. A weak queue may always reply that it is empty.
+    Delivery,
     Progress(ProgressClaim),
     /// A fault of this kind had an effect.
     Fault(Kind),
@@ -70,6 +72,11 @@ impl Claim {
                 let reason =
                     format!("only {operations} overlapped another {place}, so no race could show");
                 Gap::new(NO_OVERLAP, reason, Extension::Wait)
+            }
+            Claim::Delivery if covered.has_delivery == Some(false) => {
+                let reason = format!("no dequeue returned an element {place}");
+                Gap::new(FEW_SUCCESSES, reason, Extension::Wait)
+                    .with_remedy("check that the client returns the element of a dequeue")
             }
             Claim::Progress(claim) if !covered.progress.contains(claim) => {
                 gap(AIM_UNTESTED, format!("progress was not tested during {claim} {place}"))

@@ -20,6 +20,9 @@ pub(crate) struct Covered {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub errors: BTreeMap<String, String>,
     pub overlapping: u64,
+    /// Whether a `dequeue` has returned an element; `None` without that function.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub has_delivery: Option<bool>,
     /// The numbers of the faults that had an effect.
     pub faults: BTreeMap<Kind, u64>,
     /// The roles that those faults have taken down or cut off.
@@ -66,9 +69,11 @@ impl Covered {
     /// The part that is known while the load runs.
     pub(super) fn of_load(policy: &Policy, load: &LoadRecord) -> Covered {
         let functions = policy.load.functions.iter();
+        let has_queue = policy.load.functions.contains(&"dequeue");
         let mut covered = Covered {
             successes: functions.map(|name| (name.to_string(), load.ok.of(name))).collect(),
             overlapping: load.availability.overlapping,
+            has_delivery: has_queue.then_some(load.availability.deliveries > 0),
             needs_no_links: policy.has_maelstrom_nodes() && load.are_links_unused,
             ..Covered::default()
         };
@@ -112,6 +117,7 @@ impl Covered {
         }
 
         self.overlapping += seed.overlapping;
+        self.has_delivery = self.has_delivery.max(seed.has_delivery);
         self.roles.extend(seed.roles.iter().cloned());
         self.workloads.extend(seed.workloads.iter().cloned());
         for claim in &seed.progress {

@@ -182,6 +182,7 @@ fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     let mut claims = Vec::from_iter(
         functions.iter().map(|name| Claim::Function { name: name.to_string(), least }),
     );
+    claims.push(Claim::Delivery);
     // A rare function needs a success only if it was tried often enough.
     for (name, failures) in &load.availability.failures {
         if failures.errors >= OK_MIN

@@ -59,6 +59,7 @@ impl Requirements {
         let functions = covered.successes.keys().cloned();
         let mut claims =
             Vec::from_iter(functions.map(|name| Claim::Function { name, least: OK_MIN }));
+        claims.push(Claim::Delivery);
         claims.extend(self.needs_overlap.then_some(Claim::Overlap { least: OK_MIN }));
 
         // A kind without an effect has its own claim.
