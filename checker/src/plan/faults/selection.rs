@@ -160,7 +160,9 @@ fn refusal(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
         }
     }
     if is_fatal_kill(plan, kind) && plan.is_new() {
-        return Some(String::from("the only node need not survive them; see the field `unfair`"));
+        return Some(String::from(
+            "with one node they restart all nodes, which the field `unfair` excludes",
+        ));
     }
     let of_system = plan.subject().refusal(kind, plan.load.workload, plan.target.nodes);
     of_system.or_else(|| machine.obstacles_to_faults.get(&kind).cloned())
