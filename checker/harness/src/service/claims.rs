@@ -69,14 +69,15 @@ impl Service {
         let mut all = Vec::new();
         for outage in self.of_functions(0, now_ns) {
             let Some(calm) = self.calm_from(outage.time_ns.start) else { continue };
+            let healed_ns = self.periods[calm.start].from_ns;
             // No probe surveys these times, so one slow or failed operation of a slow load shows nothing.
-            if outage.failures_in(calm.clone()) < FAILURES_MIN
+            if outage.time_ns.end <= healed_ns
+                || outage.failures_in(calm.clone()) < FAILURES_MIN
                 || !ends_with_claimed_fault(&self.periods[..calm.start], outage.served_before_ns)
             {
                 continue;
             }
 
-            let healed_ns = self.periods[calm.start].from_ns;
             let mut claimed = self.cut(&outage, calm, proof, now_ns);
             claimed.time_ns.start = outage.time_ns.start.max(healed_ns);
             claimed.proven_ns = claimed.proven_ns.min(claimed.length_ns());

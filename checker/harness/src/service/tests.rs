@@ -291,6 +291,7 @@ fn outage_without_a_fault_counts_unless_an_unclaimed_fault_may_explain_it() {
         ("6100 fault", vec![(3_000..6_100, 0)]),
         ("3500 fault", vec![]),
         ("1000 lost 1; 4100 heal", vec![(4_100..9_000, 2_500)]),
+        ("1000 lost 1; 4000 end; 4100 heal", vec![]),
         ("1000 fault; 2000 heal", vec![]),
         ("1000 lost 1; 1500 lost 1 2; 1900 heal; 2000 heal", vec![]),
         ("10 lost 2; 20 heal; 21 recovers 2500; 30-31 write ok; 40 lost 1; 2000 heal", vec![]),

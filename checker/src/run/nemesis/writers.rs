@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Maelstrom's workloads keep only the number of a value. Those of the final writes are lower.
 const FIRST_VALUE: u64 = 900_000;
 
-/// The key that each such node must accept. The load may hold any of its locks, so a lock is one that it does not use.
+/// The key that each node must write. For locks it is a key outside the load, whose own locks may be taken.
 pub(in crate::run) fn written_key(workload: &Workload) -> usize {
     if workload.takes_locks() { COLD_KEYS - 1 } else { 0 }
 }
