@@ -40,7 +40,7 @@ pub use quorate_consistency::{
 };
 // Only its manifest matters.
 use quorate_features as _;
-pub use quorate_harness::{clients, nemesis, process, workload};
+pub use quorate_harness::nemesis;
 pub use quorate_lab::{disk, guard, proxy, sandbox};
 pub use quorate_terminal::stdio;
 

@@ -1,14 +1,10 @@
 //! Runs nodes, clients and faults against a replicated system, and records the history. This crate cannot
-//! name a system: it knows only the traits [`cluster::System`] and [`clients::Client`].
+//! name a system: it knows only the traits `System` and `Client`.
 //!
 //! This crate is a part of the program `checker`, not a library for users. The code that runs is
 //! private: `nodes` supervises the nodes, `faults/executor` injects the faults, `workloads`
-//! generates operations, `load` performs and records them, and `service` measures the outages. The public modules come from
-//! `compat`, and keep released programs compiling:
-//!
-//! - [`cluster`]: starts, stops and observes the processes of nodes;
-//! - [`nemesis`]: plans faults, injects and heals them;
-//! - [`workload`]: chooses operations, which each [`process`] performs with one of the [`clients`].
+//! generates operations, `load` performs and records them, and `service` measures the outages.
+//! The public module [`nemesis`] comes from `compat`, and keeps released programs compiling.
 
 // The checker itself uses these modules. They may change in any release.
 mod assertions;
@@ -23,7 +19,7 @@ mod workloads;
 
 mod compat;
 
-pub use compat::{clients, cluster, nemesis, process, workload};
+pub use compat::nemesis;
 use quorate_lab::internal::lock;
 use quorate_lab::{disk, proxy, sandbox};
 use quorate_terminal::stdio;

@@ -6,7 +6,6 @@
 //! clients are in `clients`, and the network of Maelstrom nodes is in `maelstrom`.
 
 mod clients;
-mod compat;
 pub mod described;
 #[doc(hidden)]
 pub mod maelstrom;

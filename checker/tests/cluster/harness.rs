@@ -11,7 +11,7 @@ use std::time::Duration;
 use checker::proxy::{Endpoint, Link, Proxy};
 use node::client::{self, Client, Outcome, Pipeline, Request, Secret};
 use node::wire::NodeId;
-use quorate_harness::cluster::Nodes;
+use quorate_harness::internal::nodes::Nodes;
 use quorate_harness::internal::nodes::subject::Site;
 use quorate_systems::quorate::LocalCluster;
 use rustix::process::{Pid, Signal, kill_process};

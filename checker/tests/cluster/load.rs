@@ -9,12 +9,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 
-use checker::clients::{Access, Client};
-use checker::process::{ClientLoad, Process, Shared, run_client};
-use checker::workload::{
-    Action, Completion, Generator, Operation, RateLimit, SeenValues, Workload,
+use quorate_harness::internal::client::{Access, Client};
+use quorate_harness::internal::load::{ClientLoad, Process, Recorder, Shared, run_client};
+use quorate_harness::internal::workloads::register::{self, REGISTER};
+use quorate_harness::internal::workloads::{
+    Completion, Found, Generator, Operation, RateLimit, SeenValues,
 };
-use quorate_harness::internal::load::Recorder;
+use serde_json::Value as Json;
 
 use crate::harness::shared::{Run, checker};
 use crate::harness::{CLIENTS, Cluster, TIMEOUT, eventually};
@@ -82,9 +83,9 @@ impl<'a> Load<'a> {
             ended.expect("a socket");
         }
         let recorder = &state.recorder;
-        let mut reader = Process::new(CLIENTS.into(), client(cluster, 0, every), recorder);
+        let mut reader = Process::of(CLIENTS.into(), client(cluster, 0, every), recorder);
         for key in 0..KEYS {
-            reader.perform(&Operation::read(key));
+            reader.run(&register::read(key));
         }
         recorder.finish().expect("the history is written");
         assert_eq!(recorder.last_error(), None, "an operation without a result");
@@ -109,7 +110,7 @@ impl State {
         let (rate_limit, clients, started) =
             (&RateLimit::new(0), CLIENTS as usize, recorder.started());
         let shared = Shared { recorder, rate_limit, seen_values, clients, started, is_over };
-        let generator = Generator::new(Workload::Register, 1, number, KEYS, false);
+        let generator = Generator::of(&REGISTER, 1, number, KEYS, false);
         run_client(ClientLoad { number, generator, starts: &[] }, client, &shared)
     }
 }
@@ -145,15 +146,21 @@ impl Padding {
 
 impl Client for Padding {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
-        let pad = |value: &String| self.padded(value);
-        let action = match &operation.action {
-            Action::Write(new) => Action::Write(pad(new)),
-            Action::Cas { old, new } => Action::Cas { old: old.as_ref().map(pad), new: pad(new) },
-            other => other.clone(),
+        let mut padded = operation.clone();
+        let values = match &mut padded.argument {
+            Json::Array(old_and_new) => &mut old_and_new[..],
+            new => std::slice::from_mut(new),
         };
-        match self.client.perform(process, &Operation { key: operation.key, action }) {
-            Completion::Ok(value) => Completion::Ok(value.map(|value| self.plain(value))),
-            Completion::Mismatch(value) => Completion::Mismatch(self.plain(value)),
+        for value in values {
+            if let Json::String(text) = value {
+                *text = self.padded(text);
+            }
+        }
+        match self.client.perform(process, &padded) {
+            Completion::Ok(Json::String(value)) => Completion::Ok(self.plain(value).into()),
+            Completion::Mismatch(Found::Value(value)) => {
+                Completion::Mismatch(Found::Value(self.plain(value)))
+            }
             other => other,
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use node::client::{Client, Cluster, Outcome};
 use node::wire::NodeId;
-use quorate_harness::cluster::Nodes;
+use quorate_harness::internal::nodes::Nodes;
 use quorate_systems::quorate::LocalCluster;
 use serde_json::Value as Json;
 

@@ -6,11 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The name of each crate with a module `compat`, and the directory of its sources.
-const CRATES: [(&str, &str); 6] = [
+const CRATES: [(&str, &str); 5] = [
     ("quorate_consistency", "checker/consistency/src"),
     ("quorate_harness", "checker/harness/src"),
     ("quorate_lab", "checker/lab/src"),
-    ("quorate_systems", "checker/systems/src"),
     ("node", "node/src"),
     ("quorate_client", "node/client/src"),
 ];
@@ -55,8 +54,12 @@ fn uses(statement: &str, root: &str, name: &str) -> bool {
 fn only_exports_name_the_compatible_modules() {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let read = |path: &Path| fs::read_to_string(path).expect("a source");
-    let dirs =
-        CRATES.iter().map(|(_, dir)| *dir).chain(["checker/src", "node/etcd/src", "models/src"]);
+    let dirs = CRATES.iter().map(|(_, dir)| *dir).chain([
+        "checker/src",
+        "checker/systems/src",
+        "node/etcd/src",
+        "models/src",
+    ]);
     let files: Vec<PathBuf> = dirs.flat_map(|dir| sources(&top.join(dir))).collect();
     let texts: Vec<Vec<String>> = files.iter().map(|file| statements(&read(file))).collect();
     let mut found = Vec::new();

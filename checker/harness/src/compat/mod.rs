@@ -1,11 +1,7 @@
 //! The interface of releases 0.1 and 0.2. Programs match all variants of its enums, and list all fields
 //! of its structs, so these cannot grow. They convert to the types that the checker uses.
 
-pub mod clients;
-pub mod cluster;
 pub mod nemesis;
-pub mod process;
-pub mod workload;
 
 /// Converts between two types that have the same stored form.
 fn convert<T: serde::de::DeserializeOwned>(value: impl serde::Serialize) -> T {

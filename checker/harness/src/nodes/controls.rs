@@ -7,13 +7,13 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::{Effect, stall_syncs};
 
 use super::state::Until;
-use super::{NodeEvent, Nodes, System};
+use super::{NodeEvent, Nodes};
 use crate::faults::kinds::disk::{CORRUPT, ERROR};
 use crate::faults::{Command, CommandEffect, Controls, CrashRequest, Kind, Target};
 use crate::lock::lock;
 use crate::stdio;
 
-impl<S: System + ?Sized> Controls for Nodes<S> {
+impl Controls for Nodes {
     fn is_starting(&self) -> bool {
         self.has_slow_start()
     }

@@ -11,7 +11,7 @@ use quorate_lab::internal::disk::{DiskState, Watch};
 
 use quorate_scheduler::guest;
 
-use super::{Node, Nodes, System};
+use super::{Node, Nodes};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -40,7 +40,7 @@ pub(super) struct PendingCrash {
 }
 
 #[doc(hidden)]
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Sets the watch of each disk.
     pub fn watch_disks(&self, watch_of: impl Fn(NodeId) -> Option<Watch>) {
         self.has_watches.store(true, Ordering::Relaxed);

@@ -9,8 +9,8 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::{Caught, Effect, Image, Undone, Wanted, catch};
 use serde::{Deserialize, Serialize};
 
+use super::Nodes;
 use super::crash_points::{CALL_TIMEOUT_MIN, CrashPoints};
-use super::{Nodes, System};
 use crate::disk::Disk;
 use crate::faults::CrashRequest;
 use crate::faults::kinds::kill::POWER_LOSS;
@@ -92,7 +92,7 @@ impl Default for Crashes {
 
 /// The checker's own part of the interface.
 #[doc(hidden)]
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Sets how crash points are selected. `call_timeout`: how long a fault may wait for a rare call.
     pub fn select_crash_points(
         &self,
@@ -135,7 +135,7 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     pub(super) fn disks(&self, ids: &[NodeId]) -> Vec<&Disk> {
         ids.iter().filter_map(|id| self.disk(*id)).collect()
     }

@@ -14,7 +14,7 @@ use super::change::{Change, Means, Phase};
 use super::clocks::Clock;
 use super::crash_points::CALL_TIMEOUT_MIN;
 use super::state::Until;
-use super::{Node, Nodes, POLL_INTERVAL, System, files};
+use super::{Node, Nodes, POLL_INTERVAL, files};
 use crate::disk::{self, DiskFault};
 use crate::faults::kinds::disk::FULL;
 use crate::lock::lock;
@@ -27,7 +27,7 @@ const FIRST_READING_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node that has just been started may take to have a process.
 const FIRST_PROCESS_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
+impl faults::Cluster for &Nodes {
     fn kill(&mut self, id: NodeId) -> io::Result<()> {
         self.check(Nodes::kill(self, id), id)
     }
@@ -187,7 +187,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 }
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Kills nodes, and cuts the power of their disks. Returns the number of those that have lost writes.
     #[doc(hidden)]
     pub fn lose_power_now(&self, ids: &[NodeId]) -> io::Result<usize> {

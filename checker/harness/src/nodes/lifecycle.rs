@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use serde::Deserialize;
 
 use super::state::Phase;
-use super::{Error, Node, NodeEvent, Nodes, POLL_INTERVAL, System};
+use super::{Error, Node, NodeEvent, Nodes, POLL_INTERVAL};
 
 /// The time from SIGTERM to SIGKILL, as in Docker.
 const GRACE: Duration = Duration::from_secs(10);
@@ -70,7 +70,7 @@ impl RestartPolicy {
 }
 
 #[doc(hidden)]
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Stops these nodes in order, and waits for their ends.
     pub fn stop_in_order(&self, ids: &[NodeId]) {
         for id in ids {
@@ -105,7 +105,7 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Sends SIGTERM to a node. Returns whether it ran.
     pub(super) fn start_stop(&self, id: NodeId) -> bool {
         self.with_node(id, |node| {

@@ -14,7 +14,7 @@ use quorate_terminal::printable::is_unprintable;
 
 use super::crash_report::{self, TAIL_LINES};
 use super::log_entries::Line;
-use super::{Error, FailedStart, Nodes, System, files};
+use super::{Error, FailedStart, Nodes, files};
 use crate::lock::lock;
 
 const LINE_CHARS_MAX: usize = 2_000;
@@ -44,7 +44,7 @@ impl Error {
     }
 }
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// The last lines of a node's log. If they lack a part of its crash report, that report comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
         tail_of_log(&self.log_of_process(id), false)

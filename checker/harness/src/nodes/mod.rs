@@ -95,8 +95,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub const TRUE_PERCENT: u32 = 100;
 
 /// The nodes of one cluster. They are killed on drop.
-pub struct Nodes<S: System + ?Sized = dyn System> {
-    system: Box<S>,
+pub struct Nodes {
+    system: Box<dyn System>,
     /// The directory of the files of all nodes.
     dir: PathBuf,
     /// The library that sets the clocks of nodes, if faults need it.
@@ -169,10 +169,10 @@ pub struct NodeProcess {
     pub log: PathBuf,
 }
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Creates the nodes of `system` without starting them. `dir`: the directory of their files.
     /// `library`: sets the clocks of nodes; `None` if no fault needs it.
-    pub fn new(system: Box<S>, dir: PathBuf, library: Option<Library>) -> Nodes<S> {
+    pub fn new(system: Box<dyn System>, dir: PathBuf, library: Option<Library>) -> Nodes {
         if library.is_some() {
             Clock::clean_up();
         }
@@ -206,8 +206,8 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     /// The system that the nodes belong to.
-    pub fn system(&self) -> &S {
-        &self.system
+    pub fn system(&self) -> &dyn System {
+        &*self.system
     }
 
     /// The mistakes of client programs so far, the gravest kind first.
@@ -414,7 +414,7 @@ impl<S: System + ?Sized> Nodes<S> {
         true
     }
 
-    fn members(&self) -> io::Result<Box<dyn Members + '_>> {
+    fn members(&self) -> io::Result<&dyn Members> {
         self.system.features().members.ok_or(io::ErrorKind::Unsupported.into())
     }
 
@@ -617,7 +617,7 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-impl<S: System + ?Sized> Drop for Nodes<S> {
+impl Drop for Nodes {
     fn drop(&mut self) {
         *lock(&self.change) = None;
         self.disks(&self.ids()).into_iter().for_each(Disk::release);

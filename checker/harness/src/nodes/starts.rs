@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 
-use super::{Nodes, START_TIMEOUT, System};
+use super::{Nodes, START_TIMEOUT};
 
 /// The assumed duration of a start whose end the checker cannot see.
 const ASSUMED_START: Duration = Duration::from_millis(300);
@@ -12,7 +12,7 @@ const ASSUMED_START: Duration = Duration::from_millis(300);
 /// A node whose start took longer than this gets time to serve before the next fault ends it.
 const SLOW_START: Duration = Duration::from_secs(1);
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Checks which starts are over. Call it often.
     #[doc(hidden)]
     pub fn watch_starts(&self) {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::state::{DiskFailure, NodeState, Phase, Until};
-use super::{Error, Node, NodeEvent, Nodes, System, files};
+use super::{Error, Node, NodeEvent, Nodes, files};
 use crate::disk::DiskFault;
 use crate::faults::Kind;
 use crate::stdio;
@@ -29,7 +29,7 @@ pub struct Health {
 
 /// The checker's own part of the interface.
 #[doc(hidden)]
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     /// Restarts the nodes that have exited on purpose or after a failure of their disk, and with `health` also
     /// those that do not serve. Call it often, from the main thread.
     pub fn supervise(&self, health: Option<&Health>) -> Result<(), Error> {
@@ -119,7 +119,7 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
-impl<S: System + ?Sized> Nodes<S> {
+impl Nodes {
     pub(super) fn fail_disk(&self, id: NodeId, state: &mut NodeState, cause: Kind, until: Until) {
         state.fail_disk(cause, until, Instant::now());
         self.report(NodeEvent::DiskFailed(id, cause));

@@ -82,8 +82,7 @@ pub struct Features<'a> {
     /// As `timeout`, for a client that uses only one node.
     pub pinned_timeout: Option<Duration>,
 
-    /// Boxed, because a system of the released trait is unsized, and so cannot be borrowed as another trait.
-    pub members: Option<Box<dyn Members + 'a>>,
+    pub members: Option<&'a dyn Members>,
     pub starts: Option<&'a dyn Starts>,
     pub own_faults: Option<&'a dyn OwnFaults>,
     pub digests: Option<&'a dyn Digests>,

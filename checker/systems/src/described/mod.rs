@@ -386,7 +386,7 @@ impl System for Described {
             start_timeout: description.start_timeout(),
             timeout: description.timeout(false),
             pinned_timeout: description.timeout(true),
-            members: self.operator.is_some().then(|| Box::new(self) as _),
+            members: self.operator.is_some().then_some(self),
             starts: Some(&self.config),
             own_faults: Some(&self.config),
             digests: Some(&self.config),

@@ -41,7 +41,7 @@ impl Config {
     }
 }
 
-impl Members for &Described {
+impl Members for Described {
     fn replace_disk(&self, id: NodeId) -> io::Result<()> {
         let config = &self.config;
         let nodes = config.description.quorate.as_ref().ok_or(io::ErrorKind::Unsupported)?;

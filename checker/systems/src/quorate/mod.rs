@@ -151,11 +151,11 @@ impl System for Quorate {
     }
 
     fn features(&self) -> Features<'_> {
-        Features { members: Some(Box::new(self)), ..Features::default() }
+        Features { members: Some(self), ..Features::default() }
     }
 }
 
-impl Members for &Quorate {
+impl Members for Quorate {
     fn replace_disk(&self, id: NodeId) -> io::Result<()> {
         let ClusterConfig { program, dir, .. } = &self.config;
         let (data, number) = (files::data(dir, id), id.0.to_string());
