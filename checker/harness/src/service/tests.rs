@@ -291,7 +291,6 @@ fn outage_without_a_fault_counts_unless_an_unclaimed_fault_may_explain_it() {
         ("6100 fault", vec![(3_000..6_100, 0)]),
         ("3500 fault", vec![]),
         ("1000 lost 1; 4100 heal", vec![(4_100..9_000, 2_500)]),
-        ("1000 lost 1; 4000 end; 4100 heal", vec![]),
         ("1000 fault; 2000 heal", vec![]),
         ("1000 lost 1; 1500 lost 1 2; 1900 heal; 2000 heal", vec![]),
         ("10 lost 2; 20 heal; 21 recovers 2500; 30-31 write ok; 40 lost 1; 2000 heal", vec![]),
@@ -301,4 +300,12 @@ fn outage_without_a_fault_counts_unless_an_unclaimed_fault_may_explain_it() {
         let found = outages.iter().map(|outage| (in_ms(&outage.time_ns), outage.recovery_ns / MS));
         assert_eq!(Vec::from_iter(found), expected, "{faults}");
     }
+}
+
+#[test]
+fn outage_that_ends_with_the_load_has_no_part_after_a_later_heal() {
+    let failures = ["3000-5000 write fail"; 5].join(";");
+    let service =
+        service_of(&format!("0-1 write ok; 1000 lost 1; 4000 end; 4100 heal; {failures}"));
+    assert_eq!(service.calm_outages(RESERVED, 0, 9_000 * MS), []);
 }
