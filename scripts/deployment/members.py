@@ -3,6 +3,7 @@
 import base64
 import http.client
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -169,8 +170,11 @@ class Cluster:
             *(self.certificate_flags(member) if self.uses_tls else []),
             *self.flags,
         ]
+        # Not as a flag, which etcd would refuse.
+        is_open = not self.uses_tls or self.client_address != "127.0.0.1"
+        variables = os.environ | {"QUORATE_INSECURE": str(is_open)}
         with member.host.entered(), (self.directory / f"{member.name}.log").open("ab") as log:
-            member.process = subprocess.Popen(command, stdout=log, stderr=log)
+            member.process = subprocess.Popen(command, stdout=log, stderr=log, env=variables)
 
     def certificate_flags(self, member: Member) -> list[str]:
         authority = self.directory / "authority"

@@ -26,10 +26,13 @@ use serde::{Deserialize, Serialize};
 use tracing::level_filters::LevelFilter;
 
 use crate::limits::{BCRYPT_COST, Sizes};
-pub use founding::{Founding, Members};
+pub use founding::{DEFAULT_TOKEN, Founding, Members};
 
 /// The version of etcd that a node reports by default. kubeadm refuses an earlier one.
 const ETCD_VERSION: &str = "3.5.24";
+
+/// The ways to allow a port without certificates beyond loopback.
+pub const INSECURE: &str = "--insecure, or QUORATE_INSECURE=true";
 
 /// etcd's settings that are on or off.
 const SWITCHES: [&str; 4] =
@@ -42,8 +45,8 @@ const LIMITS: &str = "Limits";
 const AFTER_HELP: &str = "\
 Examples:
   quorate-etcd                 one node on 127.0.0.1:2379, with its data in default.quorate
-  quorate-etcd --name a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
-                               a member of a cluster, as in etcd
+  quorate-etcd --insecure --name a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
+                               a member of a cluster, as in etcd, in a network that you trust
   quorate-etcd --id 1 --cluster cluster.json --data n1 --listen-client-urls http://127.0.0.1:2379
                                a node of a cluster, after `quorate-node init` and `format`
   quorate-etcd export --help   how to save the keys of a running etcd as a backup
@@ -112,8 +115,9 @@ pub struct Plan {
     )]
     #[arg(help_heading = LIMITS)]
     pub quota_backend_bytes: i64,
-    /// Serve other machines without client certificates: any client that reaches the port can read and write
-    #[arg(long)]
+    /// Allow client and peer URLs without certificates beyond loopback: any machine that reaches such a port may get
+    /// all keys
+    #[arg(long, env = "QUORATE_INSECURE", hide_env_values = true, value_parser = BoolishValueParser::new())]
     #[arg(help_heading = ACCESS)]
     pub insecure: bool,
     /// Skip the checks of rights that release 0.3 lacked: those of leases, compactions, the status, the lists of

@@ -70,7 +70,6 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
             dir.display()
         )));
     }
-    make_secrets_private(dir);
     let mut founder = Founder::read(dir)?;
     let member = member(dir, founder.as_ref());
     if founder.is_none() && founding.several().is_some() {
@@ -82,16 +81,17 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
             dir.display()
         )));
     }
-    if founding.sets_timing() {
-        set_timing(dir, founding.timing()).map_err(failed(dir))?;
-    }
     if founder.is_none() && !is_first_start {
         founder = Founder::adopt(plan, dir)?;
     }
-    let Some(founder) = founder else {
+    let port = founder.as_ref().map(|founder| founder.port(plan, dir)).transpose()?;
+    make_secrets_private(dir);
+    if founding.sets_timing() {
+        set_timing(dir, founding.timing()).map_err(failed(dir))?;
+    }
+    let Some((founder, port)) = founder.zip(port) else {
         return Ok(Opened { member, names: Names { stays_alone: true, ..names }, port: None });
     };
-    let port = founder.port(plan, dir)?;
     let sharing = (!founder.has_formed(dir)).then(|| port.open()).transpose()?;
     Ok(Opened { member, names: founder.names(), port: Some((port, sharing)) })
 }

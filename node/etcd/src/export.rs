@@ -1,8 +1,8 @@
 //! `quorate-etcd export`: writes the keys, leases and users of a running etcd, or of its snapshot, as a backup.
 //!
 //! `kv restore --from-etcd` stores the whole output in `TMPDIR` before it writes, so a failed
-//! download leaves the new cluster empty. Leases keep their ids. With a user that lacks the role
-//! `root`, only the keys are copied, with a warning.
+//! download leaves the new cluster empty. Leases keep their ids. Only a user with the role `root`
+//! can copy the users.
 
 mod connection;
 mod pages;
@@ -41,9 +41,6 @@ use source::Source;
 /// The word that selects this command.
 pub const NAME: &str = "export";
 
-/// The start of a line on standard error that is no reason for a failure.
-const WARNING: &str = "warning: ";
-
 /// The most requests about leases in flight.
 const LEASES_IN_FLIGHT: usize = 32;
 
@@ -66,9 +63,15 @@ struct Plan {
     /// A member of the etcd cluster, as http://HOST:PORT or https://HOST:PORT
     #[arg(value_parser = Url::parse, required_unless_present = "snapshot")]
     url: Option<Url>,
-    /// Read this file of `etcdctl snapshot save` instead, or member/snap/db of an etcd that has stopped
+    /// Read this file of `etcdctl snapshot save` instead
     #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "cacert", "cert", "user"])]
     snapshot: Option<PathBuf>,
+    /// Accept a file without a hash, such as member/snap/db, which may lack acknowledged writes
+    #[arg(long, conflicts_with = "url")]
+    skip_hash_check: bool,
+    /// Copy only the keys if --user may not read the users; authentication is then off
+    #[arg(long, conflicts_with = "snapshot")]
+    without_users: bool,
     /// The authorities that have signed the certificate of etcd, as PEM
     #[arg(long, value_name = "FILE")]
     cacert: Option<PathBuf>,
@@ -78,7 +81,7 @@ struct Plan {
     /// The private key of that certificate, as PEM
     #[arg(long, value_name = "FILE", requires = "cert")]
     key: Option<PathBuf>,
-    /// A user with the role root; any other that may read all keys gets no users [default: the variable ETCDCTL_USER]
+    /// A user with the role root [default: the variable ETCDCTL_USER]
     #[arg(long, value_name = "NAME:PASSWORD")]
     user: Option<String>,
     /// The longest wait for the connection, and for the next bytes of a reply
@@ -121,14 +124,14 @@ async fn export(plan: &Plan) -> Result<(), Failure> {
     let output = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(unwritten)?);
     let mut writer = Writer::of_stream(output, Path::new("standard output"));
     if let Some(file) = &plan.snapshot {
-        copy_snapshot(file, &mut writer)?;
+        copy_snapshot(file, plan.skip_hash_check, &mut writer)?;
         return writer.finish().map(drop).map_err(unwritten);
     }
     let (etcd, mut pages) = (Source::open(plan).await?, Pages::new());
     // This may take long, and the revision of the keys must last.
     let users = users::copy(&etcd).await?;
     let mut page = read(&etcd, &pages, 0).await?;
-    let users = users.unwrap_or_else(users::warn);
+    let users = users.or(plan.without_users.then(Vec::new)).ok_or_else(users::refusal)?;
     let revision = page.header.map_or(0, |header| header.revision);
     // After the first page, so that only a lease that has ended since is missing.
     writer.set_head(&Head { revision, leases: leases(&etcd).await?, users });
@@ -141,7 +144,7 @@ async fn export(plan: &Plan) -> Result<(), Failure> {
     }
 }
 
-fn copy_snapshot(file: &Path, writer: &mut Writer) -> Result<(), Failure> {
+fn copy_snapshot(file: &Path, skips_hash: bool, writer: &mut Writer) -> Result<(), Failure> {
     let unread = |error: io::Error| {
         let name = file.display();
         Failure::machine(match error.kind() {
@@ -152,19 +155,19 @@ fn copy_snapshot(file: &Path, writer: &mut Writer) -> Result<(), Failure> {
         })
     };
     let snapshot = File::open(file).and_then(Snapshot::open).map_err(unread)?;
-    writer.set_head(&snapshot.head().map_err(unread)?);
+    let head = snapshot.head().map_err(unread)?;
+    if !snapshot.has_hash && !skips_hash {
+        return Err(Failure::machine(format!(
+            "{} has no hash, so it may be damaged, or lack acknowledged writes as member/snap/db \
+             does; start that etcd and run etcdctl snapshot save, or accept the loss with \
+             --skip-hash-check",
+            file.display()
+        )));
+    }
+    writer.set_head(&head);
     let mut is_written = true;
     let copied = snapshot.pairs(|pair| put(writer, &pair).inspect_err(|_| is_written = false));
-    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })?;
-    if !snapshot.has_hash {
-        let _ = writeln!(
-            io::stderr(),
-            "{WARNING}{} has no hash, so a damaged value is not detected, and it may lack the last writes \
-             of an etcd that crashed. Prefer a file of etcdctl snapshot save",
-            file.display()
-        );
-    }
-    Ok(())
+    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })
 }
 
 fn put(writer: &mut Writer, pair: &KeyValue) -> io::Result<()> {

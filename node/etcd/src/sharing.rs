@@ -90,11 +90,6 @@ impl Port {
     /// certificates, the port always stays open.
     pub async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
         let checks_peers = self.checks_peers();
-        if self.tls.is_some() && !checks_peers {
-            warn!(
-                "as in etcd, --peer-auto-tls does not check who joins; use peer certificates for that"
-            );
-        }
         let mut has_warned = false;
         let mut is_recorded = self.offer.formed.exists();
         loop {

@@ -14,7 +14,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
-use crate::cli::{Plan, Url};
+use crate::cli::{INSECURE, Plan, Url};
 use crate::directory::{self, Opened};
 use crate::front::{Front, Mailbox, Members};
 use crate::http::{Connections, Listener, Scope, Tls};
@@ -183,15 +183,10 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
         })?;
         let is_local = addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
         let is_guarded = url.has_tls && plan.tls.trusted_ca_file.is_some();
-        let is_open = scope == Scope::Clients && !is_local && !is_guarded && !plan.insecure;
-        if is_open && plan.is_as_etcd {
-            warn!(
-                "{url}: as with etcd, any machine that reaches this port can read and write all keys, unless users are enabled"
-            );
-        } else if is_open {
+        if scope == Scope::Clients && !is_local && !is_guarded && !plan.insecure {
             return Err(Failure::arguments(format!(
                 "{url}: any machine that reaches this port could read and write all keys; use https with \
-                 --cert-file, --key-file and --trusted-ca-file, or allow it with --insecure"
+                 --cert-file, --key-file and --trusted-ca-file, or allow it with {INSECURE}"
             )));
         }
         let bound = Listener::bind(url, &addresses, scope, tls.filter(|_| url.has_tls).cloned());

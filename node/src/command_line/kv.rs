@@ -167,6 +167,9 @@ pub enum KvCommand {
         /// Restore nothing, and let the cluster serve the keys that it has, although a restore has not finished
         #[arg(long, conflicts_with_all = ["file", "url", "revision_min", "keep_revision"])]
         unlock: bool,
+        /// Accept a file of etcd without a hash, such as member/snap/db, which may lack acknowledged writes
+        #[arg(long, conflicts_with_all = ["url", "unlock"])]
+        skip_hash_check: bool,
         /// The etcd to copy, in place of a file.
         #[command(flatten, next_help_heading = "Copy of etcd")]
         etcd: Option<Etcd>,
@@ -273,9 +276,12 @@ pub struct Etcd {
     /// The private key of that certificate, as PEM
     #[arg(long, value_name = "FILE", requires = "cert", conflicts_with = "file")]
     pub key: Option<PathBuf>,
-    /// A user of etcd that may read all keys [default: the variable ETCDCTL_USER]
+    /// A user of etcd with the role root [default: the variable ETCDCTL_USER]
     #[arg(long, value_name = "NAME:PASSWORD", conflicts_with = "file")]
     pub user: Option<String>,
+    /// Copy only the keys if --user may not read the users; authentication is then off
+    #[arg(long, conflicts_with = "file")]
+    pub without_users: bool,
 }
 
 impl KvCommand {
@@ -300,8 +306,7 @@ pub fn is_stream(file: impl AsRef<OsStr>) -> bool {
 
 /// Parses a command line, including the program's name.
 pub fn parse(words: &[OsString]) -> Result<KvLine, Stop> {
-    let line = with_flag_as_value(words).map_or_else(|| usage::parse(words, OF_KV), Ok);
-    let line = line.map_err(|error| match error.kind() {
+    let line: KvLine = usage::parse(words, OF_KV).map_err(|error| match error.kind() {
         ErrorKind::DisplayHelp => refuse_doubtful_help(words).unwrap_or(error),
         _ => error,
     })?;
@@ -309,23 +314,32 @@ pub fn parse(words: &[OsString]) -> Result<KvLine, Stop> {
         let why = "--keep-going is for commands on standard input; leave it out";
         return Err(clap::Error::raw(ErrorKind::ArgumentConflict, why).into());
     }
+    if let Some(value) = option_as_value(line.command.as_ref(), words) {
+        let why = format!(
+            "{value:?} looks like an option, so nothing was written; to store it as a value, put -- \
+             before the key"
+        );
+        return Err(clap::Error::raw(ErrorKind::UnknownArgument, why).into());
+    }
     Ok(line)
 }
 
-/// Parses a `put` whose only value looks like its flag: `kv put k --file` stores `--file`.
-fn with_flag_as_value(words: &[OsString]) -> Option<KvLine> {
-    let is_flag =
-        |word: &OsString| word == "--file" || word.as_encoded_bytes().starts_with(b"--file=");
-    let at = words.iter().position(is_flag)?;
-    // No command line can contain this byte.
-    let (mut masked, mask) = (words.to_vec(), OsString::from("\0"));
-    masked[at] = mask.clone();
-    let mut line = KvLine::try_parse_from(masked).ok()?;
-    let Some(KvCommand::Put { value: Some(value), file: None, .. }) = &mut line.command else {
-        return None;
+/// Returns a value of `command` that may be an unknown option, because it comes before any `--`. Negative numbers and
+/// texts such as `-----BEGIN` are not.
+fn option_as_value<'a>(command: Option<&'a KvCommand>, words: &[OsString]) -> Option<&'a OsString> {
+    let values = match command? {
+        KvCommand::Put { value, .. } => [value.as_ref(), None],
+        KvCommand::Cas { old, new, .. } => [Some(old), new.as_ref()],
+        _ => return None,
     };
-    let was = std::mem::replace(value, words[at].clone());
-    (was == mask).then_some(line)
+    let is_option = |value: &&OsString| match value.as_encoded_bytes() {
+        [b'-', b'-', letter, ..] | [b'-', letter] => letter.is_ascii_alphabetic(),
+        _ => false,
+    };
+    let is_unescaped = |value: &&OsString| {
+        !words.iter().skip_while(|word| *word != "--").any(|word| word == *value)
+    };
+    values.into_iter().flatten().filter(is_option).find(is_unescaped)
 }
 
 /// Returns an error if a request for help may have been meant as a key or a value. Help exits with
@@ -390,8 +404,8 @@ mod tests {
             for (key, value) in
                 words.split(' ').flat_map(|key| words.split(' ').map(move |value| (key, value)))
             {
-                // This order is the other way to name a file.
-                if key.starts_with("--file") {
+                // These name a file.
+                if key.starts_with("--file") || value == "--file=x" {
                     continue;
                 }
                 let line = format!("kv {options}put {key} {value}");
@@ -432,8 +446,8 @@ mod tests {
     }
 
     #[test]
-    fn new_flags_do_not_take_values_away() {
-        for value in ["-", "--file", "--file=x", "--keep-going", "--version"] {
+    fn value_is_refused_only_if_it_looks_like_an_option() {
+        for value in ["-", "-5", "---", "-----BEGIN", "-Xmx2g"] {
             assert_eq!(parsed(&format!("kv put k {value} --json")), put("k", value));
         }
         let file = |file: &str| {
@@ -441,7 +455,13 @@ mod tests {
         };
         assert_eq!(parsed("kv put k --file -"), file("-"));
         assert_eq!(parsed("kv put --file=x k --json"), file("x"));
+        assert_eq!(parsed("kv put k --file=x"), file("x"));
         for line in [
+            "kv put k --file",
+            "kv put k --fiel=x",
+            "kv put k -f",
+            "kv cas k old --file=x",
+            "kv cas --absent k --file=x",
             "kv put k v --file x",
             "kv put k",
             "kv --keep-going get k",

@@ -80,7 +80,7 @@ fn every_command_of_kv_is_parsed() {
     assert_eq!(parsed("kv put k v"), put("v"));
     assert_eq!(parsed("kv put k -5"), put("-5"));
     assert_eq!(parsed("kv put k v --json"), put("v"));
-    assert_eq!(parsed("kv put k --what"), put("--what"));
+    assert_eq!(parsed("kv put -- k --what"), put("--what"));
     assert_eq!(parsed("kv put k "), put(""));
     assert_eq!(parsed("kv put -- k --json"), put("--json"));
     let cas = |old: &str| {

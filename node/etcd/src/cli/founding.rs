@@ -14,6 +14,9 @@ use crate::http::Listener;
 /// The most members of one group.
 const MEMBERS_MAX: usize = 32;
 
+/// etcd's default for `--initial-cluster-token`, which any machine knows.
+pub const DEFAULT_TOKEN: &str = "etcd-cluster";
+
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "A cluster as in etcd")]
 pub struct Founding {
@@ -28,7 +31,7 @@ pub struct Founding {
     #[arg(long, value_name = "STATE", default_value = "new", value_parser = PossibleValuesParser::new(["new", "existing"]))]
     pub initial_cluster_state: String,
     /// A word that tells this cluster from others with the same members
-    #[arg(long, value_name = "TEXT", default_value = "etcd-cluster")]
+    #[arg(long, value_name = "TEXT", default_value = DEFAULT_TOKEN)]
     pub initial_cluster_token: String,
     /// Without --initial-cluster: the URL at which later members reach this one
     #[arg(long, value_name = "URLS")]
@@ -51,8 +54,8 @@ pub struct Founding {
     /// The private key of that certificate
     #[arg(long, value_name = "FILE")]
     peer_client_key_file: Option<PathBuf>,
-    /// Without these files: use https with certificates that are not verified. As with http, any machine that
-    /// knows the flags can join while a founder is missing
+    /// Without these files: use https with certificates that are not verified. Like http, this needs --insecure
+    /// beyond loopback
     #[arg(long)]
     peer_auto_tls: bool,
     /// Accept a peer certificate from any machine, as members behind NAT or a proxy need

@@ -17,7 +17,7 @@ use serde_json::json;
 use tracing::{info, warn};
 
 use super::{FORMED, UNFINISHED, cluster_file, failed, survivors};
-use crate::cli::{Founding, Members, Plan, Url};
+use crate::cli::{Founding, INSECURE, Members, Plan, Url};
 use crate::front::Names;
 use crate::http::{Listener, Tls};
 use crate::sharing::{Arrival, Offer, Origin, Port, Shared, Sharing};
@@ -80,11 +80,7 @@ impl Founder {
     /// Returns the only member, if it has a peer URL at which others could reach it. Fails if its peer port does
     /// not work. The name in its URL may resolve later.
     pub fn of_only(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
-        let Some(only) = &plan.founding.only else { return Ok(None) };
-        // etcd puts the name into its default list, which then describes no member.
-        let founder = Founder::of(&plan.founding, only).ok().filter(|it| names_address(it.url()));
-        let Some(founder) = founder else { return Ok(None) };
-
+        let Some(founder) = Founder::described_by(&plan.founding) else { return Ok(None) };
         let port = founder.port(plan, dir)?;
         for files in port.tls.iter().flatten() {
             Tls::load(files).map_err(Failure::arguments)?;
@@ -101,12 +97,22 @@ impl Founder {
         Ok(Some(founder))
     }
 
+    fn described_by(founding: &Founding) -> Option<Founder> {
+        // etcd puts the name into its default list, which then describes no member.
+        Founder::of(founding, founding.only.as_ref()?).ok().filter(|it| names_address(it.url()))
+    }
+
     /// Gives a peer URL to a member that has run without one. A crash between the two files does no harm, because
     /// the next start repeats this. Fails if other members wait at that URL.
     pub fn adopt(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
         let Some(name) = cluster_file::name_of_single(dir).map_err(failed(dir))? else {
             return Ok(None);
         };
+        if let Some(founder) = Founder::described_by(&plan.founding)
+            && let Ok(port) = founder.unchecked_port(plan, dir)
+        {
+            founder.check_access(plan, &port)?;
+        }
         // This member has data, so it founds nothing, and etcd's clients need no peer port.
         let founder = match Founder::of_only(plan, dir) {
             Ok(Some(founder)) => founder,
@@ -167,6 +173,23 @@ impl Founder {
 
     /// Returns the port of this member. Its datagrams have the same address.
     pub fn port(&self, plan: &Plan, dir: &Path) -> Result<Port, Failure> {
+        let port = self.unchecked_port(plan, dir)?;
+        self.check_access(plan, &port).map(|()| port)
+    }
+
+    fn check_access(&self, plan: &Plan, port: &Port) -> Result<(), Failure> {
+        if port.checks_peers() || port.address.ip().to_canonical().is_loopback() || plan.insecure {
+            return Ok(());
+        }
+        Err(Failure::arguments(format!(
+            "{}: other machines could get the secret of the cluster at this peer URL, and so all \
+             keys; use https with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or \
+             allow it with {INSECURE}",
+            plan.founding.listened_url(self.url()).unwrap_or(self.url())
+        )))
+    }
+
+    fn unchecked_port(&self, plan: &Plan, dir: &Path) -> Result<Port, Failure> {
         let own = self.url();
         let address = bound_address(&plan.founding, own)?;
         let listened = plan.founding.listened_url(own);

@@ -4,7 +4,6 @@ use std::io::{self, Seek, Write};
 
 use tonic::{Code, Status};
 
-use super::WARNING;
 use super::source::Source;
 use crate::proto::{AuthRolesResponse, AuthUserListResponse, Empty, SnapshotResponse};
 use crate::snapshot::Snapshot;
@@ -42,12 +41,11 @@ pub async fn copy(etcd: &Source<'_>) -> Result<Option<Vec<u8>>, Failure> {
     file.rewind().and_then(|()| Snapshot::open(file)?.users()).map(Some).map_err(failed)
 }
 
-/// Reports that the backup has no users, and returns none.
-pub fn warn() -> Vec<u8> {
-    let _ = writeln!(
-        io::stderr(),
-        "{WARNING}this etcd has authentication on, but this user may not copy its users and roles: every client \
-         that may connect can read and write all keys. Copy as a user with the role root"
-    );
-    Vec::new()
+/// The failure for a client that may not read the users.
+pub fn refusal() -> Failure {
+    Failure::machine(String::from(
+        "this etcd has authentication on, but this user may not copy its users, so every client \
+         could read and write all keys of the copy; give --user with the role root, or accept that \
+         with --without-users",
+    ))
 }

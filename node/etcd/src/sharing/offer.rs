@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::caller::Caller;
 use super::{EXISTING, NONE, OTHER, REFUSED};
-use crate::cli::Members;
+use crate::cli::{DEFAULT_TOKEN, Members};
 use crate::front::{locked, seats};
 
 /// What a member offers.
@@ -126,7 +126,13 @@ impl Offer {
             });
         }
         match claim {
-            Claim::Founder if self.is_forming() => None,
+            Claim::Founder if self.is_forming() => (!self.is_founder(url, caller).await).then(|| {
+                format!(
+                    "the request comes from {from}, which is not the address of {url} in \
+                     --initial-cluster; correct the URL or its name, or start all members again with \
+                     empty directories and a secret --initial-cluster-token"
+                )
+            }),
             Claim::Founder | Claim::Listed(_) => Some(String::from(
                 "without peer certificates, only an added member gets the secret; run etcdctl member remove, \
                  then member add",
@@ -143,6 +149,12 @@ impl Offer {
             )),
             Claim::Awaited(..) => None,
         }
+    }
+
+    /// Whether the caller has shown more than any machine can know: a token, or the address of a founder.
+    async fn is_founder(&self, url: &str, caller: &Caller) -> bool {
+        let is_listed = self.cluster.founders.values().any(|own| own.to_string() == url);
+        self.cluster.token != DEFAULT_TOKEN || is_listed && caller.is_at(url).await
     }
 
     /// Whether another founder may still lack the secret.
@@ -265,6 +277,18 @@ mod tests {
         assert_eq!(offer.reply(FOUNDER, &caller("10.0.0.9")).await.unwrap(), "s\n");
         offer.cluster.founders.pop_last();
         assert!(offer.reply(FOUNDER, &caller("10.0.0.9")).await.unwrap().starts_with(REFUSED));
+    }
+
+    #[tokio::test]
+    async fn default_token_gives_the_secret_only_to_the_address_of_a_founder() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut offer = Offer { places: Mutex::default(), ..offer(dir.path()) };
+        offer.cluster.token = DEFAULT_TOKEN.into();
+        offer.cluster.founders.insert("b".into(), Url::parse("http://10.0.0.2:1").unwrap());
+        assert_eq!(offer.reply(FOUNDER, &caller("10.0.0.2")).await.unwrap(), "s\n");
+        for request in [FOUNDER, "etcd-1\nhttp://10.0.0.9:1\n"] {
+            assert!(offer.reply(request, &caller("10.0.0.9")).await.unwrap().starts_with(REFUSED));
+        }
     }
 
     #[tokio::test]

@@ -7,7 +7,7 @@ use crate::client::http;
 use crate::cluster::{Node, eventually};
 
 /// For each row of the page's tables, in order: words of that row, and the test that checks it.
-const ROWS: [(&str, &str); 23] = [
+const ROWS: [(&str, &str); 25] = [
     ("a machine without a secret", "packets_without_the_right_tag_are_refused"),
     ("a holder of `client.secret`", "tokens_and_changes_of_rights_hold_at_all_nodes_at_once"),
     ("not act as a node", "secret_of_clients_gives_no_key_between_nodes"),
@@ -16,10 +16,12 @@ const ROWS: [(&str, &str); 23] = [
     ("must contain the address", "certificate_must_name_the_machine_that_shows_it"),
     ("--peer-skip-client-san-verification", "flag_of_etcd_accepts_a_certificate_from_any_machine"),
     ("changed from `http` to `https`", "peer_port_follows_a_change_to_https"),
+    ("beyond loopback", "bad_start_gets_one_line_and_changes_no_file"),
     (
         "until all initial members have started",
         "flags_give_the_secret_only_while_another_founder_may_lack_it",
     ),
+    ("with the default token", "default_token_gives_the_secret_only_to_the_address_of_a_founder"),
     (
         "after `member add`",
         "without_certificates_only_an_awaited_member_at_its_address_gets_the_secret",

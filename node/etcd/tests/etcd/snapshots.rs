@@ -224,13 +224,12 @@ async fn snapshot_of_etcd_is_restored_with_its_users() {
 }
 
 #[tokio::test]
-async fn snapshot_without_a_hash_is_restored_with_a_warning() {
-    for (cut, warns) in [(32, true), (0, false)] {
-        let (_node, _client, dir) = Node::single(&[]).await;
-        let (code, said) = restore(dir.path(), &OF_ETCD[..OF_ETCD.len() - cut]);
-        assert!(code == 0 && said.contains("103 keys"), "{said}");
-        assert_eq!(said.contains("snapshot.db has no hash"), warns, "{said}");
-    }
+async fn snapshot_without_a_hash_needs_a_flag() {
+    let (_node, _client, dir) = Node::single(&[]).await;
+    let (code, said) = restore(dir.path(), &OF_ETCD[..OF_ETCD.len() - 32]);
+    assert!(code == 1 && said.contains("--skip-hash-check") && said.lines().count() == 1, "{said}");
+    let (code, said) = kv(dir.path(), &["restore", "--skip-hash-check", "snapshot.db"]);
+    assert!(code == 0 && said.contains("103 keys"), "{said}");
 }
 
 #[tokio::test]

@@ -148,9 +148,25 @@ fn bad_start_gets_one_line_and_changes_no_file() {
     cluster::init(&dir.path().join("groups"), 4);
     fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
     let [listen, any] = ANY_PORT;
+    let peers = "--listen-peer-urls=http://0.0.0.0:1";
     let cases: [(&[&str], i32, &str); _] = [
         (&[listen, "127.0.0.1:0"], 254, "expected http://HOST:PORT"),
         (&[listen, "http://0.0.0.0:0"], 254, "--insecure"),
+        (
+            &[listen, "http://0.0.0.0:0", "--initial-cluster=default=http://127.0.0.1:1"],
+            254,
+            "all keys; use https with --cert-file",
+        ),
+        (
+            &[listen, any, "--initial-cluster=default=http://127.0.0.1:1,b=http://b:1", peers],
+            254,
+            "could get the secret",
+        ),
+        (
+            &[listen, any, "--initial-advertise-peer-urls=http://127.0.0.1:1", peers],
+            254,
+            "could get the secret",
+        ),
         (&[listen, "https://127.0.0.1:0"], 254, "needs --cert-file"),
         (
             &[listen, "https://127.0.0.1:0", "--cert-file=none", "--key-file=none"],

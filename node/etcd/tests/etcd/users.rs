@@ -286,6 +286,30 @@ async fn users_need_all_members() {
 }
 
 #[tokio::test]
+async fn copy_without_the_users_needs_a_flag() {
+    let ((source, from, _kept), (_target, to, dir)) =
+        tokio::join!(Node::single(&[CHEAP]), Node::single(&[]));
+    from.put("secret", "s").await;
+    from.enable_users().await;
+    from.login("root", "pw").await.unwrap().permit(Type::Read, "\0", "\0").await;
+    let url = format!("http://127.0.0.1:{}", source.port);
+    let copy = [
+        "--cluster=default.quorate/cluster.json",
+        "restore",
+        "--from-etcd",
+        &url,
+        "--user",
+        "a:pw",
+    ];
+
+    let (code, said) = kv(dir.path(), &copy);
+    assert!(code == 1 && said.contains("--without-users") && said.lines().count() == 1, "{said}");
+    assert!(to.get("secret").await.is_none());
+    assert_eq!(kv(dir.path(), &[&copy[..], &["--without-users"]].concat()).0, 0);
+    assert_eq!(to.get("secret").await.unwrap().value, "s");
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn users_move_with_a_backup_a_snapshot_and_a_copy() {
     let (source, client, dir) = Node::single(&[CHEAP]).await;

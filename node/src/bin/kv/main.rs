@@ -188,7 +188,6 @@ impl Kv {
             }
             Command::Put { key, value, .. } => {
                 let value = value.as_ref().expect("clap requires a value or a file");
-                value::warn_if_like_flag(value);
                 let put = client.put(key.as_bytes(), value.as_bytes());
                 self.print_outcome(put, Access::Write, json, |()| Output::Done)
             }
@@ -232,7 +231,14 @@ impl Kv {
             }
             Command::Backup { file } => print_report(self.backup(file), json),
             Command::Restore { unlock: true, .. } => print_report(self.unlock(), json),
-            Command::Restore { file, revision_min, keep_revision, etcd, unlock: false } => {
+            Command::Restore {
+                file,
+                revision_min,
+                keep_revision,
+                etcd,
+                skip_hash_check,
+                unlock: false,
+            } => {
                 if *keep_revision {
                     self.continuation = Continuation::AfterBackup;
                 } else if let Some(revision) = revision_min {
@@ -240,7 +246,10 @@ impl Kv {
                 }
                 let restored = match etcd {
                     Some(etcd) => self.restore_from_etcd(etcd),
-                    None => self.restore(file.as_ref().expect("clap requires a file or a URL")),
+                    None => self.restore(
+                        file.as_ref().expect("clap requires a file or a URL"),
+                        *skip_hash_check,
+                    ),
                 };
                 print_report(restored, json)
             }

@@ -10,7 +10,7 @@ use node::client::{Failure, Outcome};
 use node::config::Limits;
 use node::wire::PAIR_BYTES_MAX;
 
-use super::{Stop, complain};
+use super::Stop;
 use node::internal::is_stream;
 
 /// Reads a value from a file or from standard input. Stops one byte after `bytes_max`: then the
@@ -47,11 +47,4 @@ pub fn too_large(command: &str) -> Stop {
         "too large: the key has a value of more than {PAIR_BYTES_MAX} bytes, the limit of kv; use: \
          etcdctl {command}"
     ))
-}
-
-/// Warns if a value was probably meant as the flag. It stays a value, as scripts expect.
-pub fn warn_if_like_flag(value: &OsStr) {
-    if value == "--file" || value.as_bytes().starts_with(b"--file=") {
-        complain("warning: --file is taken as the value; to read a file, write: --file PATH");
-    }
 }

@@ -44,8 +44,11 @@ fn value_like_help_is_refused_with_the_remedy() {
     }
     assert_eq!(ran(kv(dir.path(), &["put", "k", "--", "-h"])).0, Some(0));
     assert_eq!(ran(kv(dir.path(), &["get", "k"])).1, "-h\n");
-    let (code, _, warning) = ran(kv(dir.path(), &["put", "k", "--file=x"]));
-    assert!(code == Some(0) && warning.contains("is taken as the value"), "{warning}");
+    for words in [&["put", "k", "--file=missing"][..], &["put", "k", "--fiel=x"]] {
+        let (code, _, error) = ran(kv(dir.path(), words));
+        assert_eq!((code, error.lines().count()), (Some(254), 1), "{error}");
+    }
+    assert_eq!(ran(kv(dir.path(), &["get", "k"])).1, "-h\n");
     let (code, text, _) = ran(kv(dir.path(), &["put", "--help"]));
     assert!(code == Some(0) && text.contains("--file <PATH>"), "{text}");
 }

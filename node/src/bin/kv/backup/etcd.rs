@@ -2,7 +2,7 @@
 //! `quorate-etcd export` reads the keys, and passes them on as a backup.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Write};
+use std::io::ErrorKind;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -35,14 +35,20 @@ impl Kv {
         {
             file.iter().for_each(|file| _ = command.arg(flag).arg(file));
         }
+        command.args(etcd.without_users.then_some("--without-users"));
         command.envs(etcd.user.iter().map(|user| ("ETCDCTL_USER", user)));
         self.restore_export(command.args(["--", &etcd.url]), "--from-etcd")
     }
 
-    pub(super) fn restore_snapshot(&mut self, file: &Path) -> Result<Report, Stop> {
+    pub(super) fn restore_snapshot(
+        &mut self,
+        file: &Path,
+        skips_hash: bool,
+    ) -> Result<Report, Stop> {
         let mut command = Command::new(program());
-        let file = Path::new(".").join(file);
-        self.restore_export(command.args(["export", "--snapshot"]).arg(file), "a snapshot of etcd")
+        command.args(["export", "--snapshot"]).arg(Path::new(".").join(file));
+        command.args(skips_hash.then_some("--skip-hash-check"));
+        self.restore_export(&mut command, "a snapshot of etcd")
     }
 
     /// `source`: the words for what `command` reads.
@@ -70,11 +76,8 @@ impl Kv {
         // The program ends without a message if its output was closed.
         let ended = child.wait_with_output().map_err(Stop::failed)?;
         let printed = String::from_utf8_lossy(&ended.stderr);
-        if backup.is_ok() {
-            for warning in printed.lines() {
-                let _ = writeln!(io::stderr(), "kv: {warning}");
-            }
-        } else if !ended.status.success()
+        if backup.is_err()
+            && !ended.status.success()
             && let Some(error) = printed.lines().last()
         {
             let code = if ended.status.code() == Some(254) { 254 } else { 1 };

@@ -48,10 +48,11 @@ pub(super) enum Target {
 }
 
 impl Kv {
-    /// Writes all pairs of a backup into the cluster, which must be empty.
-    pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
+    /// Writes all pairs of a backup into the cluster, which must be empty. `skips_hash`: whether a snapshot of etcd
+    /// may lack its hash.
+    pub fn restore(&mut self, file: &Path, skips_hash: bool) -> Result<Report, Stop> {
         if !is_stream(file) && etcd::is_snapshot(file) {
-            return self.restore_snapshot(file);
+            return self.restore_snapshot(file, skips_hash);
         }
         let limits = &self.cluster.limits;
         let backup = if is_stream(file) {
