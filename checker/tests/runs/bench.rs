@@ -96,17 +96,24 @@ fn table_is_complete_and_results_are_stored() {
 
 #[test]
 #[ignore = "slow"]
-fn running_cluster_is_measured_and_left_running() {
+fn running_cluster_is_measured_and_keeps_its_keys() {
     let project = Project::new();
     let local = LocalCluster::under_test(Some(node()), 1);
     let quorate = local.without_proxy(&project.dir, 1).expect("a new cluster");
     let nodes = Nodes::new(Box::new(quorate), project.dir.clone(), None);
     nodes.start_all().expect("it starts");
+    let (cluster, secret) = Cluster::load(&project.path("cluster.json")).expect("its file");
+    let mut client = Client::connect(&cluster, secret.as_ref(), Duration::from_secs(30)).unwrap();
+    let key = b"bench-0000000001";
+    assert!(matches!(client.put(key, b"mine"), Outcome::Ok(_)));
     let result = result(project.checker("bench --cluster cluster.json --duration 0.5 --keys 10"));
     assert!(number(&result, "/ok") > 0);
     assert!(result["nodes"][0]["cpu"].is_null(), "the process id is unknown");
     assert!(number(&result["nodes"][0], "/entries") > 0);
     assert!(nodes.ended().is_empty());
+    assert!(matches!(client.get(key), Outcome::Ok(value) if *value == *b"mine"));
+    let Outcome::Ok(status) = client.status(NodeId(1)) else { panic!("no status") };
+    assert_eq!(serde_json::from_str::<Json>(&status).unwrap()["groups"][0]["keys"], 1);
 }
 
 /// Number of entries that the first node has applied.

@@ -15,8 +15,17 @@ use super::tally::{Kind, Tally, tag};
 /// How often an idle client checks whether the load is over.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Size of a key in bytes.
-pub(super) const KEY_BYTES: usize = 16;
+/// The start of the keys in a cluster that is started for the measurement, and their size in bytes.
+pub(super) const OWN_PREFIX: &str = "bench-";
+pub(super) const KEY_BYTES: usize = OWN_PREFIX.len() + DIGITS;
+const DIGITS: usize = 10;
+
+/// The keys of a load: a prefix, and each number below `count`.
+#[derive(Clone)]
+pub(super) struct Keys {
+    pub count: u64,
+    key: Vec<u8>,
+}
 
 /// When the operations of a load start.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +40,7 @@ pub(super) enum Pace {
 /// Draws operations from a seed, so that each run sends the same ones.
 pub(super) struct Generator {
     random: fastrand::Rng,
-    keys: u64,
+    keys: Keys,
     reads_percent: u8,
     value: Vec<u8>,
 }
@@ -128,7 +137,7 @@ impl Pace {
 }
 
 impl Generator {
-    pub fn new(seed: u64, keys: u64, reads_percent: u8, value_bytes: usize) -> Generator {
+    pub fn new(seed: u64, keys: Keys, reads_percent: u8, value_bytes: usize) -> Generator {
         let mut random = fastrand::Rng::with_seed(seed);
         let value = (0..value_bytes).map(|_| random.alphanumeric() as u8).collect();
         Generator { random, keys, reads_percent, value }
@@ -141,26 +150,31 @@ impl Generator {
 
     /// Sends the next operation. `late`: the delay since it was due.
     fn submit(&mut self, target: &mut impl Target, late: Duration) {
-        let key = key(self.random.u64(..self.keys));
+        let key = self.keys.get(self.random.u64(..self.keys.count));
         let is_read = self.random.u8(..100) < self.reads_percent;
         match is_read {
-            true => target.submit(tag(Kind::Get, late), Request::Get { key: &key }),
+            true => target.submit(tag(Kind::Get, late), Request::Get { key }),
             false => {
-                let request = Request::Put { key: &key, value: &self.value };
+                let request = Request::Put { key, value: &self.value };
                 target.submit(tag(Kind::Put, late), request);
             }
         }
     }
 }
 
-/// The key with this number, which has at most ten digits.
-pub(super) fn key(number: u64) -> [u8; KEY_BYTES] {
-    let (mut key, mut rest) = (*b"bench-0000000000", number);
-    for digit in key[6..].iter_mut().rev() {
-        *digit += (rest % 10) as u8;
-        rest /= 10;
+impl Keys {
+    pub fn new(prefix: &str, count: u64) -> Keys {
+        Keys { count, key: [prefix.as_bytes(), &[0; DIGITS]].concat() }
     }
-    key
+
+    pub fn get(&mut self, number: u64) -> &[u8] {
+        let mut rest = number;
+        for digit in self.key.iter_mut().rev().take(DIGITS) {
+            *digit = b'0' + (rest % 10) as u8;
+            rest /= 10;
+        }
+        &self.key
+    }
 }
 
 impl Target for Pipeline {
@@ -233,7 +247,7 @@ mod tests {
         let mut target =
             Stalling { started, now: started, sent: VecDeque::new(), is_over: &is_over };
         let load = ClientLoad { in_flight, pace, is_over: &is_over, ended: &ended };
-        let tally = load.run(&mut target, &mut Generator::new(1, 10, 0, 1));
+        let tally = load.run(&mut target, &mut Generator::new(1, Keys::new(OWN_PREFIX, 10), 0, 1));
         assert_eq!(ended.into_inner(), tally.submitted);
         assert_eq!(tally.ok(), tally.submitted, "every operation has an outcome");
         tally
@@ -289,7 +303,8 @@ mod tests {
 
     #[test]
     fn keys_have_the_same_length() {
-        assert_eq!(&key(0), b"bench-0000000000");
-        assert_eq!(&key(9_876_543_210), b"bench-9876543210");
+        let mut keys = Keys::new(OWN_PREFIX, 0);
+        assert_eq!(keys.get(9_876_543_210), b"bench-9876543210");
+        assert_eq!(keys.get(0), b"bench-0000000000");
     }
 }

@@ -15,6 +15,7 @@ use std::{io, thread};
 
 use quorate_client::client::{Failure, Outcome, Pipeline, Request, Traffic};
 use quorate_harness::internal::nodes;
+use quorate_systems::running::Prefix;
 use rustix::thread::set_current_timer_slack;
 
 use crate::error::Error;
@@ -31,6 +32,7 @@ mod subject;
 mod tally;
 
 use baseline::Baseline;
+use load::Keys;
 use meter::Meter;
 use output::Measured;
 pub use plan::Plan;
@@ -41,6 +43,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The size of the values in flight while each key gets its first one.
 const FILLING_BYTES: usize = 256 << 10;
+/// The most requests in flight while the keys are written first, or deleted.
+const IN_FLIGHT_MAX: usize = 256;
 
 /// Measures a cluster and prints the results. Returns [`Verdict::Vacuous`] if no operation
 /// succeeded. Call it only from the main thread, because nodes end with the thread that starts
@@ -48,14 +52,45 @@ const FILLING_BYTES: usize = 256 << 10;
 pub fn run(plan: &Plan) -> Result<Verdict, Error> {
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
     let mut subject = MeasuredCluster::open(plan)?;
-    fill(plan, &subject, &interrupts)?;
+    if plan.cluster.is_none() {
+        let mut keys = Keys::new(load::OWN_PREFIX, 0);
+        return fill_and_measure(plan, &mut subject, &mut keys, &interrupts);
+    }
+
+    let prefix = Prefix::draw();
+    let mut keys = Keys::new(prefix.as_str(), 0);
+    let verdict = fill_and_measure(plan, &mut subject, &mut keys, &interrupts);
+    let removed = remove(&subject, &mut keys).map_err(|why| {
+        let prefix = prefix.as_str();
+        let remedy = "delete them once the cluster serves";
+        Error::WithCode(
+            CHECKER_FAILED,
+            format!("keys that start with {prefix} remain: {why}; {remedy}"),
+        )
+    });
+    match (verdict, removed) {
+        (Err(error), Err(remaining)) => {
+            eprintln!("checker: {remaining}");
+            Err(error)
+        }
+        (verdict, removed) => removed.and(verdict),
+    }
+}
+
+fn fill_and_measure(
+    plan: &Plan,
+    subject: &mut MeasuredCluster,
+    keys: &mut Keys,
+    interrupts: &Interrupts,
+) -> Result<Verdict, Error> {
+    fill(plan, subject, keys, interrupts)?;
     let mut baseline = Baseline::new(plan);
-    baseline.measure(&subject)?;
-    let mut measured = measure(plan, &subject, &interrupts)?;
+    baseline.measure(subject)?;
+    let mut measured = measure(plan, subject, keys, interrupts)?;
     subject.stop();
-    baseline.measure(&subject)?;
+    baseline.measure(subject)?;
     measured.baseline = baseline.medians();
-    output::print(plan, &measured, &subject)?;
+    output::print(plan, &measured, subject)?;
     match measured.ended {
         Some(ended) => Err(ended.into()),
         None if measured.tally.ok() == 0 => Ok(Verdict::Vacuous),
@@ -63,19 +98,27 @@ pub fn run(plan: &Plan) -> Result<Verdict, Error> {
     }
 }
 
-/// Writes a value to every key, so that each read finds one. An interrupt ends this early.
-fn fill(plan: &Plan, subject: &MeasuredCluster, interrupts: &Interrupts) -> Result<(), Error> {
+/// Writes a value to every key, so that each read finds one. An interrupt ends this early. Counts in `keys` those
+/// that may exist.
+fn fill(
+    plan: &Plan,
+    subject: &MeasuredCluster,
+    keys: &mut Keys,
+    interrupts: &Interrupts,
+) -> Result<(), Error> {
     let mut pipeline = connect(subject)?;
-    let generator = plan.generator(0);
-    let mut keys = 0..plan.keys;
-    let in_flight_max = (FILLING_BYTES / (1 + plan.value_bytes as usize)).clamp(32, 256);
+    let generator = plan.generator(0, keys);
+    let in_flight_max = (FILLING_BYTES / (1 + plan.value_bytes as usize)).clamp(32, IN_FLIGHT_MAX);
+    let mut has_reply = false;
     loop {
         while pipeline.in_flight() < in_flight_max
-            && !interrupts.received()
-            && let Some(number) = keys.next()
+            && keys.count < plan.keys
+            && (keys.count == 0 || !interrupts.received())
         {
+            let number = keys.count;
             pipeline
-                .submit(number, Request::Put { key: &load::key(number), value: generator.value() });
+                .submit(number, Request::Put { key: keys.get(number), value: generator.value() });
+            keys.count += 1;
         }
         if pipeline.in_flight() == 0 {
             return Ok(());
@@ -84,11 +127,40 @@ fn fill(plan: &Plan, subject: &MeasuredCluster, interrupts: &Interrupts) -> Resu
         let code = if plan.cluster.is_some() { BAD_ARGUMENTS } else { CHECKER_FAILED };
         let failed = |why| Error::WithCode(code, format!("cannot write the first values: {why}"));
         match pipeline.poll(TIMEOUT).map(|completion| completion.outcome) {
-            None | Some(Outcome::Ok(_)) => {}
+            None => {}
+            Some(Outcome::Ok(_)) => has_reply = true,
+            Some(Outcome::Fail(Failure::NotSent(why))) if !has_reply => {
+                keys.count = 0;
+                return Err(failed(format!("{why}; check that a quorum runs")));
+            }
             Some(Outcome::Fail(Failure::NotSent(why)) | Outcome::Indeterminate(why)) => {
                 return Err(failed(format!("{why}; check that a quorum runs")));
             }
             Some(Outcome::Fail(why)) => return Err(failed(why.to_string())),
+        }
+    }
+}
+
+/// Deletes all `keys`. Fails with the outcome of the first deletion that does not succeed.
+fn remove(subject: &MeasuredCluster, keys: &mut Keys) -> Result<(), String> {
+    let mut pipeline = connect(subject).map_err(|error| error.to_string())?;
+    let mut numbers = 0..keys.count;
+    loop {
+        while pipeline.in_flight() < IN_FLIGHT_MAX
+            && let Some(number) = numbers.next()
+        {
+            pipeline.submit(number, Request::Delete { key: keys.get(number) });
+        }
+        if pipeline.in_flight() == 0 {
+            return Ok(());
+        }
+        match pipeline.poll(TIMEOUT).map(|completion| completion.outcome) {
+            // A key that is too large was never written.
+            None
+            | Some(Outcome::Ok(_) | Outcome::Fail(Failure::Missing | Failure::TooLarge { .. })) => {
+            }
+            Some(Outcome::Fail(why)) => return Err(why.to_string()),
+            Some(Outcome::Indeterminate(why)) => return Err(why.to_string()),
         }
     }
 }
@@ -101,6 +173,7 @@ fn connect(subject: &MeasuredCluster) -> Result<Pipeline, Error> {
 fn measure(
     plan: &Plan,
     subject: &MeasuredCluster,
+    keys: &Keys,
     interrupts: &Interrupts,
 ) -> Result<Measured, Error> {
     let mut meter = Meter::new(subject)?;
@@ -123,7 +196,7 @@ fn measure(
                 }
                 // By default, Linux may wake a thread 50 microseconds late.
                 let _ = set_current_timer_slack(NonZeroU64::new(1));
-                let mut generator = plan.generator(client);
+                let mut generator = plan.generator(client, keys);
                 let load = |is_over| plan.load(client, is_over, ended);
                 let warmed = load(is_warm).run(&mut pipeline, &mut generator);
                 gate.wait();

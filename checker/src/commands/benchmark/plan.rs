@@ -9,7 +9,7 @@ use clap::builder::PossibleValue;
 use quorate_client::wire::PAIR_BYTES_MAX;
 use quorate_terminal::duration::seconds;
 
-use super::load::{ClientLoad, Generator, KEY_BYTES, Pace};
+use super::load::{ClientLoad, Generator, KEY_BYTES, Keys, Pace};
 
 /// Measure throughput, latency and resource use of a cluster
 ///
@@ -46,7 +46,7 @@ pub struct Plan {
           value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     pub keys: u64,
 
-    /// Size of a value in bytes; a key has 16
+    /// Size of a value in bytes; a key has 16, or 31 with --cluster
     #[arg(long = "value-size", value_name = "BYTES", default_value_t = 16, help_heading = LOAD,
           value_parser = clap::value_parser!(u32).range(0..=VALUE_BYTES_MAX))]
     pub value_bytes: u32,
@@ -61,8 +61,8 @@ pub struct Plan {
           value_parser = |text: &str| seconds(text, 0.0..=86_400.0))]
     pub warm_up: Duration,
 
-    /// Measure a running cluster, given by its cluster file. Overwrites keys that start with
-    /// bench-, and does not delete them
+    /// Measure a running cluster, given by its cluster file. Uses only keys with a fresh prefix,
+    /// and deletes them afterwards
     #[arg(long, value_name = "FILE", help_heading = CLUSTER, conflicts_with_all = OF_A_NEW_CLUSTER)]
     pub cluster: Option<PathBuf>,
 
@@ -132,8 +132,8 @@ impl Plan {
         self.in_flight.unwrap_or(default).into()
     }
 
-    pub(super) fn generator(&self, client: u64) -> Generator {
-        Generator::new(client, self.keys, self.reads_percent, self.value_bytes as usize)
+    pub(super) fn generator(&self, client: u64, keys: &Keys) -> Generator {
+        Generator::new(client, keys.clone(), self.reads_percent, self.value_bytes as usize)
     }
 
     pub(super) fn load<'a>(

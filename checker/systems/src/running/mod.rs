@@ -58,7 +58,7 @@ pub struct Node {
 /// has it may be removed, so a stored one must have the form of a drawn one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String")]
-struct Prefix(String);
+pub struct Prefix(String);
 
 impl RunningCluster {
     /// Requests the members from the Quorate cluster that `file` names. Fails with one line.
@@ -129,7 +129,7 @@ impl RunningCluster {
 
     /// The start of all keys of the run.
     pub fn prefix(&self) -> &str {
-        &self.prefix.0
+        self.prefix.as_str()
     }
 
     /// Each run needs keys of its own: it would take the values of an earlier one for a violation.
@@ -196,7 +196,13 @@ impl Node {
 }
 
 impl Prefix {
-    fn draw() -> Prefix {
+    /// The prefix as text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns a prefix that no other run has.
+    pub fn draw() -> Prefix {
         // Its keys come from the operating system, so checkers that start together do not collide.
         Prefix(format!("checker_{:012x}_", RandomState::new().hash_one(()) >> 16))
     }
