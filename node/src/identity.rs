@@ -123,6 +123,8 @@ pub struct DataDir<S: Storage> {
     storage: S,
     path: PathBuf,
     stored: Stored,
+    /// Whether the last write of this process was complete, so that the names are durable.
+    is_synced: bool,
     _lock: Option<File>,
 }
 
@@ -189,7 +191,7 @@ impl<S: Storage> DataDir<S> {
     pub fn load(storage: S, path: &Path, expected: &Identity) -> Result<DataDir<S>, Refused> {
         let stored = read(&storage, path)?;
         check_owner(&stored.record.identity, expected, path)?;
-        Ok(DataDir { storage, path: path.to_owned(), stored, _lock: None })
+        Ok(DataDir { storage, path: path.to_owned(), stored, is_synced: false, _lock: None })
     }
 
     /// Whether the directory never had a log.
@@ -228,7 +230,11 @@ impl<S: Storage> DataDir<S> {
 
     /// As [`DataDir::write`], with the cluster id and the earlier versions.
     pub(crate) fn store(&mut self, stored: Stored) -> io::Result<()> {
+        if !std::mem::take(&mut self.is_synced) {
+            self.storage.sync_dir(&self.path)?;
+        }
         stored.write(&self.storage, &self.path)?;
+        self.is_synced = true;
         self.stored = stored;
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The node process: feeds its driver with datagrams and the time, and carries out its jobs.
 //!
 //! One thread runs the driver and the socket. The threads `wal`, `snapshots`, `identity` and `log` write the disk and
-//! standard error, `disk` measures the free space, and `apply` applies costly entries. They wake the loop when they have a result.
+//! standard error, and `apply` applies costly entries. They wake the loop when they have a result.
 //!
 //! Reading order: this file, `machine.rs`, `startup.rs`; then `driver.rs`, which makes all decisions.
 

@@ -65,6 +65,11 @@ impl<S: Storage> Images<S> {
         Images { storage, dir: dir.to_owned(), is_urgent: Arc::default() }
     }
 
+    /// Returns the path of the file that holds the room for the next image of `group`.
+    pub(crate) fn next_file(&self, group: GroupId) -> PathBuf {
+        storage::unfinished(&self.dir, &name(group, Index::ZERO))
+    }
+
     /// Writes an image durably and returns it. `index`: the number of log entries that it covers.
     /// `encode`: passes the image, in pieces, to the function that it gets.
     pub fn save(
@@ -101,7 +106,8 @@ impl<S: Storage> Images<S> {
         read: impl FnOnce(&Image) -> Result<T, Malformed>,
         rests: bool,
     ) -> io::Result<Result<(Image, T), Malformed>> {
-        let mut file = NewFile::create(&self.storage, &self.dir, &name(group, index))?;
+        let name = name(group, index);
+        let mut file = NewFile::over(&self.storage, &self.dir, &name, self.next_file(group))?;
         // After a failure, the rest of the file would only fill the disk.
         self.write_to(&mut file, (group, index), encode, read, rests)
             .inspect_err(|_| file.discard())
@@ -179,6 +185,19 @@ impl<S: Storage> Images<S> {
         self.remove_if(group, |index| index < needed)
     }
 
+    /// As [`Images::retire`], but keeps the blocks of such an image for the next one, unless that has more.
+    pub(crate) fn recycle(&self, group: GroupId, needed: Index) -> io::Result<()> {
+        let next = self.next_file(group);
+        for path in self.files(group, |index| index < needed)? {
+            if self.storage.allocated_bytes(&next) < self.storage.allocated_bytes(&path) {
+                self.storage.rename(&path, &next).or_else(|_| self.storage.remove(&path))?;
+            } else {
+                self.storage.remove(&path)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Removes the images of the group for whose index `is_unused` returns true. No record may name
     /// them, now or later.
     pub(crate) fn remove_if(
@@ -186,12 +205,13 @@ impl<S: Storage> Images<S> {
         group: GroupId,
         is_unused: impl Fn(Index) -> bool,
     ) -> io::Result<()> {
-        for file in self.storage.list(&self.dir)? {
-            if parse(&file).is_some_and(|(of, index)| of == group && is_unused(index)) {
-                self.storage.remove(&self.dir.join(file))?;
-            }
-        }
-        Ok(())
+        self.files(group, is_unused)?.iter().try_for_each(|path| self.storage.remove(path))
+    }
+
+    fn files(&self, group: GroupId, is_wanted: impl Fn(Index) -> bool) -> io::Result<Vec<PathBuf>> {
+        let mut names = self.storage.list(&self.dir)?;
+        names.retain(|name| parse(name).is_some_and(|(of, index)| of == group && is_wanted(index)));
+        Ok(names.iter().map(|name| self.dir.join(name)).collect())
     }
 }
 

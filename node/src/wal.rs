@@ -26,8 +26,11 @@
 //!
 //! **Removal.** A trim writes a *checkpoint*. After it, only those earlier records of the group are
 //! needed that contain entries still in its log: see `group.rs`. Segments without needed records
-//! are removed; `Segments::roll` explains when, and why a crash is harmless. `shrink.rs` removes
+//! are removed; `Segments::supersede` explains when, and why a crash is harmless. `shrink.rs` removes
 //! them from a log that gets few writes.
+//!
+//! **A full disk.** The file `reserve` has only zeros. A write that finds no free block makes it the next segment,
+//! and overwrites it: see `Segments::take_reserve`.
 //!
 //! **Reading.** A running node reads entries that have left its memory for a peer that lags, and to copy them: see
 //! `batcher/reading.rs`.
@@ -51,7 +54,7 @@ pub use options::{Options, Position, SyncMode};
 pub use refused::{Damage, Refused};
 #[doc(hidden)]
 pub use replay::groups as read_groups;
-pub(crate) use segments::number as segment_number;
+pub(crate) use segments::{RESERVE, number as segment_number};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};

@@ -85,10 +85,11 @@ fn fail_and_crash_everywhere(batches: usize, shrinks: bool) {
         workload.shrinks = shrinks;
         if let Ok((mut opened, images)) = start(&disk, SMALL) {
             let failed = workload.run(&mut opened.wal, &images, batches).is_err();
-            if !failed {
-                assert!(!disk.struck(), "an error was ignored");
+            if !failed && !disk.struck() {
                 return false;
             }
+            // The other faults report a full disk, after which a write is repeated.
+            assert!(failed || !matches!(fault, Fault::Nothing), "an error was ignored");
         }
         assert!(disk.struck());
         rolled += segments(&disk).iter().any(|number| *number > 1) as u64;
@@ -134,10 +135,13 @@ fn fail_and_crash_everywhere(batches: usize, shrinks: bool) {
     assert!(runs > 1000 && rolled > 500 && torn > 50 && kept > 50, "too few runs of some kind");
 }
 
-/// Checks that a start has removed unfinished and superseded files.
+/// Checks that a start has removed unfinished and superseded files. The identity keeps the room for its next version.
 fn tidy(disk: &TestDisk) {
     let names = disk.list(Path::new(DIR)).expect("lists never fail here");
-    assert!(names.iter().all(|name| !name.ends_with(".new")), "{names:?}");
+    assert!(
+        names.iter().all(|name| !name.ends_with(".new") || name == "identity.new"),
+        "{names:?}"
+    );
     let numbers = segments(disk);
     let [first, .., last] = numbers[..] else { return };
     let bytes = disk.bytes(&segment(last)).expect("it is there");
@@ -208,11 +212,11 @@ fn copies_wait_while_they_do_not_fit() {
         (0..steps_before).for_each(|_| continue_shrinking(&mut wal));
 
         let size = wal.size();
-        wal.batcher().limit_copies(|| live_bytes - 1);
+        wal.batcher().limit_copies(live_bytes - 1);
         (0..10).for_each(|_| continue_shrinking(&mut wal));
         assert_eq!(wal.size(), size);
 
-        wal.batcher().limit_copies(|| live_bytes);
+        wal.batcher().limit_copies(live_bytes);
         (0..10).for_each(|_| continue_shrinking(&mut wal));
         assert!(!wal.batcher().is_shrinking());
         wal.close().expect("a sound disk");
@@ -329,15 +333,46 @@ fn node_starts_although_an_unfinished_snapshot_fills_the_disk() {
     let (disk, workload) = written(SMALL, 20, false);
     let unfinished = Path::new(DIR).join("snapshot-1-0000000000000099.img.new");
     disk.set(&unfinished, vec![1; 1000]);
-    disk.fill();
+    disk.set_capacity(disk.used_bytes() - 256);
     let (opened, _) = start(&disk, SMALL).expect("room is made first");
     assert_eq!(&opened.groups, workload.states());
 }
 
 #[test]
+fn log_goes_on_in_its_reserve_and_survives_a_crash_at_any_step() {
+    const WRITES: u64 = 20;
+    let group = GroupId(1);
+    let promise = |round| Record::Promise(Ballot { round, node: LARGE.node, ..Ballot::NONE });
+    for (operations, crash) in (0..).flat_map(|at| [(at, Crash::Nothing), (at, Crash::Some(at))]) {
+        let disk = TestDisk::default();
+        let (Opened { mut wal, .. }, _) = start(&disk, LARGE).expect("a sound disk");
+        wal.append(group, &[Record::Created { group, node: LARGE.node }, Record::Boot(1)]);
+        wal.write().expect("a sound disk");
+        disk.set(&Path::new(DIR).join("reserve"), vec![0; 4096]);
+        // As if another program took each block that becomes free.
+        disk.set_capacity(0);
+        disk.stop_after(operations);
+        let is_written = |round: &u64| {
+            wal.append(group, &[promise(*round)]);
+            wal.write().is_ok()
+        };
+        let written = (1..=WRITES).take_while(is_written).count() as u64;
+
+        let survivor = disk.after(crash);
+        let opened = Wal::open(survivor, Path::new(DIR), LARGE);
+        let opened = opened.unwrap_or_else(|why| panic!("{operations}, {crash:?}: {why}"));
+        assert!(opened.groups[&group].promise().round >= written, "{operations}, {crash:?}");
+        if written == WRITES {
+            return assert_eq!(segments(&disk), [1, 2]);
+        }
+        assert!(operations < 200, "the reserve was not used");
+    }
+}
+
+#[test]
 fn nothing_is_written_after_an_error() {
     let group = GroupId(1);
-    for (fault, operation) in [(Fault::Half, 0), (Fault::Nothing, 0), (Fault::All, 1)] {
+    for (fault, operation) in [(Fault::Nothing, 0), (Fault::Half, 1), (Fault::All, 1)] {
         let disk = TestDisk::default();
         let (Opened { mut wal, .. }, _) = start(&disk, SMALL).expect("a sound disk");
         wal.append(group, &[Record::Created { group, node: SMALL.node }, Record::Boot(1)]);

@@ -58,7 +58,7 @@ pub enum Period {
     Steady,
 }
 
-/// A situation at level 2 that the checks must meet. [`Case::ALL`] describes each.
+/// A situation that the checks must meet. [`Case::ALL`] describes each.
 #[derive(Clone, Copy, Debug)]
 pub enum Case {
     Upgrade,
@@ -97,6 +97,12 @@ pub enum Case {
     OffloadElection,
     OffloadRoster,
     OffloadSnapshot,
+    PutsBesideFullDisk,
+    PutRefused,
+    DeletionWithoutRoom,
+    ReadWithoutReserve,
+    StartOnFullDisk,
+    LogWaited,
 }
 
 /// How often each case has happened.
@@ -111,7 +117,7 @@ impl Default for Cases {
 
 impl Case {
     /// All cases, each with its name in the printed table.
-    pub const ALL: [(Case, &str); 36] = [
+    pub const ALL: [(Case, &str); 42] = [
         (Case::Upgrade, "upgrades"),
         (Case::UpgradeWithKeys, "  of a store with keys"),
         (Case::Premature, "commands decided before them"),
@@ -148,6 +154,12 @@ impl Case {
         (Case::OffloadElection, "  across an election"),
         (Case::OffloadRoster, "  across a change of members"),
         (Case::OffloadSnapshot, "  across a received snapshot"),
+        (Case::PutsBesideFullDisk, "puts beside a full disk"),
+        (Case::PutRefused, "puts refused without room"),
+        (Case::DeletionWithoutRoom, "deletions without room"),
+        (Case::ReadWithoutReserve, "reads after the end of the reserve"),
+        (Case::StartOnFullDisk, "starts on a full disk"),
+        (Case::LogWaited, "writes of a log that waited for room"),
     ];
 }
 

@@ -120,6 +120,9 @@ pub struct Replica {
     /// Whether this node takes no entries, because it lacks room. Left out if not.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub withdrawn: bool,
+    /// The voters that cannot keep up, because they lack room. Left out if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_room: Vec<u16>,
     /// The index of the first entry that is still in the log.
     pub first: u64,
     /// The number of entries that the newest snapshot on disk covers.

@@ -26,6 +26,9 @@ pub struct View {
     pub accepted: u64,
     /// None if the program of the node does not report it.
     pub applied: Option<u64>,
+    /// Whether the disk or the memory of the node is too full for more data.
+    #[serde(default)]
+    pub lacks_room: bool,
     /// The highest level that the program of the node supports; zero for one that knows no levels.
     #[serde(default)]
     pub level_max: u8,

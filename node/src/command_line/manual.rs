@@ -177,7 +177,7 @@ which nodes are down. Nothing is written.
 Exit codes:
   0    every group serves
   1    a group has not served the read within --timeout-ms, or its leader has
-       decided no waiting write for 3 s
+       decided no waiting write for 3 s, or a voter has no room to keep up
   254  bad arguments or a bad cluster file";
 
 pub(super) const UPGRADE: &str = "\

@@ -1,30 +1,28 @@
 //! The memory and the disk of a node, which all its groups share.
 //!
 //! ```text
-//!   disk:    reserve | the snapshots, and their successors | history | log
+//!   disk:    reserve | the snapshots, and the files of the next ones | history | log | free
 //!   memory:  the stores, up to three times | history | entries | clients
 //! ```
-//! The snapshots come first on the disk, because only a new one frees the log and deleted values. The log gets the
-//! rest, and the files of the history exist only while that is ample. The reserve is for deletions.
+//! A node owns the room for its next snapshots, because only they free the log and deleted values. The log gets the
+//! free space, and the files of the history exist only while that is ample. The reserve is for deletions.
 //!
 //! Applied entries leave the memory, so the share for entries holds only recent ones, and those that wait.
 //!
 //! With less room on the disk, the log is shorter, so snapshots cost more writes. Under puts alone,
 //! the memory of a node stays within about twice its data, plus 0.6 GB.
 
-use super::shortage::{Notice, Shortage};
+use super::shortage::Shortage;
 use crate::kv::mvcc::HistoryBounds;
 use crate::protocol::Config;
 
-/// The part of the disk that a node keeps from other programs, until the disk is full.
+/// The size of the reserve. The other margins of the disk follow from it.
 pub const RESERVE_BYTES: u64 = 8 << 20;
-/// What must stay free beside a new snapshot, for the records that put it into effect.
-pub const MARGIN_BYTES: u64 = 1 << 20;
-/// With less free space than this, a node deletes its reserve, and its log stops copying entries out of old segments.
-pub const LOW_BYTES: u64 = 2 * MARGIN_BYTES;
-/// The least room for the log: this size, and a fraction of the snapshots. With less, a node would mainly save those.
-const LOG_ROOM_BYTES_MIN: u64 = 8 << 20;
+/// The log has room for the size of the reserve, and this fraction of the data. With less, a node would mainly save
+/// snapshots.
 const LOG_ROOM_FRACTION: u64 = 8;
+/// Between two measurements, a node takes at most this fraction of the free space, which other nodes may share.
+const SHARE_FRACTION: u64 = 4;
 /// Entries take at most this fraction of the memory, and so does the history unless the user sets its size.
 const FRACTION: u64 = 8;
 /// The log has room for the largest writes, however small the memory is.
@@ -38,39 +36,45 @@ const HEADROOM_BYTES: u64 = 32 << 20;
 #[derive(Clone, Copy, Debug)]
 pub struct Budget {
     pub memory_bytes: u64,
-    /// None until the host has reported it, or if it cannot.
-    pub volume: Option<Volume>,
-    /// The memory that the process has; zero unless the stores are large.
-    pub resident_bytes: u64,
+    pub reserve_bytes: u64,
+    pub volume: Volume,
+    /// The load when the measurement of `volume` was requested.
+    pub measured: Load,
 }
 
-/// The file system of the data directory.
-#[derive(Clone, Copy, Debug)]
+/// The room in a data directory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Volume {
-    pub size_bytes: u64,
-    /// What other programs leave of it: the free space, the reserve and the files of the node. Writes do not change
-    /// it, so it need not be measured after each.
-    pub available_bytes: u64,
-    /// The size of the files of the history.
-    pub history_bytes: u64,
+    pub free_bytes: u64,
+    /// The blocks of the reserve, and of the files for the next snapshots.
+    pub reserve_bytes: u64,
+    pub next_snapshots_bytes: u64,
+    /// The blocks after the ends of the newest snapshots.
+    pub padding_bytes: u64,
 }
 
 /// What all groups of a node use.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Load {
-    /// The files of the log, and the applied entries in them.
+    /// The files of the log, the applied entries in them, and the zeros after them.
     pub log_bytes: u64,
     pub entries_bytes: u64,
+    pub zeroed_bytes: u64,
+    /// All that the log has got since the start, and the part that is on the disk.
+    pub sealed_bytes: u64,
+    pub written_bytes: u64,
     /// The newest snapshots, and images of the present states.
     pub images_bytes: u64,
     pub live_bytes: u64,
-    /// The keys and values in those. An image also has the last revision, which only a write replaces.
+    /// The number of snapshots that were ordered since the start.
+    pub save_count: u64,
+    /// The keys and values in the states. An image also has the last revision, which only a write replaces.
     pub data_bytes: u64,
-    /// By how much the snapshots that are being saved exceed the present states.
-    pub outdated_bytes: u64,
     /// The memory of the stores and of the history.
     pub stores_bytes: u64,
     pub history_bytes: u64,
+    /// The memory that the process has; zero unless the stores are large.
+    pub resident_bytes: u64,
 }
 
 /// What a budget allows under a load.
@@ -78,93 +82,119 @@ pub struct Load {
 pub struct Allowance {
     pub shortage: Option<Shortage>,
     pub keeps_history: bool,
-    /// The room for the files of the log.
-    pub log_bytes_max: u64,
-    /// The free space, with the reserve.
-    pub free_bytes: u64,
-    /// What new snapshots of all groups would leave of that; none if they do not fit.
+    /// By how much the log may grow beside the next snapshots; none if those do not fit.
     pub spare_bytes: Option<u64>,
-    /// Whether those snapshots fit only with the reserve.
-    pub needs_reserve: bool,
-    /// The size of the largest snapshot that the node can take from a peer.
-    pub image_bytes_max: u64,
+    /// Whether further entries could be freed neither by a copy, nor by another snapshot after the present one.
+    pub outruns_save: bool,
+    /// The room for copies of the log.
+    pub copies_bytes: u64,
+    /// Whether the log may start a segment, and so give up the zeros of its last one.
+    pub may_roll: bool,
+    /// By how much a snapshot of a peer may exceed the present state, or must be smaller.
+    pub growth_bytes: i64,
+    /// The memory for such a snapshot.
+    pub free_memory_bytes: u64,
 }
 
 impl Volume {
-    /// The most data for which it has two snapshots, the reserve and the least room for the log.
-    fn capacity_bytes(&self) -> u64 {
-        let rest_bytes = self.size_bytes.saturating_sub(RESERVE_BYTES + LOG_ROOM_BYTES_MIN);
-        rest_bytes / (2 * LOG_ROOM_FRACTION + 1) * LOG_ROOM_FRACTION
-    }
-}
-
-impl Allowance {
-    /// Whether there is room for new snapshots of all groups.
-    pub fn can_save(&self) -> bool {
-        self.spare_bytes.is_some()
-    }
-
-    /// The room for copies of the log. `present_bytes`: the free space now. Copies can fill the disk between two
-    /// measurements.
-    pub fn for_copies(&self, present_bytes: Option<u64>) -> u64 {
-        match present_bytes {
-            None => self.free_bytes,
-            Some(..LOW_BYTES) => 0,
-            Some(present_bytes) => {
-                self.free_bytes.min(present_bytes + RESERVE_BYTES - MARGIN_BYTES)
-            }
-        }
-    }
+    /// For a file system that reports no size.
+    pub const UNLIMITED: Volume = Volume {
+        free_bytes: 1 << 60,
+        reserve_bytes: 1 << 60,
+        next_snapshots_bytes: 0,
+        padding_bytes: 0,
+    };
 }
 
 impl Budget {
+    /// The smallest size that counts on the disk.
+    pub fn step_bytes(&self) -> u64 {
+        self.reserve_bytes / 32
+    }
+
+    /// The part of the reserve that is kept for promises and starts.
+    pub fn kept_bytes(&self) -> u64 {
+        self.reserve_bytes / 8
+    }
+
+    /// The room that puts leave beside the reserve, for those that are under way.
+    pub fn margin_bytes(&self) -> u64 {
+        self.reserve_bytes / 2
+    }
+
     pub fn assess(&self, load: &Load) -> Allowance {
-        let unlimited =
-            Volume { size_bytes: u64::MAX, available_bytes: u64::MAX, history_bytes: 0 };
-        let volume = self.volume.unwrap_or(unlimited);
-        let snapshots_bytes =
-            load.images_bytes.max(load.live_bytes) + load.live_bytes + load.outdated_bytes;
-        let room_bytes = volume.available_bytes.saturating_sub(RESERVE_BYTES + snapshots_bytes);
-        let room_bytes_min = LOG_ROOM_BYTES_MIN + load.data_bytes / LOG_ROOM_FRACTION;
-        let needed_bytes = RESERVE_BYTES + 2 * load.data_bytes + room_bytes_min / 2;
-        let free_bytes = volume
-            .available_bytes
-            .saturating_sub(load.log_bytes + load.images_bytes + MARGIN_BYTES);
-        let spare_bytes = free_bytes.checked_sub(load.live_bytes);
+        let Budget { reserve_bytes, volume, measured, .. } = *self;
+        let (kept_bytes, margin_bytes) = (self.kept_bytes(), self.margin_bytes());
+        let taken_bytes = load.sealed_bytes - measured.written_bytes;
+        let free_bytes = volume.free_bytes.saturating_sub(taken_bytes);
+        // What the log could write at the measurement, and what it still can.
+        let total_bytes = volume.free_bytes + measured.zeroed_bytes + volume.reserve_bytes;
+        let writable_bytes = total_bytes.saturating_sub(taken_bytes);
+
+        // A save takes the file of the next snapshot, and leaves only that of the last one.
+        let has_saved = load.save_count > measured.save_count;
+        let images_bytes = measured.images_bytes + volume.padding_bytes;
+        let mut owned_bytes = volume.next_snapshots_bytes;
+        if has_saved {
+            owned_bytes = owned_bytes.min(images_bytes);
+        }
+        let unowned_bytes = load.live_bytes.saturating_sub(owned_bytes);
+        let spare_bytes = (unowned_bytes <= free_bytes)
+            .then(|| writable_bytes.saturating_sub(reserve_bytes + unowned_bytes));
+
+        // What the node would have for its log, once it has freed all that it can.
+        let own_bytes = volume.next_snapshots_bytes + images_bytes + measured.log_bytes;
+        let needed_bytes = reserve_bytes + 2 * load.data_bytes;
+        let log_room_bytes = (total_bytes + own_bytes) as i64 - needed_bytes as i64;
+        let fits = log_room_bytes >= (reserve_bytes + load.data_bytes / LOG_ROOM_FRACTION) as i64;
+
+        // Other nodes may share the free space. If that is scarce, the state may grow only into room that is owned.
+        let grown_bytes = load.live_bytes.saturating_sub(measured.live_bytes);
+        let lacked_bytes = measured.live_bytes.saturating_sub(volume.next_snapshots_bytes);
+        let share_bytes = volume.free_bytes.saturating_sub(lacked_bytes) / SHARE_FRACTION;
+        let could_own = lacked_bytes == 0 && volume.next_snapshots_bytes > 0;
+        let must_own = could_own && share_bytes < load.live_bytes + reserve_bytes;
+        let is_unmeasured = taken_bytes + grown_bytes > share_bytes.max(self.step_bytes());
+        let waits = is_unmeasured || must_own && unowned_bytes > self.step_bytes();
 
         // The estimate of the stores may be too high, and a process may keep memory that is free.
         let lacks_memory = load.stores_bytes > self.memory_bytes / 4 * 3
-            && self.resident_bytes > usable_bytes(self.memory_bytes);
-        let shortage = if lacks_memory || load.data_bytes > volume.capacity_bytes() {
+            && load.resident_bytes > usable_bytes(self.memory_bytes);
+        let shortage = if writable_bytes < kept_bytes {
+            Some(Shortage::Exhausted)
+        } else if lacks_memory {
             Some(Shortage::Outgrown)
-        } else if volume.available_bytes < needed_bytes || spare_bytes.is_none() {
-            Some(Shortage::CrowdedOut)
+        } else if !fits || spare_bytes < Some(margin_bytes) {
+            Some(Shortage::Full)
         } else {
-            None
+            waits.then_some(Shortage::Waiting)
         };
 
-        let history_bytes = volume.history_bytes + load.history_bytes;
-        let keeps_history = shortage.is_none()
-            && history_bytes <= room_bytes / 2
-            && spare_bytes
-                .is_some_and(|spare_bytes| volume.history_bytes + RESERVE_BYTES <= spare_bytes);
+        // A snapshot of a peer that fits only once would keep out all later ones, but a smaller one is a gain. The
+        // entries after it are written before the old files go.
+        let mut lasting_bytes = (log_room_bytes - margin_bytes as i64) / 2;
+        if writable_bytes >= reserve_bytes + margin_bytes {
+            lasting_bytes = lasting_bytes.max(0);
+        }
+        let fitting_bytes =
+            (writable_bytes + owned_bytes) as i64 - (load.live_bytes + margin_bytes) as i64;
+
+        // While a snapshot fits, that is the safer way to a shorter log.
+        let copies_bytes = match spare_bytes {
+            Some(_) => kept_bytes.max(free_bytes / SHARE_FRACTION),
+            None => margin_bytes.max(free_bytes),
+        };
         Allowance {
             shortage,
-            keeps_history,
-            log_bytes_max: if keeps_history { room_bytes - history_bytes } else { room_bytes },
-            free_bytes,
+            keeps_history: fits && spare_bytes >= Some(load.history_bytes + reserve_bytes),
             spare_bytes,
-            needs_reserve: spare_bytes.is_some_and(|spare_bytes| spare_bytes < RESERVE_BYTES),
-            image_bytes_max: free_bytes
-                .min(usable_bytes(self.memory_bytes).saturating_sub(load.stores_bytes)),
+            outruns_save: has_saved && spare_bytes.is_none() && taken_bytes > kept_bytes,
+            copies_bytes: copies_bytes.min(writable_bytes.saturating_sub(kept_bytes)),
+            may_roll: volume.reserve_bytes > 0
+                || free_bytes >= kept_bytes && load.zeroed_bytes < kept_bytes,
+            growth_bytes: lasting_bytes.min(fitting_bytes),
+            free_memory_bytes: usable_bytes(self.memory_bytes).saturating_sub(load.stores_bytes),
         }
-    }
-
-    /// Returns what the peers must know of a node with this `shortage`.
-    pub fn notice(&self, shortage: Option<Shortage>) -> Option<Notice> {
-        let capacity_bytes = self.volume.map(|volume| volume.capacity_bytes());
-        let capacity_bytes = capacity_bytes.filter(|size_bytes| *size_bytes < self.memory_bytes);
-        shortage.map(Notice::Short).or(capacity_bytes.map(Notice::Capacity))
     }
 
     /// Whether the logs of all groups together have more entries than their snapshots justify. A restart would
@@ -217,95 +247,74 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    fn on_disk(size_mib: u64, available_mib: u64) -> Budget {
+    /// Returns the allowance of a node whose files have these sizes, and that owns a next snapshot of `owned_mib`.
+    fn assess(free_mib: u64, owned_mib: u64, load: Load) -> Allowance {
+        budget(free_mib, owned_mib, load).assess(&load)
+    }
+
+    fn budget(free_mib: u64, owned_mib: u64, measured: Load) -> Budget {
         let volume = Volume {
-            size_bytes: size_mib * MIB,
-            available_bytes: available_mib * MIB,
-            history_bytes: 0,
+            free_bytes: free_mib * MIB,
+            reserve_bytes: RESERVE_BYTES,
+            next_snapshots_bytes: owned_mib * MIB,
+            padding_bytes: 0,
         };
-        Budget { memory_bytes: 8_000 * MIB, volume: Some(volume), resident_bytes: 0 }
+        Budget { memory_bytes: 8_000 * MIB, reserve_bytes: RESERVE_BYTES, volume, measured }
     }
 
     fn load(images_mib: u64, live_mib: u64, log_mib: u64) -> Load {
-        let live_bytes = live_mib * MIB;
         Load {
             images_bytes: images_mib * MIB,
-            live_bytes,
-            data_bytes: live_bytes,
-            stores_bytes: live_bytes,
+            live_bytes: live_mib * MIB,
+            data_bytes: live_mib * MIB,
             log_bytes: log_mib * MIB,
             ..Load::default()
         }
     }
 
     #[test]
-    fn shortage_depends_on_who_has_filled_the_disk() {
-        for (budget, load, expected) in [
-            (on_disk(450, 450), load(120, 120, 150), None),
-            (on_disk(450, 450), load(120, 210, 10), Some(Shortage::Outgrown)),
-            (on_disk(450, 450), load(210, 20, 10), None),
-            (on_disk(9_000, 250), load(120, 120, 1), Some(Shortage::CrowdedOut)),
-            (on_disk(9_000, 400), load(120, 120, 270), Some(Shortage::CrowdedOut)),
-            // The image still has the values that were just deleted.
-            (on_disk(90, 90), Load { data_bytes: 33 * MIB, ..load(37, 37, 1) }, None),
-            // A snapshot frees the log.
-            (on_disk(9_000, 109), load(1, 1, 100), None),
-            (Budget { volume: None, ..on_disk(0, 0) }, load(900, 900, 900), None),
+    fn node_is_full_unless_it_has_two_snapshots_and_room_for_its_log() {
+        for (free_mib, owned_mib, load, is_full) in [
+            (23, 120, load(120, 120, 0), false),
+            (22, 120, load(120, 120, 0), true),
+            (4, 120, load(120, 120, 100), false),
+            (3, 120, load(120, 120, 100), true),
+            // Without `fallocate`, the next snapshot needs free space.
+            (143, 0, load(120, 120, 0), false),
+            (119, 0, load(120, 120, 100), true),
         ] {
-            assert_eq!(budget.assess(&load).shortage, expected, "{budget:?}, {load:?}");
+            let shortage = assess(free_mib, owned_mib, load).shortage;
+            assert_eq!(shortage, is_full.then_some(Shortage::Full), "{free_mib}, {load:?}");
         }
     }
 
     #[test]
-    fn reserve_is_freed_only_for_a_snapshot_that_then_fits() {
-        let needs_reserve =
-            |log_mib| on_disk(100, 100).assess(&load(36, 32, log_mib)).needs_reserve;
-        assert_eq!([20, 25, 33].map(needs_reserve), [false, true, false]);
+    fn writes_after_a_measurement_count_until_only_the_room_for_promises_is_left() {
+        let shortage = |taken_mib: u64| {
+            let measured = load(10, 10, 0);
+            budget(100, 10, measured)
+                .assess(&Load { sealed_bytes: taken_mib * MIB, ..measured })
+                .shortage
+        };
+        let expected = [Shortage::Waiting, Shortage::Full, Shortage::Exhausted].map(Some);
+        assert_eq!((shortage(25), [26, 107, 108].map(shortage)), (None, expected));
     }
 
     #[test]
-    fn copies_get_no_room_that_was_taken_after_the_measurement() {
-        let allowance = on_disk(200, 200).assess(&load(30, 30, 69));
-        let for_copies = |present_mib: u64| allowance.for_copies(Some(present_mib * MIB)) / MIB;
-        assert_eq!([500, 93, 8, 2, 1].map(for_copies), [allowance.free_bytes / MIB, 100, 15, 9, 0]);
-    }
-
-    #[test]
-    fn snapshot_from_before_a_deletion_takes_its_room_from_the_log() {
-        let load = Load { outdated_bytes: 14 * MIB, ..load(112, 112, 0) };
-        assert_eq!(on_disk(284, 284).assess(&load).log_bytes_max, 38 * MIB);
-    }
-
-    #[test]
-    fn peers_find_a_small_disk_outgrown_when_its_node_does() {
-        let budget = on_disk(450, 450);
-        let notice = budget.notice(None).expect("the disk is the limit");
-        for live_mib in [100, 204, 205, 300] {
-            let load = load(0, live_mib, 0);
-            assert_eq!(notice.shortage(load.data_bytes), budget.assess(&load).shortage);
-        }
-        assert_eq!(on_disk(90_000, 90_000).notice(None), None);
-    }
-
-    #[test]
-    fn log_gets_the_room_of_the_history_if_both_are_tight() {
-        let load = Load { history_bytes: 100 * MIB, ..load(100, 100, 0) };
-        let allowed = [508, 308].map(|available_mib| on_disk(9_000, available_mib).assess(&load));
-        assert_eq!(
-            allowed.map(|it| (it.keeps_history, it.log_bytes_max / MIB)),
-            [(true, 200), (false, 100)]
-        );
+    fn snapshot_of_a_peer_must_fit_twice() {
+        assert_eq!(assess(50, 0, load(0, 0, 0)).growth_bytes, 23 << 20);
+        assert_eq!(assess(0, 40, load(40, 40, 0)).growth_bytes, -2 << 20);
     }
 
     #[test]
     fn memory_is_short_only_if_the_stores_and_the_process_are_large() {
         let is_short = |(stores_mib, resident_mib): (u64, u64)| {
-            let budget = Budget {
-                memory_bytes: 800 * MIB,
-                volume: None,
-                resident_bytes: resident_mib * MIB,
-            };
-            budget.assess(&load(0, stores_mib, 0)).shortage.is_some()
+            let (stores_bytes, resident_bytes) = (stores_mib * MIB, resident_mib * MIB);
+            let load = Load { stores_bytes, resident_bytes, ..Load::default() };
+            Budget { memory_bytes: 800 * MIB, ..budget(900, 0, load) }
+                .assess(&load)
+                .shortage
+                .is_some()
         };
         assert_eq!([(650, 720), (900, 600), (100, 790)].map(is_short), [true, false, false]);
     }

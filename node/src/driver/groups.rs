@@ -9,7 +9,7 @@ use super::leaders::Leaders;
 use super::recovery::{self, Handling};
 use super::room::Room;
 use super::saves::{Order, Saved, Saves, Unsaved};
-use super::shortage::Shortages;
+use super::shortage::{Puts, Shortages};
 use super::space::Space;
 use super::stall::Stall;
 use super::timers::Timers;
@@ -81,8 +81,11 @@ pub struct Group {
     aged: Index,
     /// The pulled snapshot that could not be saved, until it is pulled again.
     unsaved_pull: Option<Index>,
-    /// Whether the nodes of the group lack the room for more data.
-    refuses_puts: bool,
+    /// The size of the last snapshot of a peer that did not fit, and when it was offered.
+    refused_image: Option<(u64, Instant)>,
+    puts: Puts,
+    /// The voters that fall behind, because they lack room.
+    lagging: Vec<NodeId>,
     /// The ballot under which the replica was last elected, until its replacement is logged.
     led: Option<Ballot>,
     /// The role that was last logged.
@@ -118,7 +121,9 @@ impl Group {
             cost,
             aged: Index::ZERO,
             unsaved_pull: None,
-            refuses_puts: false,
+            refused_image: None,
+            puts: Puts::Taken,
+            lagging: Vec::new(),
             led: None,
             logged,
             roster,
@@ -136,7 +141,17 @@ impl Group {
 
     /// Whether the nodes of the group lack the room for more data.
     pub fn refuses_puts(&self) -> bool {
-        self.refuses_puts
+        self.puts == Puts::Refused
+    }
+
+    /// Whether this replica leads, and takes no put at the moment.
+    pub fn holds_puts(&self) -> bool {
+        self.puts != Puts::Taken && self.replica.leads()
+    }
+
+    /// The voters that fall behind, because they lack room.
+    pub fn lagging(&self) -> &[NodeId] {
+        &self.lagging
     }
 
     pub fn leaders(&self) -> Leaders {
@@ -184,7 +199,7 @@ impl Groups {
         settings: Settings,
         now: Instant,
     ) -> Groups {
-        let space = Space::new(settings.space_interval, now);
+        let space = Space::new(settings.space_interval, settings.gain_bytes_min, now);
         let shortages = Shortages::new(Duration::from_millis(cluster.timing.election_ms()));
         let mut positions = vec![None; cluster.group_count as usize];
         for (at, group) in groups.iter().enumerate() {
@@ -198,7 +213,7 @@ impl Groups {
             positions,
             timers,
             log,
-            upkeep: Upkeep::new(space, shortages, settings.memory_bytes),
+            upkeep: Upkeep::new(space, shortages, &settings, now),
             loading: Loading::new(settings.loaded_bytes),
             appended: Vec::new(),
             unsynced: VecDeque::new(),
@@ -252,6 +267,7 @@ impl Groups {
     /// replica refuses, returns the reason.
     pub fn change(&mut self, host: &mut dyn Host, at: usize, next: &Roster) -> Option<Refusal> {
         let refusal = self.groups[at].replica.refusal(next);
+        let refusal = refusal.or_else(|| self.new_voter_without_room(at, next).map(Refusal::Lags));
         if refusal.is_none() {
             self.step(host, at, Input::Change(next));
         }
@@ -448,22 +464,29 @@ impl Groups {
     /// Writes records, and reports durable writes to the replicas. After an error the node must stop.
     pub fn persist(&mut self, host: &mut dyn Host) -> io::Result<()> {
         self.settle(host);
+        self.log.set_progress(host.log_progress()?);
+        // First, so that a measurement of the disk finds what the log reports.
+        self.remove_files(host);
         self.keep_up(host);
         self.unload_if_due(host);
-        self.log.set_progress(host.log_progress()?);
-        self.continue_copies(host);
-        self.load_for_copies(host)?;
+        self.continue_copies();
+        self.load_for_copies(host);
         // Without a background thread, a write is durable when it returns, and the messages that
         // depend on it are sent in this turn. The loop ends because a replica does not write
         // forever in response to its own writes.
-        while self.write(host)? | self.decide(host) | self.load_for_peers(host)? {}
+        while self.write(host)? | self.decide(host) | self.load_for_peers(host) {}
+        self.remove_files(host);
+        Ok(())
+    }
+
+    fn remove_files(&mut self, host: &mut dyn Host) {
         while let Some((group, needed)) = self.log.snapshot_named() {
-            host.start(Job::Snapshots(Order::Retire(group, needed)));
+            let is_read = self.replica(group).is_some_and(Replica::sends_older_snapshot);
+            host.start(Job::Snapshots(Order::Retire { group, needed, is_read }));
         }
         while let Some(file) = self.log.superseded() {
             host.start(Job::Snapshots(Order::Remove(file)));
         }
-        Ok(())
     }
 
     /// Passes the messages and replies of this turn to `send` and `reply`, and carries out the
@@ -482,6 +505,7 @@ impl Groups {
                 self.groups[at].log_role();
             }
             self.groups[at].log_leadership();
+            let withholds_pulls = self.upkeep.withholds_pulls(&self.groups[at], self.now);
             let Group {
                 id,
                 replica,
@@ -511,7 +535,7 @@ impl Groups {
             for envelope in output.messages.drain(..) {
                 let Envelope { to, message: what, .. } = &envelope;
                 if is_recovering && !recovery::may_send(what)
-                    || self.upkeep.withholds(what, self.now)
+                    || withholds_pulls && matches!(what, Message::SnapshotPull { .. })
                 {
                     continue;
                 }
@@ -525,13 +549,13 @@ impl Groups {
                 reply(replica, answer);
             }
             let named = || replica.status().snapshot;
-            saves.order(*id, output.saves.drain(..), named, |order| {
-                host.start(Job::Snapshots(order))
-            });
+            let give = |order| host.start(Job::Snapshots(order));
+            saves.order(*id, output.saves.drain(..), named, replica.may_install_snapshot(), give);
             let replaced = output.replaced.take();
             replaced.into_iter().for_each(|state| host.start(Job::Snapshots(Order::Drop(state))));
             output.timers.drain(..).for_each(|timer| self.timers.start(at, timer, self.now));
             for suspicion in output.suspicions.drain(..) {
+                self.upkeep.check_soon(self.now);
                 let NodeId(peer) = suspicion.peer;
                 match suspicion.suspected {
                     true => warn!(group = id.0, peer, "suspected"),

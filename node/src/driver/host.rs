@@ -36,10 +36,8 @@ pub trait Host {
     /// Reads a part of a file of the log.
     fn read_part(&mut self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>>;
 
-    /// The free space of the disk at this moment, without the reserve; none if it is unknown.
-    fn free_bytes(&self) -> Option<u64> {
-        None
-    }
+    /// Returns the memory that the process has.
+    fn resident_bytes(&self) -> u64;
 
     /// Returns a random number that a clone of the machine would not get.
     fn random(&mut self) -> u32;
@@ -86,28 +84,6 @@ pub enum Job {
     Record(Stored, Position),
     /// Read the cluster file again, and resolve its names, unless that was just done.
     Resolve,
-    /// Find out what the node may use of its disk. A host without limits need not reply.
-    Measure(Measurement),
-}
-
-/// What to do besides measuring the disk.
-#[derive(Clone, Copy, Default)]
-pub struct Measurement {
-    /// Measure the memory of the process, too.
-    pub of_memory: bool,
-    /// Return free memory to the system.
-    pub returns_memory: bool,
-    /// Free the reserve, because the next snapshot fits only then.
-    pub needs_reserve: bool,
-    /// A write has found no room. A quota of the user does not show in the free space.
-    pub is_full: bool,
-}
-
-/// The input of the budget of a node.
-#[derive(Clone, Copy)]
-pub struct Measured {
-    pub volume: Option<Volume>,
-    pub resident_bytes: u64,
 }
 
 /// The result of a [`Job`].
@@ -115,7 +91,7 @@ pub struct Measured {
 pub enum JobResult {
     Saved(Saved),
     Unsaved(Unsaved),
-    Measured(Measured),
+    Measured(Volume),
     Applied(Applied),
     Recorded(Stored),
     Resolved(NodeId, Vec<SocketAddr>),

@@ -113,10 +113,12 @@ impl Driver {
             clients.refuse(write.caller, write.number, group_of(groups, &write), state);
         }
         let mut refused = Vec::new();
-        while let Some((&Write { caller, number, at, .. }, call, entry)) =
+        while let Some((&Write { caller, number, at, is_put, .. }, call, entry)) =
             pending_writes.start_next(now)
         {
-            if restores.refuses_at_once(groups.at(at).replica(), caller.client, caller.kind) {
+            if is_put && groups.at(at).holds_puts()
+                || restores.refuses_at_once(groups.at(at).replica(), caller.client, caller.kind)
+            {
                 refused.push(call);
             } else {
                 groups.request(host, at, call, number, Body::Write(&entry));
@@ -227,24 +229,22 @@ impl Driver {
             Err(response) => return Some(response),
         };
 
-        let lacks_room = self.groups.at(at).refuses_puts()
-            && self.groups.at(at).replica().status().leads.is_some();
-        if (source.is_full || lacks_room)
-            && entry.needs_space()
-            && caller.kind == Call::Ordinary
+        let write = Write::new(caller, number, at, time_left.duration(), &entry);
+        let holds_puts = self.groups.at(at).holds_puts();
+        if (source.is_full || holds_puts)
+            && write.is_put
             && self.pending_writes.caller(client, number).is_none()
         {
-            return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
+            if source.is_full || self.groups.at(at).refuses_puts() {
+                return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
+            }
+            self.clients.refuse(caller, number, group, WriteState::Refused);
+            return None;
         }
 
         let renumbered = if source.is_renumbered { renumbered(bytes, client) } else { None };
         let bytes = renumbered.as_deref().unwrap_or(bytes);
-        match self.pending_writes.add(
-            Write::new(caller, number, at, time_left.duration(), matches!(entry, Entry::Level2(_))),
-            bytes,
-            service::is_exempt(&entry),
-            self.groups.now(),
-        ) {
+        match self.pending_writes.add(write, bytes, service::is_exempt(&entry), self.groups.now()) {
             Intake::Started(call) => {
                 self.groups.request(host, at, call, number, Body::Write(bytes))
             }

@@ -1,19 +1,14 @@
 //! What a group does if some of its nodes lack room, and how they learn of that.
 //!
-//! | a voter is | then |
-//! |---|---|
-//! | outgrown | the group refuses puts: all its nodes hold all its keys |
-//! | crowded out, and a quorum has room | that voter withdraws, so one full disk does not stop the group |
-//! | crowded out, and no quorum has room | the group refuses puts; the voter takes deletions, from its reserve |
+//! A node without room takes no entries while a quorum is better off, so one full disk does not stop the group. The
+//! group takes puts only while a quorum has room. Otherwise all take deletions, from their reserves.
 //!
-//! A node announces a shortage, or the capacity of a small disk, again and again, and the end of that once. It sends a
-//! message to a group that no cluster has, which earlier releases drop without a word.
+//! A voter that withdraws hands over the lead, and falls behind. Its reads and watches fail as unavailable, so
+//! clients move to other nodes.
 //!
-//! The reserve of each node is 8 MiB. Once it is used up, deletions wait, too, and a node with
-//! `--sync os` stops. A voter that withdraws hands over the lead, and falls behind. Its reads and
-//! watches fail as unavailable, so clients move to other nodes.
+//! A node announces a shortage again and again, and its end once. It sends a message to a group that no cluster has.
 
-use crate::protocol::{Ballot, GroupId, Message, NodeId};
+use crate::protocol::{Ballot, GroupId, Intake, Message, NodeId};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -24,31 +19,35 @@ const INTERVAL: Duration = Duration::from_millis(250);
 /// The time for which an announcement holds, besides two election timeouts.
 const LIFETIME: Duration = Duration::from_secs(1);
 
-/// Why a node has no room for more data.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// Each shortage with the round and the priority of its announcement. Release 0.8 reads only the round.
+const CODES: [(Shortage, (u64, u8)); 4] = [
+    (Shortage::Waiting, (0, 1)),
+    (Shortage::Full, (1, 0)),
+    (Shortage::Outgrown, (2, 0)),
+    (Shortage::Exhausted, (1, 1)),
+];
+
+/// Why a node has no room for more data, from the mildest to the worst.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Shortage {
-    /// Other programs have taken the disk.
-    CrowdedOut,
-    /// The data is too large for the disk or the memory.
+    /// It is still freeing or measuring its disk.
+    Waiting,
+    /// Its disk has room only for deletions.
+    Full,
+    /// The data is too large for its memory. Only deletions end that, so the group refuses puts.
     Outgrown,
+    /// It can take no entry: its reserve is used up, or what it has missed does not fit.
+    Exhausted,
 }
 
-/// What a node announces.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Notice {
-    Short(Shortage),
-    /// The node has room, but only for data of this size. It may lag, and notice too late that there is more.
-    Capacity(u64),
-}
-
-/// The notices of this node and of its peers.
+/// The shortages of this node and of its peers.
 #[derive(Clone)]
 pub struct Shortages {
-    pub own: Option<Notice>,
+    pub own: Option<Shortage>,
     /// Each with the time at which it is forgotten.
-    of_peers: BTreeMap<NodeId, (Notice, Instant)>,
+    of_peers: BTreeMap<NodeId, (Shortage, Instant)>,
     /// The last announcement, and its time.
-    announced: Option<(Notice, Instant)>,
+    announced: Option<(Shortage, Instant)>,
     lifetime: Duration,
 }
 
@@ -59,38 +58,22 @@ pub struct Voter {
     pub is_suspected: bool,
 }
 
-/// The consequences for one replica.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Response {
-    pub refuses_puts: bool,
-    pub withdraws: bool,
+/// The position of a replica in its group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Place {
+    Leader,
+    Follower,
+    /// The entries that it gets next are old, and so may be puts.
+    FarBehind,
 }
 
-impl Notice {
-    /// The shortage of a node that has announced this, once it has data of `data_bytes`.
-    pub fn shortage(self, data_bytes: u64) -> Option<Shortage> {
-        match self {
-            Notice::Short(shortage) => Some(shortage),
-            Notice::Capacity(size_bytes) => (data_bytes > size_bytes).then_some(Shortage::Outgrown),
-        }
-    }
-
-    fn encode(self) -> u64 {
-        match self {
-            Notice::Short(Shortage::CrowdedOut) => 1,
-            Notice::Short(Shortage::Outgrown) => 2,
-            Notice::Capacity(size_bytes) => size_bytes.max(3),
-        }
-    }
-
-    fn decode(number: u64) -> Option<Notice> {
-        match number {
-            0 => None,
-            1 => Some(Notice::Short(Shortage::CrowdedOut)),
-            2 => Some(Notice::Short(Shortage::Outgrown)),
-            size_bytes => Some(Notice::Capacity(size_bytes)),
-        }
-    }
+/// What a leader does with writes that need room.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Puts {
+    Taken,
+    /// Their clients must send them again.
+    Delayed,
+    Refused,
 }
 
 impl Shortages {
@@ -103,74 +86,106 @@ impl Shortages {
         }
     }
 
-    /// Returns the notices of the peers that still hold.
-    pub fn of_peers(&self, now: Instant) -> impl Iterator<Item = (NodeId, Notice)> {
-        let holding = self.of_peers.iter().filter(move |(_, (_, until))| now < *until);
-        holding.map(|(peer, (notice, _))| (*peer, *notice))
+    pub fn of_peer(&self, peer: NodeId, now: Instant) -> Option<Shortage> {
+        let (shortage, until) = self.of_peers.get(&peer)?;
+        (now < *until).then_some(*shortage)
     }
 
     /// Takes the announcement of a peer. Returns whether it is news.
     pub fn receive(&mut self, peer: NodeId, message: &Message, now: Instant) -> bool {
         let Message::Nack { promised } = message else { return false };
-        let notice = Notice::decode(promised.round);
-        let before = match notice {
-            Some(notice) => self.of_peers.insert(peer, (notice, now + self.lifetime)),
+        let before = self.of_peer(peer, now);
+        match CODES.iter().find(|(_, code)| *code == (promised.round, promised.priority)) {
+            Some((shortage, _)) => self.of_peers.insert(peer, (*shortage, now + self.lifetime)),
             None => self.of_peers.remove(&peer),
         };
-        before.filter(|(_, until)| now < *until).map(|(notice, _)| notice) != notice
+        self.of_peer(peer, now) != before
     }
 
     /// Returns the announcement for all peers, if one is due.
     pub fn announcement(&mut self, now: Instant) -> Option<Message> {
         let is_due = match self.announced {
-            Some((notice, time)) => self.own != Some(notice) || now >= time + INTERVAL,
+            Some((shortage, time)) => self.own != Some(shortage) || now >= time + INTERVAL,
             None => self.own.is_some(),
         };
         if !is_due {
             return None;
         }
-        self.announced = self.own.map(|notice| (notice, now));
-        let round = self.own.map_or(0, Notice::encode);
-        Some(Message::Nack { promised: Ballot { round, ..Ballot::NONE } })
+        self.announced = self.own.map(|shortage| (shortage, now));
+        let code = CODES.iter().find(|(shortage, _)| Some(*shortage) == self.own);
+        let (round, priority) = code.map_or((0, 0), |(_, code)| *code);
+        Some(Message::Nack { promised: Ballot { round, priority, ..Ballot::NONE } })
     }
 }
 
+/// Whether a quorum runs, and has no worse shortage than `limit`.
+fn has_quorum(voters: &[Voter], limit: Option<Shortage>) -> bool {
+    let is_within = |voter: &&Voter| voter.shortage <= limit && !voter.is_suspected;
+    voters.iter().filter(is_within).count() > voters.len() / 2
+}
+
+fn is_outgrown(voters: &[Voter]) -> bool {
+    voters.iter().any(|voter| voter.shortage == Some(Shortage::Outgrown))
+}
+
 /// `own`: the shortage of this node, which is among the `voters` if it votes.
-pub fn response(own: Option<Shortage>, voters: &[Voter], quorum: usize) -> Response {
-    let has_room = |voter: &&Voter| voter.shortage.is_none() && !voter.is_suspected;
-    let quorum_has_room = voters.iter().filter(has_room).count() >= quorum;
-    let is_outgrown = voters.iter().any(|voter| voter.shortage == Some(Shortage::Outgrown));
-    let is_short = voters.iter().any(|voter| voter.shortage.is_some());
-    Response {
-        refuses_puts: is_outgrown || is_short && !quorum_has_room,
-        withdraws: own.is_some() && quorum_has_room && !is_outgrown,
+pub fn puts(own: Option<Shortage>, voters: &[Voter]) -> Puts {
+    let worst = voters.iter().filter_map(|voter| voter.shortage).max();
+    let is_full = worst >= Some(Shortage::Full) && !has_quorum(voters, Some(Shortage::Waiting));
+    if is_full || is_outgrown(voters) {
+        Puts::Refused
+    } else if own.is_some() || worst.is_some() && !has_quorum(voters, None) {
+        Puts::Delayed
+    } else {
+        Puts::Taken
+    }
+}
+
+/// Returns which entries a replica takes. A leader that waits still takes deletions.
+pub fn intake(own: Option<Shortage>, voters: &[Voter], place: Place) -> Intake {
+    match own {
+        Some(Shortage::Waiting) if place == Place::FarBehind => Intake::Paused,
+        Some(Shortage::Exhausted) if place == Place::FarBehind => Intake::Withdrawn,
+        Some(Shortage::Waiting) if place == Place::Follower && has_quorum(voters, None) => {
+            Intake::Paused
+        }
+        Some(Shortage::Full | Shortage::Outgrown)
+            if has_quorum(voters, Some(Shortage::Waiting)) && !is_outgrown(voters) =>
+        {
+            Intake::Withdrawn
+        }
+        Some(Shortage::Exhausted) if has_quorum(voters, Some(Shortage::Outgrown)) => {
+            Intake::Withdrawn
+        }
+        Some(Shortage::Exhausted) => Intake::Exhausted,
+        Some(_) | None => Intake::Open,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Shortage::{CrowdedOut, Outgrown};
+    use super::Shortage::{Exhausted, Full, Outgrown, Waiting};
     use super::*;
 
     #[test]
-    fn group_goes_on_only_if_a_quorum_has_room_and_the_data_fits_all() {
-        let voter = |shortage| Voter { shortage, is_suspected: false };
+    fn node_takes_no_entries_while_a_quorum_is_better_off() {
         let down = Voter { shortage: None, is_suspected: true };
-        let [fine, crowded, outgrown] = [None, Some(CrowdedOut), Some(Outgrown)].map(voter);
-        for (voters, refuses_puts, withdraws) in [
-            ([fine, fine, fine], false, false),
-            ([fine, down, down], false, false),
-            ([fine, crowded, fine], false, false),
-            ([crowded, fine, fine], false, true),
-            ([crowded, fine, down], true, false),
-            ([fine, crowded, crowded], true, false),
-            ([outgrown, fine, fine], true, false),
-            ([fine, fine, outgrown], true, false),
+        let [fine, waiting, full, outgrown, exhausted] =
+            [None, Some(Waiting), Some(Full), Some(Outgrown), Some(Exhausted)]
+                .map(|shortage| Voter { shortage, is_suspected: false });
+        for (voters, expected) in [
+            ([fine, down, down], (Puts::Taken, Intake::Open)),
+            ([fine, full, fine], (Puts::Taken, Intake::Open)),
+            ([fine, full, waiting], (Puts::Delayed, Intake::Open)),
+            ([waiting, fine, fine], (Puts::Delayed, Intake::Paused)),
+            ([full, fine, waiting], (Puts::Delayed, Intake::Withdrawn)),
+            ([full, fine, down], (Puts::Refused, Intake::Open)),
+            ([outgrown, fine, fine], (Puts::Refused, Intake::Open)),
+            ([exhausted, full, full], (Puts::Refused, Intake::Withdrawn)),
+            ([exhausted, fine, down], (Puts::Refused, Intake::Exhausted)),
         ] {
-            assert_eq!(
-                response(voters[0].shortage, &voters, 2),
-                Response { refuses_puts, withdraws }
-            );
+            let own = voters[0].shortage;
+            assert_eq!((puts(own, &voters), intake(own, &voters, Place::Follower)), expected);
         }
     }
 
@@ -179,14 +194,13 @@ mod tests {
         let (start, peer) = (Instant::now(), NodeId(2));
         let [mut sender, mut receiver] = [(); 2].map(|()| Shortages::new(Duration::ZERO));
         assert_eq!(sender.announcement(start), None);
-        let [crowded, outgrown] = [CrowdedOut, Outgrown].map(Notice::Short);
-        for own in [Some(crowded), None, Some(Notice::Capacity(900)), Some(outgrown)] {
+        for own in [Some(Full), None, Some(Waiting), Some(Exhausted), Some(Outgrown)] {
             sender.own = own;
             assert!(receiver.receive(peer, &sender.announcement(start).unwrap(), start));
-            assert_eq!(receiver.of_peers(start).next(), own.map(|notice| (peer, notice)));
+            assert_eq!(receiver.of_peer(peer, start), own);
             assert_eq!(sender.announcement(start), None);
         }
         assert!(sender.announcement(start + INTERVAL).is_some());
-        assert_eq!(receiver.of_peers(start + LIFETIME).next(), None);
+        assert_eq!(receiver.of_peer(peer, start + LIFETIME), None);
     }
 }

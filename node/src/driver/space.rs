@@ -43,7 +43,7 @@ const RETURN_CHECKS: u32 = 10;
 /// snapshots and new segments follow within minutes.
 const QUIET_BYTES_MAX: u64 = 64 << 10;
 /// The least gain of a step, for all groups together.
-const GAIN_BYTES_MIN: u64 = 2 << 20;
+pub const GAIN_BYTES_MIN: u64 = 2 << 20;
 /// The syncs of a snapshot take as long as writing this many bytes.
 const SAVE_BYTES: u64 = 256 << 10;
 /// The cost of the entries after which a snapshot is due, however small the state is.
@@ -59,6 +59,7 @@ const SURPLUS_CHECKS: usize = 3;
 #[derive(Clone)]
 pub struct Space {
     interval: Duration,
+    gain_bytes_min: u64,
     checked: Instant,
     log_bytes: u64,
     quiet_checks: u32,
@@ -82,9 +83,10 @@ pub struct Usage {
 }
 
 impl Space {
-    pub fn new(interval: Duration, now: Instant) -> Space {
+    pub fn new(interval: Duration, gain_bytes_min: u64, now: Instant) -> Space {
         Space {
             interval,
+            gain_bytes_min,
             checked: now,
             log_bytes: 0,
             quiet_checks: 0,
@@ -122,7 +124,7 @@ impl Space {
 
     /// Returns the positions of the groups that should take a snapshot.
     pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
-        let gaining = worthwhile(groups, |Usage { stored, live_bytes, .. }| {
+        let gaining = self.worthwhile(groups, |Usage { stored, live_bytes, .. }| {
             // Otherwise a client that writes with pauses would cause twice the regular snapshots.
             let counts_entries = self.is_quiet() && stored.uncovered_bytes > *live_bytes;
             let entries_bytes = if counts_entries { stored.uncovered_bytes } else { 0 };
@@ -138,7 +140,7 @@ impl Space {
     /// Returns the positions of the groups that should trim the entries that their snapshots cover.
     pub fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
         let may_trim = self.is_quiet() && self.keeping_checks == 0;
-        worthwhile(groups, |usage| if may_trim { usage.stored.covered_bytes } else { 0 })
+        self.worthwhile(groups, |usage| if may_trim { usage.stored.covered_bytes } else { 0 })
     }
 
     /// Whether the node has been quiet for long enough to have freed more memory, since it last answered with true.
@@ -150,63 +152,59 @@ impl Space {
     pub fn is_quiet(&self) -> bool {
         self.quiet_checks >= QUIET_CHECKS
     }
-}
 
-/// Whether trimming, or a snapshot before that, would free enough entries.
-pub fn can_free(groups: &[Usage], can_save: bool) -> bool {
-    !to_trim_at_once(groups).is_empty() || can_save && !longest_logs(groups).is_empty()
-}
+    /// As [`Space::to_trim`], for a log that exceeds the budget.
+    pub fn to_trim_at_once(&self, groups: &[Usage]) -> Vec<usize> {
+        let covered_bytes = |at: &usize| groups[*at].stored.covered_bytes;
+        self.if_enough(
+            Vec::from_iter((0..groups.len()).filter(|at| covered_bytes(at) > 0)),
+            covered_bytes,
+        )
+    }
 
-/// As [`Space::to_trim`], for a log that exceeds the budget.
-pub fn to_trim_at_once(groups: &[Usage]) -> Vec<usize> {
-    let covered_bytes = |at: &usize| groups[*at].stored.covered_bytes;
-    let positions: Vec<usize> = (0..groups.len()).filter(|at| covered_bytes(at) > 0).collect();
-    if positions.iter().map(covered_bytes).sum::<u64>() >= GAIN_BYTES_MIN {
+    /// Returns the positions of the groups whose snapshots free half of what all would, at the least cost.
+    pub fn longest_logs(&self, groups: &[Usage]) -> Vec<usize> {
+        let gain_bytes = |at: &usize| {
+            let Usage { stored, live_bytes, .. } = groups[*at];
+            stored.uncovered_bytes + stored.image_bytes.saturating_sub(live_bytes)
+        };
+        let gain_per_byte =
+            |at: &usize| gain_bytes(at) as f64 / (groups[*at].live_bytes + SAVE_BYTES) as f64;
+        let mut positions = self.if_enough((0..groups.len()).collect(), gain_bytes);
+        positions.sort_by(|one, other| gain_per_byte(other).total_cmp(&gain_per_byte(one)));
+
+        let total_bytes: u64 = positions.iter().map(gain_bytes).sum();
+        let mut gained_bytes = 0;
+        positions.retain(|at| {
+            let is_needed = gained_bytes <= total_bytes / 2;
+            gained_bytes += gain_bytes(at);
+            is_needed
+        });
         positions
-    } else {
-        Vec::new()
     }
-}
 
-/// Returns the positions of the groups whose snapshots cover half of the uncovered entries at the least cost.
-pub fn longest_logs(groups: &[Usage]) -> Vec<usize> {
-    let uncovered_bytes = |at: usize| groups[at].stored.uncovered_bytes;
-    let total_bytes: u64 = (0..groups.len()).map(uncovered_bytes).sum();
-    if total_bytes < GAIN_BYTES_MIN {
-        return Vec::new();
+    /// Whether a log of this size should copy its needed entries, of `live_bytes`, to free the rest.
+    pub fn shrinking_pays(&self, log_bytes: u64, live_bytes: u64) -> bool {
+        let gain_bytes = log_bytes.saturating_sub(live_bytes);
+        pays(gain_bytes, live_bytes) && gain_bytes >= self.gain_bytes_min
     }
-    let gain_per_byte =
-        |at: &usize| uncovered_bytes(*at) as f64 / (groups[*at].live_bytes + SAVE_BYTES) as f64;
-    let mut positions: Vec<usize> = (0..groups.len()).collect();
-    positions.sort_by(|one, other| gain_per_byte(other).total_cmp(&gain_per_byte(one)));
 
-    let mut gain_bytes = 0;
-    positions.retain(|at| {
-        let is_needed = gain_bytes <= total_bytes / 2;
-        gain_bytes += uncovered_bytes(*at);
-        is_needed
-    });
-    positions
-}
+    /// Returns the positions of the groups for which a step pays; none if they gain too little together.
+    fn worthwhile(&self, groups: &[Usage], gain_bytes: impl Fn(&Usage) -> u64) -> Vec<usize> {
+        let paying = |at: &usize| pays(gain_bytes(&groups[*at]), groups[*at].live_bytes);
+        self.if_enough((0..groups.len()).filter(paying).collect(), |at| gain_bytes(&groups[*at]))
+    }
 
-/// Whether a log of this size should copy its needed entries, of `live_bytes`, to free the rest.
-pub fn shrinking_pays(log_bytes: u64, live_bytes: u64) -> bool {
-    let gain_bytes = log_bytes.saturating_sub(live_bytes);
-    pays(gain_bytes, live_bytes) && gain_bytes >= GAIN_BYTES_MIN
+    fn if_enough(&self, positions: Vec<usize>, gain_bytes: impl Fn(&usize) -> u64) -> Vec<usize> {
+        let total_bytes: u64 = positions.iter().map(gain_bytes).sum();
+        if total_bytes >= self.gain_bytes_min { positions } else { Vec::new() }
+    }
 }
 
 /// Whether a gain justifies writing `live_bytes` again. So at most two bytes are written for each byte
 /// that is freed.
 fn pays(gain_bytes: u64, live_bytes: u64) -> bool {
     gain_bytes > live_bytes / 2
-}
-
-/// Returns the positions of the groups for which a step pays; none if they gain too little together.
-fn worthwhile(groups: &[Usage], gain_bytes: impl Fn(&Usage) -> u64) -> Vec<usize> {
-    let paying = |at: &usize| pays(gain_bytes(&groups[*at]), groups[*at].live_bytes);
-    let positions: Vec<usize> = (0..groups.len()).filter(paying).collect();
-    let total_bytes: u64 = positions.iter().map(|at| gain_bytes(&groups[*at])).sum();
-    if total_bytes >= GAIN_BYTES_MIN { positions } else { Vec::new() }
 }
 
 #[cfg(test)]
@@ -217,7 +215,7 @@ mod tests {
 
     /// Returns the state after a check in each second, at which the log had these sizes.
     fn after(log_bytes: &[u64]) -> Space {
-        let mut space = Space::new(INTERVAL, Instant::now());
+        let mut space = Space::new(INTERVAL, GAIN_BYTES_MIN, Instant::now());
         for size_bytes in log_bytes {
             assert!(!space.is_due(space.checked + INTERVAL / 2, *size_bytes));
             assert!(space.is_due(space.checked + INTERVAL, *size_bytes));
@@ -272,7 +270,10 @@ mod tests {
     fn large_state_is_not_written_again_for_a_small_gain() {
         let groups = [usage([900 * MIB, 60 * MIB, 60 * MIB, 800 * MIB])];
         assert_eq!((quiet().to_snapshot(&groups), quiet().to_trim(&groups)), (vec![], vec![]));
-        assert_eq!([MIB, 50 * MIB].map(|live| shrinking_pays(60 * MIB, live)), [true, false]);
+        assert_eq!(
+            [MIB, 50 * MIB].map(|live| quiet().shrinking_pays(60 * MIB, live)),
+            [true, false]
+        );
     }
 
     #[test]
@@ -286,8 +287,8 @@ mod tests {
     fn longest_logs_beside_their_states_take_the_next_snapshots() {
         let groups = [(4, 1), (30, 900), (20, 1), (10, 1), (0, 0)];
         let groups = groups.map(|(log_mib, live_mib)| usage([0, 0, log_mib * MIB, live_mib * MIB]));
-        assert_eq!(longest_logs(&groups), [2, 3, 0]);
-        assert!(longest_logs(&[usage([0, 0, MIB, 100])]).is_empty());
+        assert_eq!(quiet().longest_logs(&groups), [2, 3, 0]);
+        assert!(quiet().longest_logs(&[usage([0, 0, MIB, 100])]).is_empty());
     }
 
     #[test]

@@ -74,9 +74,9 @@ impl Stored {
         ClusterId::of_hash(first_word(&hash))
     }
 
-    /// Replaces the identity file in the directory `path` durably.
+    /// Replaces the identity file in the directory `path` durably. The names in it must be durable.
     pub fn write<S: Storage>(&self, storage: &S, path: &Path) -> io::Result<()> {
-        storage::put(storage, path, FILE, self.text(FORMAT).as_bytes())
+        storage::put_and_keep_room(storage, path, FILE, self.text(FORMAT).as_bytes())
     }
 
     fn text(&self, format: u32) -> String {

@@ -1,115 +1,105 @@
-//! Measures the disk in a thread, so that requests do not wait for it, and keeps a reserve on it.
+//! Takes the room that a node needs on its disk, and measures what is left.
 //!
-//! The reserve is a file without a name. No other program can take its space, and a crash frees that for the next
-//! start. It is given up when the disk is full, so that the log has room for deletions, and when a snapshot needs it.
+//! The thread for snapshots does this between its other orders. So no file changes meanwhile, except for the log, and
+//! all that the driver has removed before is gone.
 
-use super::memory;
-use super::worker::Worker;
-use crate::driver::budget::{LOW_BYTES, RESERVE_BYTES, Volume};
-use crate::driver::host::{Measured, Measurement};
-use crate::history;
-use crate::storage::{is_lack_of_room, is_removing};
-use crate::wal::Waker;
-use std::fs::{self, File};
-use std::io;
-use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use crate::driver::budget::Volume;
+use crate::driver::saves::Claim;
+use crate::snapshot::{self, Images};
+use crate::storage::{BLOCK_BYTES, NewFile, Storage};
+use crate::wal::RESERVE;
+use std::io::{self, ErrorKind};
+use std::path::Path;
 
-/// A measurement is repeated, up to this many times in all, if the free space changes by more than `DRIFT_BYTES_MAX`.
-const ATTEMPTS: usize = 3;
-const DRIFT_BYTES_MAX: u64 = 2 << 20;
-/// The unit of the blocks of a file.
-const BLOCK_BYTES: u64 = 512;
+/// The file of the next snapshot exceeds the present state by more than this fraction, so that the state can grow.
+const HEADROOM_FRACTION: u64 = 32;
 
-pub type Gauge = Worker<Measurement, Measured>;
+pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
+    let Images { storage, dir, .. } = images;
+    let free_bytes =
+        || storage.free_bytes(dir).unwrap_or(u64::MAX).min(Volume::UNLIMITED.free_bytes);
+    // The quota of a user does not show in the free space. After any other error, the node only owns less.
+    let mut is_full = false;
+    let mut note = |result: io::Result<()>| {
+        is_full |= result.is_err_and(|error| error.kind() == ErrorKind::QuotaExceeded);
+    };
 
-/// Starts the thread, which calls `wake` after each measurement.
-pub fn start(dir: PathBuf, wake: Waker) -> io::Result<Gauge> {
-    let mut reserve = None;
-    let mut was_full = false;
-    let mut volume = None;
-    Worker::start("disk", wake, move |measurement| {
-        let Measurement { of_memory, returns_memory, needs_reserve, is_full } = measurement;
-        if returns_memory {
-            memory::release_free();
+    let mut next_snapshots_bytes = 0;
+    let mut unowned_bytes = 0;
+    for &(group, _, live_bytes) in &claim.snapshots {
+        let path = images.next_file(group);
+        let reach_bytes = storage.allocated_bytes(&path).unwrap_or(0) + free_bytes();
+        let headroom_bytes =
+            live_bytes / HEADROOM_FRACTION + claim.kept_bytes / claim.snapshots.len() as u64;
+        let wanted_bytes = reach_bytes
+            .saturating_sub(claim.kept_bytes)
+            .clamp(live_bytes, live_bytes + headroom_bytes);
+        if live_bytes < claim.step_bytes {
+            note(resize(storage, &path, 0));
+        } else if live_bytes <= reach_bytes {
+            note(resize(storage, &path, wanted_bytes));
         }
-        // On a disk that shows as full, a trial would take the room of the log.
-        let is_still_full = || {
-            free_bytes(&dir).is_some_and(|free_bytes| free_bytes > 4 * RESERVE_BYTES)
-                && allocate(&dir, 2 * RESERVE_BYTES).is_err_and(|error| is_lack_of_room(&error))
-        };
-        was_full = is_full || was_full && is_still_full();
-        match free_bytes(&dir) {
-            _ if was_full || needs_reserve => reserve = None,
-            Some(..LOW_BYTES) => reserve = None,
-            Some(free_bytes) if free_bytes > 2 * RESERVE_BYTES && reserve.is_none() => {
-                reserve = allocate(&dir, RESERVE_BYTES).ok()
-            }
-            Some(_) | None => {}
-        }
-        let free_bytes_max = if was_full { RESERVE_BYTES } else { u64::MAX };
-        let was_removing = is_removing();
-        let found =
-            measure(&dir, if reserve.is_some() { RESERVE_BYTES } else { 0 }, free_bytes_max);
-        // The space of such a file would seem to be taken by another program.
-        if volume.is_none() || !was_removing && !is_removing() {
-            volume = found;
-        }
-        let resident_bytes = if of_memory { memory::resident_bytes() } else { 0 };
-        Ok(Some(Measured { volume, resident_bytes }))
-    })
-}
-
-/// Returns the free space of the file system of `dir`; none if that reports none.
-pub fn free_bytes(dir: &Path) -> Option<u64> {
-    sizes(dir).map(|(_, free_bytes)| free_bytes)
-}
-
-/// Returns the size of a file system and its free space, both without the part that only root may use.
-fn sizes(dir: &Path) -> Option<(u64, u64)> {
-    let found = rustix::fs::statvfs(dir).ok().filter(|found| found.f_blocks > 0)?;
-    let blocks = found.f_blocks.saturating_sub(found.f_bfree.saturating_sub(found.f_bavail));
-    Some((blocks.saturating_mul(found.f_frsize), found.f_bavail.saturating_mul(found.f_frsize)))
-}
-
-fn measure(dir: &Path, reserve_bytes: u64, free_bytes_max: u64) -> Option<Volume> {
-    let mut volume = None;
-    for _ in 0..ATTEMPTS {
-        let before_bytes = free_bytes(dir)?;
-        let mut files_bytes = 0;
-        let mut history_bytes = 0;
-        for entry in fs::read_dir(dir).ok()?.flatten() {
-            let size_bytes = entry.metadata().map_or(0, |file| file.blocks() * BLOCK_BYTES);
-            files_bytes += size_bytes;
-            if entry.file_name().to_str().and_then(history::parse).is_some() {
-                history_bytes += size_bytes;
-            }
-        }
-        let (size_bytes, after_bytes) = sizes(dir)?;
-        let available_bytes = before_bytes
-            .min(after_bytes)
-            .min(free_bytes_max)
-            .saturating_add(files_bytes + reserve_bytes);
-        volume = Some(Volume { size_bytes, available_bytes, history_bytes });
-        if before_bytes.abs_diff(after_bytes) <= DRIFT_BYTES_MAX {
-            break;
-        }
+        let owned_bytes = storage.allocated_bytes(&path).unwrap_or(0);
+        next_snapshots_bytes += owned_bytes;
+        unowned_bytes += live_bytes.saturating_sub(owned_bytes);
     }
-    volume
+
+    // The snapshots come first, because only they end a lack of room.
+    let reserve = dir.join(RESERVE);
+    let lacks_reserve = claim.reserve_bytes > 0 && storage.allocated_bytes(&reserve).is_none();
+    if lacks_reserve && free_bytes() >= unowned_bytes + claim.reserve_bytes + claim.kept_bytes {
+        note(write_reserve(images, claim.reserve_bytes));
+    }
+
+    // The file of the newest snapshot takes the one after the next, so it grows, too.
+    let mut padding_bytes = 0;
+    for &(group, index, _) in &claim.snapshots {
+        let path = dir.join(snapshot::name(group, index));
+        let Some(owned_bytes) = storage.allocated_bytes(&path) else { continue };
+        let wanted_bytes = storage.allocated_bytes(&images.next_file(group)).unwrap_or(0);
+        let size_bytes = storage.size_bytes(&path).unwrap_or(u64::MAX);
+        let reach_bytes = (owned_bytes + free_bytes()).saturating_sub(claim.kept_bytes);
+        if owned_bytes < wanted_bytes && wanted_bytes <= reach_bytes {
+            _ = storage.open(&path).and_then(|mut file| storage.allocate(&mut file, wanted_bytes));
+        } else if owned_bytes.saturating_sub(claim.step_bytes) > wanted_bytes.max(size_bytes) {
+            _ = storage.open(&path).and_then(|mut file| storage.set_len(&mut file, size_bytes));
+        }
+        padding_bytes += storage.allocated_bytes(&path).unwrap_or(0).saturating_sub(size_bytes);
+    }
+
+    Volume {
+        padding_bytes,
+        free_bytes: if is_full { 0 } else { free_bytes() },
+        reserve_bytes: storage.allocated_bytes(&reserve).unwrap_or(0),
+        next_snapshots_bytes,
+    }
 }
 
-/// Returns a file without a name that takes this much space.
-#[cfg(target_os = "linux")]
-fn allocate(dir: &Path, size_bytes: u64) -> io::Result<File> {
-    use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate, open};
-
-    let file =
-        open(dir, OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)?;
-    fallocate(&file, FallocateFlags::empty(), 0, size_bytes)?;
-    Ok(file.into())
+/// Gives the file at `path` blocks for `size_bytes`, and frees the others.
+fn resize<S: Storage>(storage: &S, path: &Path, size_bytes: u64) -> io::Result<()> {
+    let mut file = match storage.allocated_bytes(path) {
+        None if size_bytes == 0 => return Ok(()),
+        Some(_) if size_bytes == 0 => return storage.remove(path),
+        None => storage.create(path)?,
+        Some(_) => storage.open(path)?,
+    };
+    let owned_bytes = storage.allocated_bytes(path).unwrap_or(0);
+    if owned_bytes < size_bytes {
+        storage.allocate(&mut file, size_bytes)?;
+    }
+    if storage.size_bytes(path)? != size_bytes {
+        // Blocks after the end of a file go only if it gets shorter.
+        storage.set_len(&mut file, owned_bytes.max(size_bytes))?;
+        storage.set_len(&mut file, size_bytes)?;
+    }
+    Ok(())
 }
 
-#[cfg(not(target_os = "linux"))]
-fn allocate(_: &Path, _: u64) -> io::Result<File> {
-    Err(io::ErrorKind::Unsupported.into())
+/// Writes the zeros, because the first write to a block that is only allocated may still need a free one.
+fn write_reserve<S: Storage>(images: &Images<S>, size_bytes: u64) -> io::Result<()> {
+    let mut file = NewFile::create(&images.storage, &images.dir, RESERVE)?;
+    let zeros = vec![0; BLOCK_BYTES.min(size_bytes as usize)];
+    let mut blocks = 0..size_bytes / zeros.len() as u64;
+    let written = blocks.try_for_each(|_| file.write_beside_log(&zeros, &images.is_urgent));
+    written.and_then(|()| file.finish()).inspect_err(|_| file.discard())
 }

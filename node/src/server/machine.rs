@@ -1,11 +1,10 @@
 //! The real [`Host`] of a driver: a thread for each kind of job, and the files of the data directory.
 
 use super::applier::{self, Applier};
-use super::gauge::{self, Gauge};
-use super::logging;
 use super::recorder::{self, Recorder};
 use super::saver::{self, Saver};
-use crate::driver::host::{Host, Job, JobResult, Measurement, Statistics};
+use super::{logging, memory};
+use crate::driver::host::{Host, Job, JobResult, Statistics};
 use crate::driver::saves::Order;
 use crate::history;
 use crate::identity::DataDir;
@@ -41,7 +40,6 @@ pub struct Machine {
     saver: Saver,
     applier: Applier,
     recorder: Recorder,
-    gauge: Gauge,
     refresher: Refresher,
     is_urgent: Arc<AtomicBool>,
     /// The data directory.
@@ -66,11 +64,7 @@ impl Machine {
             Box::new(move || drop(waker.wake()))
         };
         let mut log = Writer::here(files.segments);
-        let gauge = gauge::start(files.path.clone(), wake())?;
-        let measure = gauge.giver();
-        log.await_room(Box::new(move || {
-            measure(Measurement { is_full: true, ..Measurement::default() })
-        }));
+        log.await_room();
         if sync == SyncMode::Always {
             log = log.into_background(wake())?;
         }
@@ -81,7 +75,6 @@ impl Machine {
             saver: saver::start(images, files.history, wake())?,
             applier: applier::start(wake())?,
             recorder: recorder::start(files.dir, wake())?,
-            gauge,
             refresher,
             data: files.path,
             kernel_drops,
@@ -104,16 +97,14 @@ impl Machine {
 impl Host for Machine {
     fn start(&mut self, job: Job) {
         match job {
-            Job::Snapshots(order) => self.saver.give(order),
+            Job::Snapshots(order) => {
+                if matches!(order, Order::Collect) {
+                    memory::collect();
+                }
+                self.saver.give(order);
+            }
             Job::Apply(entry) => self.applier.give(entry),
             Job::Record(stored, log) => self.recorder.give((Some(stored), log)),
-            Job::Measure(measurement) => {
-                if measurement.returns_memory {
-                    super::memory::collect();
-                    self.saver.give(Order::Collect);
-                }
-                self.gauge.give(measurement);
-            }
             Job::Resolve => self.refresher.start(Instant::now()),
         }
     }
@@ -125,11 +116,8 @@ impl Host for Machine {
         if let Some((node, addresses)) = self.refresher.result() {
             return Ok(Some(JobResult::Resolved(node, addresses)));
         }
-        if let Some(saved) = self.saver.result()? {
-            return Ok(Some(saved.map_or_else(JobResult::Unsaved, JobResult::Saved)));
-        }
-        if let Some(measured) = self.gauge.result()? {
-            return Ok(Some(JobResult::Measured(measured)));
+        if let Some(result) = self.saver.result()? {
+            return Ok(Some(result));
         }
         Ok(self.applier.result()?.map(JobResult::Applied))
     }
@@ -139,6 +127,7 @@ impl Host for Machine {
     }
 
     fn log_progress(&mut self) -> io::Result<Progress> {
+        self.log.write_here()?;
         self.log.progress()
     }
 
@@ -150,8 +139,8 @@ impl Host for Machine {
         Disk.read_part(path, part)
     }
 
-    fn free_bytes(&self) -> Option<u64> {
-        gauge::free_bytes(&self.data)
+    fn resident_bytes(&self) -> u64 {
+        memory::resident_bytes()
     }
 
     fn random(&mut self) -> u32 {

@@ -3,13 +3,13 @@
 use super::worker::Worker;
 use super::{gauge, memory};
 use crate::advice::MAKE_ROOM;
-use crate::driver::budget::MARGIN_BYTES;
-use crate::driver::saves::{self, Order, Saved, Unsaved};
+use crate::driver::host::JobResult;
+use crate::driver::saves::{Order, Saved, Unsaved};
 use crate::history;
 use crate::kv::Store;
 use crate::protocol::{Content, GroupId, Image, Index, Malformed, Save, State};
 use crate::snapshot::Images;
-use crate::storage::{Disk, Storage};
+use crate::storage::{Disk, Storage, is_lack_of_room};
 use crate::wal::Waker;
 use std::io;
 use std::time::Instant;
@@ -19,87 +19,127 @@ use tracing::{info, warn};
 /// processors are scarce.
 const NICENESS: i32 = 10;
 
-/// A thread that saves snapshots, removes files, and frees states.
-pub type Saver = Worker<Order, Result<Saved, Unsaved>>;
+/// A thread that saves snapshots, removes files, measures the disk, and frees states.
+pub type Saver = Worker<Order, JobResult>;
 
-/// Starts the thread, which calls `wake` after each snapshot. It goes on if one cannot be saved.
+/// Starts the thread, which calls `wake` after each result. It goes on if a snapshot cannot be saved.
 pub fn start(
     images: Images<Disk>,
     mut history: Option<history::Files>,
     wake: Waker,
 ) -> io::Result<Saver> {
-    let mut damaged = None;
-    let mut is_failing = false;
+    let mut failures = Failures::default();
     Worker::start("snapshots", wake, move |order| {
         // On Linux this affects only the calling thread. If it fails, snapshots slow down requests,
         // but nothing else changes.
         let _ = rustix::process::setpriority_process(None, NICENESS);
-        let Order::Save(group, save) = order else {
-            if let (Some(files), Order::RetireHistory(oldest)) = (&mut history, &order) {
-                files.retire(*oldest, Instant::now());
+        match (&mut history, &order) {
+            (Some(files), Order::RetireHistory(oldest)) => files.retire(*oldest, Instant::now()),
+            (Some(files), Order::Save(_, Save { content: Content::State(state), .. })) => {
+                state
+                    .machine
+                    .view()
+                    .into_iter()
+                    .for_each(|view| files.save(view, &images.is_urgent));
             }
-            return carry_out(&images, order, &mut damaged).map(|_| None);
-        };
-
-        let is_pulled = matches!(save.content, Content::Image(_));
-        let unsaved = Unsaved { group, index: save.index, is_pulled };
-        let saved = require_room(&images, &save.content).and_then(|()| {
-            if let (Some(files), Content::State(state)) = (&mut history, &save.content)
-                && let Some(view) = state.machine.view()
-            {
-                files.save(view, &images.is_urgent);
-            }
-            save_to(&images, group, save, &mut damaged)
-        });
-        let saved = match saved {
-            // Without its directory, the node would write its log to files that no start finds.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error),
-            saved => saved,
-        };
-        match (std::mem::replace(&mut is_failing, saved.is_err()), &saved) {
-            (false, Err(error)) => {
-                warn!(group = group.0, "cannot save a snapshot, and keeps trying: {error}")
-            }
-            (true, Ok(_)) => info!(group = group.0, "saves snapshots again"),
             _ => {}
         }
-        Ok(Some(saved.map_err(|_| unsaved)))
+        carry_out(&images, order, &mut failures)
     })
 }
 
-/// Fails if an image would fill the disk. The attempt alone would hold up the log.
-fn require_room(images: &Images<Disk>, content: &Content<Store>) -> io::Result<()> {
-    let size_bytes = saves::image_bytes(content);
-    match gauge::free_bytes(&images.dir) {
-        Some(free_bytes) if free_bytes < size_bytes + MARGIN_BYTES / 2 => {
-            Err(io::Error::other(format!(
-                "it has {size_bytes} bytes, but only {free_bytes} are free; delete keys, or \
-                 {MAKE_ROOM}"
-            )))
-        }
-        Some(_) | None => Ok(()),
-    }
+/// The failures that were last logged.
+#[derive(Default)]
+pub struct Failures {
+    is_failing: bool,
+    /// The replica pulls a damaged snapshot repeatedly, until the source has a newer one.
+    damaged: Option<(GroupId, Index)>,
 }
 
-/// Carries out an order, except for the files of the history. `damaged`: the damaged snapshot that was last logged.
-/// The replica pulls it repeatedly until the source has a newer one.
+/// Carries out an order, except for the files of the history.
 pub fn carry_out<S: Storage>(
     images: &Images<S>,
     order: Order,
-    damaged: &mut Option<(GroupId, Index)>,
-) -> io::Result<Option<Saved>> {
+    failures: &mut Failures,
+) -> io::Result<Option<JobResult>> {
     match order {
-        Order::Save(group, save) => return save_to(images, group, save, damaged).map(Some),
-        Order::Retire(group, needed) => images.retire(group, needed)?,
+        Order::Save(group, save) => return try_to_save(images, group, save, failures).map(Some),
+        Order::Measure(claim) => {
+            return Ok(Some(JobResult::Measured(gauge::measure(images, &claim))));
+        }
+        Order::Retire { group, needed, is_read: true } => images.retire(group, needed)?,
+        Order::Retire { group, needed, is_read: false } => images.recycle(group, needed)?,
         Order::Discard { group, named, kept } => {
             images.remove_if(group, |index| index > named && !kept.contains(&index))?
         }
         Order::Remove(file) => images.storage.remove(&file)?,
         Order::Drop(state) => drop(state),
-        Order::Collect => memory::collect(),
+        Order::Collect => {
+            memory::collect();
+            memory::release_free();
+        }
         Order::RetireHistory(_) => {}
     }
     Ok(None)
+}
+
+fn try_to_save<S: Storage>(
+    images: &Images<S>,
+    group: GroupId,
+    save: Save<Store>,
+    failures: &mut Failures,
+) -> io::Result<JobResult> {
+    let is_pulled = matches!(save.content, Content::Image(_));
+    let unsaved = Unsaved { group, index: save.index, is_pulled };
+    let mut attempt = |save: Save<Store>| {
+        require_room(images, group, &save.content)?;
+        save_to(images, group, save, &mut failures.damaged)
+    };
+    // Where overwriting needs free blocks, the failure has given back those of the file.
+    let again = (!is_pulled).then(|| save.clone());
+    let saved = match (attempt(save), again) {
+        (Err(error), Some(save)) if is_lack_of_room(&error) => attempt(save),
+        (saved, _) => saved,
+    };
+    let was_failing = std::mem::replace(&mut failures.is_failing, saved.is_err());
+    match saved {
+        Ok(saved) => {
+            if was_failing {
+                info!(group = group.0, "saves snapshots again");
+            }
+            Ok(JobResult::Saved(saved))
+        }
+        // Without its directory, the node would write its log to files that no start finds.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(error),
+        Err(error) => {
+            if !was_failing {
+                warn!(group = group.0, "cannot save a snapshot, and keeps trying: {error}");
+            }
+            Ok(JobResult::Unsaved(unsaved))
+        }
+    }
+}
+
+/// Fails if an image would fill the disk. The attempt alone would cost the reserve.
+fn require_room<S: Storage>(
+    images: &Images<S>,
+    group: GroupId,
+    content: &Content<Store>,
+) -> io::Result<()> {
+    let size_bytes = match content {
+        Content::State(state) => state.machine.image_bytes(),
+        Content::Image(pieces) => pieces.iter().map(|piece| piece.len() as u64).sum(),
+    };
+    let owned_bytes = images.storage.allocated_bytes(&images.next_file(group)).unwrap_or(0);
+    match images.storage.free_bytes(&images.dir) {
+        Some(free_bytes) if free_bytes < size_bytes.saturating_sub(owned_bytes) => {
+            Err(io::Error::other(format!(
+                "it has {size_bytes} bytes, but there is room for {}; delete keys, or {MAKE_ROOM}",
+                free_bytes + owned_bytes
+            )))
+        }
+        Some(_) | None => Ok(()),
+    }
 }
 
 fn save_to<S: Storage>(
@@ -160,21 +200,17 @@ mod tests {
 
         fn order(&mut self, saves: impl IntoIterator<Item = Save<Store>>, named: u64) {
             let give = |order| self.saver.give(order);
-            self.saves.order(GROUP, saves.into_iter(), || Index(named), give);
+            self.saves.order(GROUP, saves.into_iter(), || Index(named), true, give);
         }
 
         /// Waits for the next save, and returns its index.
         fn saved(&mut self) -> u64 {
             self.woken.recv_timeout(Duration::from_secs(60)).expect("a save ends");
             self.saves.finished();
-            self.saver
-                .result()
-                .expect("a sound disk")
-                .expect("a result")
-                .ok()
-                .expect("it is saved")
-                .index
-                .0
+            match self.saver.result().expect("a sound disk") {
+                Some(JobResult::Saved(saved)) => saved.index.0,
+                _ => panic!("it is not saved"),
+            }
         }
 
         #[track_caller]

@@ -2,7 +2,6 @@
 
 use super::failure::Failure;
 use super::format;
-use super::gauge;
 use super::machine::Files;
 use super::replay::{MemoryGuard, Replay};
 use crate::command_line::{Member, Run};
@@ -26,6 +25,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Instant;
 use tracing::{info, warn};
+
+/// The free space that is enough for any start.
+const START_BYTES: u64 = 1 << 20;
 
 /// Reads the cluster file. Also returns the address to bind: `listen`, or else the one in the file.
 pub fn load(
@@ -72,7 +74,7 @@ pub fn open(
 ) -> Result<(Files, Recovered), Failure> {
     let mut dir = open_dir(member, cluster, secret, socket)?;
     MemoryGuard::check_log(settings.memory_bytes, &member.data)?;
-    if gauge::free_bytes(&member.data).is_some_and(|free_bytes| free_bytes < budget::MARGIN_BYTES) {
+    if Disk.free_bytes(&member.data).is_some_and(|free_bytes| free_bytes < START_BYTES) {
         // A start must write, and the node can do without these files.
         let mut files = history::Files::open(&member.data).map_err(disk_failed)?;
         files.retire(Revision::MAX, Instant::now());
@@ -116,24 +118,48 @@ pub fn recover<S: Storage>(
     (initial, settings): (&Store, &Settings),
     random: u32,
 ) -> Result<(Segments<S>, Recovered), Failure> {
+    let images = Images::new(storage, path);
+    let mut attempt = || replay(&images, dir, options, &configs, (initial, settings), random);
+    match attempt() {
+        Err(Failure::Log(crate::wal::Refused::Machine(error)) | Failure::Machine(_, error))
+            if is_lack_of_room(&error) =>
+        {
+            // The room of the next snapshots is of no use to a node that cannot start.
+            for config in &configs {
+                _ = images.storage.remove(&images.next_file(config.group));
+            }
+            attempt()
+        }
+        recovered => recovered,
+    }
+}
+
+fn replay<S: Storage>(
+    images: &Images<S>,
+    dir: &mut DataDir<S>,
+    options: Options,
+    configs: &[Config],
+    (initial, settings): (&Store, &Settings),
+    random: u32,
+) -> Result<(Segments<S>, Recovered), Failure> {
     let (mut segments, mut log, torn_bytes) =
-        Batcher::open(storage.clone(), path, options, settings.loaded_bytes)
+        Batcher::open(images.storage.clone(), &images.dir, options, settings.loaded_bytes)
             .map_err(Failure::Log)?;
     if torn_bytes > 0 {
         warn!(bytes = torn_bytes, "cut off an unfinished write at the end of the log");
     }
 
-    let images = Images::new(storage, path);
     let mut states = log.states();
-    let guard = MemoryGuard::new(settings.memory_bytes, &images, &states);
+    let guard = MemoryGuard::new(settings.memory_bytes, images, &states);
     let mut initial = initial.clone();
     initial.bound_history(budget::history_bounds(settings.history_bytes, settings.memory_bytes));
     let mut replicas = Vec::new();
     for config in configs {
         let durable = states.remove(&config.group);
-        let replay = Replay { images: &images, log: &log, guard: &guard };
+        let replay = Replay { images, log: &log, guard: &guard };
         let mut output = Output::default();
-        let (replica, cost) = start(config, initial.clone(), durable, dir, &replay, &mut output)?;
+        let (replica, cost) =
+            start(config.clone(), initial.clone(), durable, dir, &replay, &mut output)?;
         let write = output.take_write().expect("a start writes a record");
         log.append(replica.config().group, &write.records);
         output.recycle(write.records);
@@ -149,7 +175,13 @@ pub fn recover<S: Storage>(
     // Before anything is sent, because a boot number that is not durable could be used twice.
     segments.commit(log.seal().expect("a start writes a record")).map_err(disk_failed)?;
     log.set_progress(segments.progress());
-    dir.record_start_with(log.synced(), random).map_err(disk_failed)?;
+    match dir.record_start_with(log.synced(), random) {
+        // As while it runs, the node goes on with its present version.
+        Err(error) if is_lack_of_room(&error) && !dir.is_new() => {
+            warn!(%error, "the disk is full, so the identity file is written later");
+        }
+        recorded => recorded.map_err(disk_failed)?,
+    }
     Ok((segments, Recovered { identity: dir.stored().clone(), log, replicas }))
 }
 

@@ -44,12 +44,6 @@ impl<Order: Send + 'static, Done: Send + 'static> Worker<Order, Done> {
         let _ = self.orders.send(order);
     }
 
-    /// Returns a function with which another thread gives orders.
-    pub fn giver(&self) -> impl Fn(Order) + Send + use<Order, Done> {
-        let orders = self.orders.clone();
-        move |order| drop(orders.send(order))
-    }
-
     /// Waits until all orders have been carried out, but at most for `timeout`.
     pub fn finish(self, timeout: Duration) -> io::Result<()> {
         let deadline = Instant::now() + timeout;

@@ -15,6 +15,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 /// The unit that is written or lost completely. Small, so that a batch has many.
 const SECTOR_BYTES: usize = 64;
 
+/// The unit in which files take space.
+const BLOCK_BYTES: usize = 4 * SECTOR_BYTES;
+
 /// The path of a file.
 type Name = Arc<OsStr>;
 
@@ -32,8 +35,10 @@ struct State {
     unsynced_names: Vec<BTreeMap<Name, usize>>,
     operations: u64,
     largest_write_bytes: usize,
-    /// The disk is full until a file is removed.
-    full: bool,
+    /// The space that all files may take; none without a limit.
+    capacity_bytes: Option<u64>,
+    /// Whether each write needs free blocks, and none can be allocated ahead, as on ZFS.
+    copies_on_write: bool,
     fault: Option<(u64, Fault)>,
     struck: bool,
     /// The number of the first operation that finds the machine stopped.
@@ -47,6 +52,8 @@ struct Content {
     durable: Vec<u8>,
     /// Sectors of `now` that the next sync writes.
     dirty: Vec<Range<usize>>,
+    /// The size of its blocks, which cover the start of the file.
+    allocated_bytes: usize,
 }
 
 /// The effect of a failed operation.
@@ -97,9 +104,19 @@ impl TestDisk {
         self.state().largest_write_bytes
     }
 
-    /// Fills the disk until a file is removed.
-    pub fn fill(&self) {
-        self.state().full = true;
+    /// Sets the space that all files may take. They may have more already.
+    pub fn set_capacity(&self, capacity_bytes: u64) {
+        self.state().capacity_bytes = Some(capacity_bytes);
+    }
+
+    /// Lets each write need free blocks, even if it overwrites others.
+    pub fn copy_on_write(&self) {
+        self.state().copies_on_write = true;
+    }
+
+    /// Returns the space that all files take.
+    pub fn used_bytes(&self) -> u64 {
+        self.state().used_bytes()
     }
 
     /// Whether the injected fault has occurred.
@@ -133,6 +150,10 @@ impl TestDisk {
             };
             file.durable = file.now.clone();
             file.dirty.clear();
+            // A truncation may be lost.
+            let data_end = file.now.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+            file.allocated_bytes =
+                file.allocated_bytes.clamp(in_blocks(data_end), in_blocks(file.now.len()));
         }
         state.names = state.durable_names.clone();
         state.unsynced_names.clear();
@@ -148,7 +169,10 @@ impl TestDisk {
     /// Creates or replaces a file durably.
     pub fn set(&self, path: &Path, bytes: Vec<u8>) {
         let mut state = self.state();
-        let file = state.add(Content { now: bytes.clone(), durable: bytes, dirty: Vec::new() });
+        let allocated_bytes = in_blocks(bytes.len());
+        let content =
+            Content { now: bytes.clone(), durable: bytes, dirty: Vec::new(), allocated_bytes };
+        let file = state.add(content);
         state.names.insert(path.as_os_str().into(), file);
         state.durable_names = state.names.clone();
     }
@@ -193,6 +217,24 @@ impl State {
         self.stopped_from.is_some_and(|first| first <= self.operations)
     }
 
+    fn used_bytes(&self) -> u64 {
+        self.names.values().map(|file| self.files[file].allocated_bytes as u64).sum()
+    }
+
+    fn free_bytes(&self) -> Option<u64> {
+        Some(self.capacity_bytes?.saturating_sub(self.used_bytes()))
+    }
+
+    /// Returns the size up to which a file can get blocks.
+    fn reach_bytes(&mut self, file: &Handle) -> usize {
+        let free_bytes = self.free_bytes().map_or(usize::MAX / 2, |bytes| bytes as usize);
+        self.content(file).allocated_bytes + free_bytes / BLOCK_BYTES * BLOCK_BYTES
+    }
+
+    fn named(&self, path: &Path) -> io::Result<&Content> {
+        Ok(&self.files[self.names.get(path.as_os_str()).ok_or(io::ErrorKind::NotFound)?])
+    }
+
     fn add(&mut self, content: Content) -> usize {
         self.created_count += 1;
         self.files.insert(self.created_count, content);
@@ -217,11 +259,15 @@ impl Content {
         }
         self.now[start..end].copy_from_slice(bytes);
         self.touch(start, end);
+        self.allocated_bytes = self.allocated_bytes.max(in_blocks(end));
     }
 
     fn resize(&mut self, size: usize) {
         let before = self.now.len();
         self.now.resize(size, 0);
+        if size <= before {
+            self.allocated_bytes = self.allocated_bytes.min(in_blocks(size));
+        }
         self.touch(before.min(size), before.max(size));
     }
 
@@ -259,6 +305,10 @@ impl Content {
     }
 }
 
+fn in_blocks(size_bytes: usize) -> usize {
+    size_bytes.next_multiple_of(BLOCK_BYTES)
+}
+
 /// Copies the part of a sector that both have.
 fn copy(sector: usize, from: &[u8], to: &mut [u8]) {
     let start = sector * SECTOR_BYTES;
@@ -282,9 +332,19 @@ impl Storage for TestDisk {
         self.bytes(path).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
+    fn size_bytes(&self, path: &Path) -> io::Result<u64> {
+        Ok(self.state().named(path)?.now.len() as u64)
+    }
+
+    fn read_part(&self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>> {
+        let state = self.state();
+        let part = state.named(path)?.now.get(part.start as usize..part.end as usize);
+        Ok(part.ok_or(io::ErrorKind::UnexpectedEof)?.to_vec())
+    }
+
     fn drop_cache(&self, file: &mut Handle) -> io::Result<()> {
         let mut state = self.state();
-        let Content { now, durable, dirty } = state.content(file);
+        let Content { now, durable, dirty, .. } = state.content(file);
         let clean = (0..now.len().div_ceil(SECTOR_BYTES))
             .filter(|sector| !dirty.iter().any(|range| range.contains(sector)));
         clean.for_each(|sector| copy(sector, durable, now));
@@ -316,16 +376,47 @@ impl Storage for TestDisk {
     }
 
     fn write_at(&self, file: &mut Handle, bytes: &[u8], offset: u64) -> io::Result<()> {
-        let half = &bytes[..bytes.len() / 2];
+        let (start, end) = (offset as usize, offset as usize + bytes.len());
+        let is_atomic = end <= SECTOR_BYTES;
+        let half = &bytes[..if is_atomic { 0 } else { bytes.len() / 2 }];
         let half = |state: &mut State| state.content(file).write(half, offset);
         self.operate(half, |state| {
-            if state.full {
+            if state.copies_on_write && state.free_bytes() < Some(bytes.len() as u64) {
+                return Err(io::ErrorKind::StorageFull.into());
+            }
+            let reach = state.reach_bytes(file);
+            if reach < end {
+                state.content(file).write(&bytes[..reach.saturating_sub(start)], offset);
                 return Err(io::ErrorKind::StorageFull.into());
             }
             state.largest_write_bytes = state.largest_write_bytes.max(bytes.len());
             state.content(file).write(bytes, offset);
             Ok(())
         })
+    }
+
+    fn allocate(&self, file: &mut Handle, size_bytes: u64) -> io::Result<()> {
+        let size = size_bytes as usize;
+        let allocate = |state: &mut State| {
+            if state.copies_on_write {
+                return Err(io::ErrorKind::Unsupported.into());
+            }
+            if state.reach_bytes(file) < size {
+                return Err(io::ErrorKind::StorageFull.into());
+            }
+            let content = state.content(file);
+            content.allocated_bytes = content.allocated_bytes.max(in_blocks(size));
+            Ok(())
+        };
+        self.operate(|_| {}, allocate)
+    }
+
+    fn allocated_bytes(&self, path: &Path) -> Option<u64> {
+        Some(self.state().named(path).ok()?.allocated_bytes as u64)
+    }
+
+    fn free_bytes(&self, _dir: &Path) -> Option<u64> {
+        self.state().free_bytes()
     }
 
     fn set_len(&self, file: &mut Handle, size_bytes: u64) -> io::Result<()> {
@@ -361,11 +452,21 @@ impl Storage for TestDisk {
         self.operate(|_| {}, rename)
     }
 
+    fn exchange(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let exchange = |state: &mut State| {
+            state.rename(|names| {
+                let files = [to, from].map(|path| names[path.as_os_str()]);
+                names.extend([from, to].map(|path| path.as_os_str().into()).into_iter().zip(files));
+            });
+            Ok(())
+        };
+        self.operate(|_| {}, exchange)
+    }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         let remove = |state: &mut State| {
             assert!(state.names.contains_key(path.as_os_str()), "{} is not there", path.display());
             state.rename(|names| _ = names.remove(path.as_os_str()));
-            state.full = false;
             Ok(())
         };
         self.operate(|_| {}, remove)

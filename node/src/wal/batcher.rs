@@ -26,8 +26,8 @@ pub struct Batch {
     pub(super) total_bytes: u64,
     /// The oldest segment that is still needed once the batch is durable.
     pub(super) oldest: u64,
-    /// Whether it starts a new segment, even if there is room for it.
-    pub(super) rolls: bool,
+    /// It must be written to a later segment than this one.
+    pub(super) replaced: u64,
 }
 
 impl Batch {
@@ -52,7 +52,7 @@ impl Batch {
         self.number = later.number;
         self.total_bytes = later.total_bytes;
         self.oldest = later.oldest;
-        self.rolls |= std::mem::take(&mut later.rolls);
+        self.replaced = later.replaced;
         if self.is_empty() {
             std::mem::swap(&mut self.bytes, &mut later.bytes);
         } else {
@@ -176,6 +176,11 @@ impl Batcher {
     /// Records how far the files are written.
     pub fn set_progress(&mut self, progress: Progress) {
         self.progress = progress;
+    }
+
+    /// Returns how far the files are written.
+    pub(crate) fn progress(&self) -> Progress {
+        self.progress
     }
 
     /// Returns the number of the latest durable write.

@@ -73,7 +73,7 @@ pub struct Header {
     pub node: NodeId,
     /// The number of the segment, from 1.
     pub number: u64,
-    /// The oldest segment that was still needed when this file was created.
+    /// The oldest segment that is still needed. It rises while this file is the last one.
     pub oldest: u64,
     /// The exact size of the previous segment; zero for the first.
     pub previous_bytes: u64,

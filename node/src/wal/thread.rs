@@ -23,8 +23,6 @@ const SLOW: Duration = Duration::from_millis(50);
 
 /// The pause before a write to a full disk is repeated.
 const FULL_PAUSE: Duration = Duration::from_millis(20);
-/// The longest time for which such a write holds up a caller without a background thread.
-const BLOCKING_MAX: Duration = Duration::from_secs(2);
 
 /// Passes batches to the log's files, in the caller's thread or in a background thread.
 pub struct Writer<S: Storage> {
@@ -37,10 +35,12 @@ pub struct Writer<S: Storage> {
 /// Writes the pending batches, in any thread.
 struct Committer<S: Storage> {
     segments: Segments<S>,
-    /// The batch being written. Its buffer is reused.
+    /// The batch being written, which stays while it waits for room. Its buffer is reused.
     batch: Batch,
     /// See [`Writer::await_room`].
-    make_room: Option<Box<dyn Fn() + Send + Sync>>,
+    awaits_room: bool,
+    /// When a batch that waits is written again.
+    next_attempt: Instant,
 }
 
 struct Shared {
@@ -72,15 +72,20 @@ impl<S: Storage> Writer<S> {
             stop: false,
         };
         let shared = Arc::new(Shared { state: Mutex::new(state), wake: Condvar::new() });
-        let committer = Committer { segments, batch: Batch::default(), make_room: None };
+        let committer = Committer {
+            segments,
+            batch: Batch::default(),
+            awaits_room: false,
+            next_attempt: Instant::now(),
+        };
         Writer { shared, here: Some(committer), thread: None }
     }
 
-    /// Repeats a write that finds the disk full, and calls `make_room` before each attempt. Only a background thread
-    /// never gives up.
-    pub fn await_room(&mut self, make_room: Box<dyn Fn() + Send + Sync>) {
+    /// Lets a write that finds the disk full wait for room. Without a background thread, the caller must then call
+    /// [`Writer::write_here`] regularly.
+    pub fn await_room(&mut self) {
         if let Some(committer) = &mut self.here {
-            committer.make_room = Some(make_room);
+            committer.awaits_room = true;
         }
     }
 
@@ -103,12 +108,23 @@ impl<S: Storage> Writer<S> {
         }
         state.pending.append(batch);
         drop(state);
-        match &mut self.here {
-            Some(committer) => {
-                committer.write_next(&self.shared, BLOCKING_MAX);
-                self.progress().map(drop)
+        self.write_here()
+    }
+
+    /// Writes what is pending and need not wait, unless there is a background thread.
+    pub fn write_here(&mut self) -> io::Result<()> {
+        let Some(committer) = &mut self.here else { return Ok(()) };
+        loop {
+            let has_pending = !self.shared.working()?.pending.is_empty();
+            let is_due = if committer.batch.is_empty() {
+                has_pending
+            } else {
+                Instant::now() >= committer.next_attempt
+            };
+            if !is_due {
+                return Ok(());
             }
-            None => Ok(()),
+            committer.write_next(&self.shared);
         }
     }
 
@@ -159,65 +175,50 @@ impl<S: Storage> Committer<S> {
     /// Writes all batches until the writer stops, or until the first failure.
     fn write_all(mut self, shared: &Shared, waker: &Waker) -> Committer<S> {
         let _guard = PanicGuard { shared, waker };
-        while self.write_next(shared, Duration::MAX) {
+        while self.write_next(shared) {
             waker();
+            if !self.batch.is_empty() {
+                thread::sleep(FULL_PAUSE);
+            }
         }
         // The caller must notice a failure, too.
         waker();
         self
     }
 
-    /// Waits for the next batch and writes it. Returns whether another one may follow.
-    fn write_next(&mut self, shared: &Shared, patience: Duration) -> bool {
-        if !shared.next(&mut self.batch) {
+    /// Waits for the next batch, unless one waits for room, and writes it. Returns whether another one may follow.
+    fn write_next(&mut self, shared: &Shared) -> bool {
+        let has_waited = !self.batch.is_empty();
+        if !has_waited && !shared.next(&mut self.batch) {
             return false;
         }
         let (started, bytes) = (Instant::now(), self.batch.size_bytes());
-        let committed = self.commit(shared, || started.elapsed() < patience);
+        let committed = self.segments.commit(&mut self.batch);
         if started.elapsed() > SLOW {
             debug!(bytes, took = ?started.elapsed(), "slow write to the log");
         }
 
         let mut state = shared.lock();
+        state.progress = self.segments.progress();
         match committed {
             Ok(sync_time) => {
-                state.progress = self.segments.progress();
+                if has_waited {
+                    info!("the disk takes the writes of the log again");
+                }
                 state.commits.extend(self.segments.take_commits());
                 sync_time.into_iter().for_each(|time| state.syncs.record(time));
+            }
+            Err(error) if self.awaits_room && self.segments.may_repeat(&error) && !state.stop => {
+                if !has_waited {
+                    warn!(
+                        "the disk is full, so the log waits; {MAKE_ROOM}. This node goes on by itself"
+                    );
+                }
+                self.next_attempt = Instant::now() + FULL_PAUSE;
             }
             Err(error) => state.failure = Some((error.kind(), error.to_string())),
         }
         state.failure.is_none()
-    }
-
-    fn commit(
-        &mut self,
-        shared: &Shared,
-        may_wait: impl Fn() -> bool,
-    ) -> io::Result<Option<Duration>> {
-        let mut has_waited = false;
-        loop {
-            let error = match self.segments.commit(&mut self.batch) {
-                Ok(sync_time) => {
-                    if has_waited {
-                        info!("the disk takes the writes of the log again");
-                    }
-                    return Ok(sync_time);
-                }
-                Err(error) => error,
-            };
-            let may_repeat = self.segments.may_repeat(&error) && may_wait() && !shared.lock().stop;
-            let Some(make_room) = self.make_room.as_ref().filter(|_| may_repeat) else {
-                return Err(error);
-            };
-            if !std::mem::replace(&mut has_waited, true) {
-                warn!(
-                    "the disk is full, so the log waits; {MAKE_ROOM}. This node goes on by itself"
-                );
-            }
-            make_room();
-            thread::sleep(FULL_PAUSE);
-        }
     }
 }
 

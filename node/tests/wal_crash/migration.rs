@@ -98,10 +98,12 @@ fn crash_everywhere(disk: &TestDisk, seeds: u64, mut next: impl FnMut(TestDisk, 
             let disk = disk.copy();
             disk.fail(at, fault);
             let started = start(&disk);
-            assert_eq!(started.is_err(), disk.struck(), "operation {at}: {started:?}");
-            if started.is_ok() {
+            if !disk.struck() {
+                started.expect("a sound disk");
                 return at;
             }
+            // The other faults report a full disk, after which a write is repeated.
+            assert!(started.is_err() || !matches!(fault, Fault::Nothing), "operation {at}");
             let torn = (0..seeds).map(|seed| Crash::Some(at * seeds + seed));
             for crash in [Crash::All, Crash::Nothing].into_iter().chain(torn) {
                 next(disk.after(crash), format!("{fault:?} at {at}, {crash:?}"));
@@ -158,10 +160,11 @@ fn conversion_survives_a_second_crash_while_it_is_repeated() {
 #[test]
 fn full_disk_leaves_the_directory_as_it_was() {
     let disk = old_disk();
-    disk.fill();
+    disk.set_capacity(disk.used_bytes());
     let error = start(&disk).expect_err("it is full").to_string();
     assert!(error.starts_with("cannot convert the data directory"), "{error}");
     assert_eq!(files(&disk), files(&old_disk()));
+    disk.set_capacity(u64::MAX);
     assert_eq!(start(&disk).expect("there is room again"), EXPECTED);
 }
 

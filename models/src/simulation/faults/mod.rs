@@ -115,7 +115,9 @@ fn inject(world: &mut World, fault: Fault, for_us: u64) -> Result<(), Violation>
         | Fault::AbsentSuccessor
         | Fault::Silences
         | Fault::Outage
-        | Fault::LostQuorum => unreachable!("not drawn in the fault phase"),
+        | Fault::LostQuorum
+        | Fault::FullDisks
+        | Fault::DamagedEntry => unreachable!("not drawn in the fault phase"),
     }
     Ok(())
 }

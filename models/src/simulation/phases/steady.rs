@@ -4,7 +4,7 @@
 use super::deadlines::{describe, wait};
 use super::lasting::{check_named_leaders, repair_disks};
 use super::overload::{ONE_AT_A_TIME, SECOND_US, narrow_links};
-use super::{elections, health};
+use super::{disks, elections, health};
 use crate::simulation::faults::cut;
 use crate::simulation::plan::{Bottleneck, Fault};
 use crate::simulation::world::{Ailment, Demand, LinkFault, Violation, World};
@@ -23,7 +23,7 @@ pub const FAIL_BACK_US_MAX: u64 = 30 * SECOND_US;
 /// The timeout of `kv` and etcdctl.
 pub const TIMEOUT_US: u64 = 5 * SECOND_US;
 
-const IDLE: Demand = Demand { in_flight_max: 0, ..ONE_AT_A_TIME };
+pub const IDLE: Demand = Demand { in_flight_max: 0, ..ONE_AT_A_TIME };
 
 pub fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> {
     world.end_fault_phase();
@@ -62,6 +62,8 @@ pub fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> 
         Fault::Silences => elections::silence_leader(world)?,
         Fault::Outage => elections::lead_after_outage(world)?,
         Fault::LostQuorum => elections::take_quorum_from_leader(world)?,
+        Fault::FullDisks => disks::fill_disks(world)?,
+        Fault::DamagedEntry => disks::damage_entry(world)?,
         _ => unreachable!("not a steady trouble"),
     }
     world.check_outcomes()?;
@@ -292,7 +294,7 @@ pub fn present_leader(world: &World) -> Result<usize, Violation> {
 }
 
 /// Draws the position of a node other than the preferred one.
-fn draw_other_node(world: &mut World) -> usize {
+pub fn draw_other_node(world: &mut World) -> usize {
     let nodes = world.plan().nodes;
     world.random().usize(1..nodes)
 }

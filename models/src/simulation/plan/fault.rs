@@ -123,10 +123,14 @@ pub enum Fault {
     Outage,
     /// The leader keeps running, but reaches no majority. Another node does.
     LostQuorum,
+    /// The data and other programs fill small volumes, while nodes crash and start.
+    FullDisks,
+    /// A bit flips in an applied entry that a follower still needs.
+    DamagedEntry,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 59] = [
+    pub const ALL: [Fault; 61] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -186,6 +190,8 @@ impl Fault {
         Fault::Silences,
         Fault::Outage,
         Fault::LostQuorum,
+        Fault::FullDisks,
+        Fault::DamagedEntry,
     ];
 
     /// The name in the printed table.
@@ -250,6 +256,8 @@ impl Fault {
             Fault::Silences => "steady: recurring silences",
             Fault::Outage => "steady: outage, then the lead",
             Fault::LostQuorum => "steady: leader loses its quorum",
+            Fault::FullDisks => "steady: full disks",
+            Fault::DamagedEntry => "steady: damaged entry",
         }
     }
 }
@@ -269,6 +277,10 @@ pub const TROUBLES: [Fault; 8] = [
 /// The ordinary troubles that test the failure detectors and the change of leaders.
 pub const ELECTION_TROUBLES: [Fault; 4] =
     [Fault::AbsentSuccessor, Fault::Silences, Fault::Outage, Fault::LostQuorum];
+
+/// The troubles of volumes and files, each as often as it is drawn.
+pub const DISK_TROUBLES: [Fault; 4] =
+    [Fault::FullDisks, Fault::FullDisks, Fault::FullDisks, Fault::DamagedEntry];
 
 /// The overloads, each as often as it is drawn.
 pub const OVERLOADS: [Fault; 5] = [

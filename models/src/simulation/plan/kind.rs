@@ -1,7 +1,7 @@
 //! The kinds of plans. Many bugs show in only one kind, and consecutive seeds would leave the rare
 //! kinds to chance. So a short check selects its seeds by the kinds of their plans.
 
-use super::fault::{ELECTION_TROUBLES, OVERLOADS, TROUBLES};
+use super::fault::{DISK_TROUBLES, ELECTION_TROUBLES, OVERLOADS, TROUBLES};
 use super::{Always, Fault, Plan};
 use fastrand::Rng;
 use std::collections::BTreeMap;
@@ -36,6 +36,7 @@ fn turn(number: usize) -> Vec<Kind> {
         let upgrades = position % 4 < 2;
         kinds.extend([Kind::Faults { changes_members, upgrades }, Kind::Only(trouble)]);
     }
+    kinds.extend(DISK_TROUBLES.map(Kind::Only));
     kinds.extend([Kind::Bottleneck, Kind::Only(OVERLOADS[number % OVERLOADS.len()])]);
     kinds
 }

@@ -9,7 +9,7 @@ use fastrand::Rng;
 pub use fault::{Fault, OVERLOADS};
 pub use kind::seeds_in_turn;
 
-use fault::{ELECTION_TROUBLES, TROUBLES};
+use fault::{DISK_TROUBLES, ELECTION_TROUBLES, TROUBLES};
 use node::config::{self, Cluster, Timing};
 use node::internal::Sizes;
 use node::internal::driver::Settings;
@@ -78,6 +78,16 @@ pub struct Plan {
     pub turn_us: u64,
     /// The limits of each link, while a fault narrows them. None if no fault does.
     pub bottleneck: Option<Bottleneck>,
+    pub volumes: Volumes,
+}
+
+/// The file systems of the nodes.
+#[derive(Clone, Debug, Default)]
+pub struct Volumes {
+    /// The size of each volume; empty if they are ample. The nodes get them in turn, and up to three share one.
+    pub sizes_bytes: Vec<u64>,
+    /// Whether overwriting needs free blocks, as on btrfs and ZFS.
+    pub copies_on_write: bool,
 }
 
 /// The limits of one direction of a link.
@@ -130,6 +140,12 @@ const OVERLOAD_EVERY: u8 = 32;
 const STEADY_EVERY: u8 = 8;
 /// The same for a trouble of elections.
 const ELECTION_TROUBLE_EVERY: u8 = 16;
+/// The same for a trouble of disks.
+const DISK_TROUBLE_EVERY: u8 = 8;
+/// The reserve on an ample volume, and on a small one. The latter is 1/256 of the real one, as are the other sizes of
+/// its plan.
+const AMPLE_RESERVE_BYTES: u64 = 1 << 10;
+const RESERVE_BYTES: u64 = 32 << 10;
 /// The maximum number of pieces in which a snapshot is sent.
 const PIECES_MAX: usize = 160;
 /// The size of a session in a snapshot, with the reply to its last request.
@@ -221,12 +237,14 @@ impl Plan {
                 space_interval: Duration::from_millis(logarithmic(random, 20..1_000)),
                 uses_streams: random.u8(0..3) > 0,
                 loaded_bytes: logarithmic(&mut Rng::with_seed(random.get_seed()), 20..20_000),
+                reserve_bytes: AMPLE_RESERVE_BYTES,
                 ..Settings::default()
             },
             datagram_bytes: *choose(random, &[DATAGRAM_BYTES_MIN, DATAGRAM_BYTES]),
             segment_bytes: logarithmic(random, 1_000..30_000),
             turn_us: if random.bool() { 0 } else { logarithmic(random, 10..2_000) },
             bottleneck: None,
+            volumes: Volumes::default(),
         };
         // A separate generator draws the requests of operators, so that they change nothing else in a run.
         let mut random = Rng::with_seed(random.get_seed());
@@ -259,6 +277,9 @@ impl Plan {
         if random.u8(0..ELECTION_TROUBLE_EVERY) == 0 && may_be_healthy {
             return plan.with_steady_trouble(&ELECTION_TROUBLES, &mut random);
         }
+        if random.u8(0..DISK_TROUBLE_EVERY) == 0 && may_be_healthy {
+            return plan.with_steady_trouble(&DISK_TROUBLES, &mut random).with_volumes(&mut random);
+        }
         plan
     }
 
@@ -278,7 +299,11 @@ impl Plan {
             late_us: 0,
             level_2: None,
             only_fault: None,
-            settings: Settings { loaded_bytes: self.settings.loaded_bytes, ..Settings::default() },
+            settings: Settings {
+                loaded_bytes: self.settings.loaded_bytes,
+                reserve_bytes: AMPLE_RESERVE_BYTES,
+                ..Settings::default()
+            },
             datagram_bytes: DATAGRAM_BYTES,
             segment_bytes: 1 << 18,
             turn_us: 0,
@@ -314,6 +339,34 @@ impl Plan {
             priorities: (1..=nodes as u8).rev().collect(),
             ..self.healthy(nodes, 100..101)
         }
+    }
+
+    /// Adds small volumes, if the plan has full disks.
+    fn with_volumes(mut self, random: &mut Rng) -> Plan {
+        if self.only_fault != Some(Fault::FullDisks) {
+            return self;
+        }
+        if random.u8(0..6) == 0 {
+            self.nodes = 1;
+            self.limits = Config { members: Plan::limits(1).members, ..self.limits };
+        }
+        let size_bytes = RESERVE_BYTES * random.u64(6..20);
+        let sizes_bytes = if random.u8(0..3) == 0 {
+            vec![size_bytes * self.nodes.min(3) as u64; self.nodes.div_ceil(3)]
+        } else {
+            (0..self.nodes).map(|_| size_bytes * choose(random, &[2, 3, 3, 3, 6]) / 3).collect()
+        };
+        self.volumes = Volumes { sizes_bytes, copies_on_write: random.u8(0..6) == 0 };
+
+        self.value_bytes = logarithmic(random, 200..2_000) as usize;
+        self.settings.reserve_bytes = RESERVE_BYTES;
+        self.settings.gain_bytes_min = RESERVE_BYTES / 4;
+        self.segment_bytes = RESERVE_BYTES * choose(random, &[2, 8]);
+        self.limits.snapshot_bytes = RESERVE_BYTES / 2;
+        self.limits.log_bytes_max = 64 * RESERVE_BYTES;
+        self.limits.window_bytes = RESERVE_BYTES / 8;
+        self.save_us = range(random, 500..5_000, 1_000..200_000);
+        self
     }
 
     /// Adds limited links. At level 1, each value overflows the queue of such a link.

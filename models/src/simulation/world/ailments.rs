@@ -124,6 +124,12 @@ impl World {
         self.nodes[at].disk.flip_bit(&mut self.random);
     }
 
+    /// Flips a bit in the entry with these bytes, on the disk of a running node.
+    pub fn damage_entry(&mut self, at: usize, bytes: &[u8]) {
+        self.note(|| format!("a bit flips in an entry of {}", node_at(at)));
+        self.nodes[at].disk.damage_entry(bytes);
+    }
+
     /// Formats the disk of a stopped node as that of a founder. The node must never vote again.
     pub fn wipe(&mut self, at: usize) {
         self.never_formed |= !self.has_formed();

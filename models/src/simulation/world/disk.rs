@@ -6,7 +6,7 @@ use node::identity::DataDir;
 use node::internal::Stored;
 use node::internal::disk::{Crash, TestDisk};
 use node::internal::driver::{
-    Batch, Commit, Progress, Recovered, Segments, Settings, carry_out, recover,
+    Batch, Commit, Failures, Progress, Recovered, Segments, Settings, carry_out, recover,
 };
 use node::kv::Store;
 use node::protocol::{Config, Durable, GroupId, Index};
@@ -15,12 +15,13 @@ use node::storage::Storage;
 use node::wal::format::HEADER_BYTES;
 use node::wal::{Options, read_groups};
 use node::{memory, snapshot};
+use std::io;
 use std::path::Path;
 
 /// The only group of a simulated cluster.
 const GROUP: GroupId = GroupId(0);
 
-const NEVER_FAILS: &str = "writes to files in memory succeed";
+const NEVER_FAILS: &str = "writes to files in memory succeed if they have room";
 
 /// No job of a thread has more operations on files.
 const OPERATIONS_MAX: u64 = 10;
@@ -28,6 +29,12 @@ const OPERATIONS_MAX: u64 = 10;
 /// The path of the data directory, with which the path of a file is its name.
 pub fn directory() -> &'static Path {
     Path::new("")
+}
+
+fn has_room<T>(written: io::Result<T>) -> bool {
+    let kind = written.err().map(|error| error.kind());
+    assert!(matches!(kind, None | Some(io::ErrorKind::StorageFull)), "{NEVER_FAILS}: {kind:?}");
+    kind.is_none()
 }
 
 /// The disk of one node.
@@ -44,6 +51,8 @@ pub struct Disk {
     pub records: memory::Disk,
     /// Whether a bit was flipped. A correct node refuses to start from this disk.
     pub damaged: bool,
+    /// Whether a bit was flipped in an entry, while the node ran. Otherwise it must be able to read all.
+    pub has_damaged_entry: bool,
 }
 
 impl Clone for Disk {
@@ -76,6 +85,7 @@ impl Disk {
             identity,
             records: memory::Disk::default(),
             damaged: false,
+            has_damaged_entry: false,
         }
     }
 
@@ -115,17 +125,23 @@ impl Disk {
         Ok(recovered)
     }
 
-    /// Replaces the identity file.
-    pub fn record(&mut self, identity: Stored) {
-        identity.write(&self.files, directory()).expect(NEVER_FAILS);
-        self.identity = identity;
+    /// Replaces the identity file. Returns false if the disk is full.
+    pub fn record(&mut self, identity: &Stored) -> bool {
+        let is_written = has_room(identity.write(&self.files, directory()));
+        if is_written {
+            self.identity = identity.clone();
+        }
+        is_written
     }
 
-    /// Writes and syncs a batch.
-    pub fn commit(&mut self, batch: &mut Batch) {
+    /// Writes and syncs a batch. Returns false if the disk is full.
+    pub fn commit(&mut self, batch: &mut Batch) -> bool {
         let size_bytes = batch.size_bytes();
-        self.segments.as_mut().expect("the node runs").commit(batch).expect(NEVER_FAILS);
-        self.last_batch = self.progress().synced.offset as usize - size_bytes;
+        let is_written = has_room(self.segments.as_mut().expect("the node runs").commit(batch));
+        if is_written {
+            self.last_batch = self.progress().synced.offset as usize - size_bytes;
+        }
+        is_written
     }
 
     pub fn take_commits(&mut self) -> Vec<Commit> {
@@ -144,7 +160,11 @@ impl Disk {
         // The only errors are those of the stop.
         if let Some(order) = threads.orders.pop_front() {
             self.files.stop_after(random.u64(..=OPERATIONS_MAX));
-            let _ = carry_out(&Images::new(self.files.clone(), directory()), order, &mut None);
+            let _ = carry_out(
+                &Images::new(self.files.clone(), directory()),
+                order,
+                &mut Failures::default(),
+            );
         }
         let recording = threads.recording.take();
         if let Some(identity) = &recording {
@@ -226,6 +246,27 @@ impl Disk {
         content[at] ^= 1 << random.u8(0..8);
         self.files.set(name.as_ref(), content);
         self.damaged = true;
+    }
+
+    /// Flips a bit where a file of the log has these bytes.
+    pub fn damage_entry(&mut self, bytes: &[u8]) {
+        let names = self.files.list(directory()).expect(NEVER_FAILS);
+        let found = names.iter().filter(|name| name.ends_with(".log")).find_map(|name| {
+            let content = self.files.bytes(name.as_ref())?;
+            Some((name, content.windows(bytes.len()).position(|window| window == bytes)?))
+        });
+        let (name, offset) = found.expect("the log has the entry");
+        let mut file = self.files.open(name.as_ref()).expect(NEVER_FAILS);
+        self.files.write_at(&mut file, &[bytes[0] ^ 1], offset as u64).expect(NEVER_FAILS);
+        self.files.sync(&mut file).expect(NEVER_FAILS);
+        self.has_damaged_entry = true;
+    }
+
+    /// Returns the name of each file, with the space that it takes.
+    pub fn listing(&self) -> String {
+        let names = self.files.list(directory()).expect(NEVER_FAILS);
+        let size_bytes = |name: &String| self.files.allocated_bytes(name.as_ref()).unwrap_or(0);
+        Vec::from_iter(names.iter().map(|name| format!("{name} {}", size_bytes(name)))).join(", ")
     }
 
     fn last_segment(&self) -> String {

@@ -11,8 +11,8 @@ use crate::simulation::plan::Fault;
 use crate::simulation::tally::Case;
 use node::internal::Stored;
 use node::internal::driver::{
-    Applied, Batch, Commit, CostlyEntry, Host, Job, JobResult, Order, Progress, Statistics,
-    carry_out,
+    Applied, Batch, Commit, CostlyEntry, Failures, Host, Job, JobResult, Order, Progress,
+    Statistics, carry_out,
 };
 use node::kv::Store;
 use node::protocol::invariants::Observed;
@@ -23,6 +23,10 @@ use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+
+/// The pauses before the log and the identity file are written to a full disk again.
+const LOG_PAUSE_US: u64 = 20_000;
+const IDENTITY_PAUSE_US: u64 = 1_000_000;
 
 /// The host of the node at the position `at`, during its turn.
 pub struct Machine<'a> {
@@ -74,6 +78,10 @@ impl Host for Machine<'_> {
     fn read_part(&mut self, path: &Path, part: Range<u64>) -> io::Result<Vec<u8>> {
         self.world.tally.cases.count(Case::EntriesLoaded);
         self.world.nodes[self.at].disk.files.read_part(path, part)
+    }
+
+    fn resident_bytes(&self) -> u64 {
+        0
     }
 
     fn random(&mut self) -> u32 {
@@ -136,7 +144,8 @@ impl World {
     fn start_job(&mut self, at: usize, job: Job) {
         let node = &mut self.nodes[at];
         match job {
-            Job::Snapshots(Order::Drop(_) | Order::RetireHistory(_)) | Job::Measure(_) => {}
+            // These have no result, and concern only memory and the files of the history.
+            Job::Snapshots(Order::Drop(_) | Order::Collect | Order::RetireHistory(_)) => {}
             Job::Snapshots(order) => {
                 node.threads.orders.push_back(order);
                 if node.threads.orders.len() == 1 {
@@ -191,8 +200,15 @@ impl World {
     }
 
     pub(super) fn finish_sync(&mut self, at: usize) -> Result<(), Violation> {
+        self.limit_disk(at);
         let node = &mut self.nodes[at];
-        node.disk.commit(&mut node.threads.syncing);
+        let has_waited = node.disk.progress().is_waiting;
+        if !node.disk.commit(&mut node.threads.syncing) {
+            self.tally.cases.add(Case::LogWaited, !has_waited);
+            self.queue
+                .after(LOG_PAUSE_US, Event::Synced { node: at, incarnation: node.incarnation });
+            return self.wake(at);
+        }
         for _ in 0..node.threads.syncing_writes {
             let write =
                 node.disk.records.sync().map_err(|broken| format!("{}: {broken}", node_at(at)))?;
@@ -220,21 +236,32 @@ impl World {
     pub(super) fn finish_order(&mut self, at: usize) -> Result<(), Violation> {
         let order = self.nodes[at].threads.orders.pop_front().expect("it has started");
         self.start_order(at);
+        self.limit_disk(at);
         let node = &mut self.nodes[at];
         let images = Images::new(node.disk.files.clone(), directory());
-        let saved = carry_out(&images, order, &mut None)
+        let result = carry_out(&images, order, &mut Failures::default())
             .map_err(|error| format!("{}: {error}", node_at(at)))?;
-        let Some(saved) = saved else { return Ok(()) };
-        self.tally.snapshots_taken += 1;
-        node.disk.records.store(saved.index, saved.image.clone());
-        node.threads.results.push_back(JobResult::Saved(saved));
+        let Some(result) = result else { return Ok(()) };
+        if let JobResult::Saved(saved) = &result {
+            self.tally.snapshots_taken += 1;
+            node.disk.records.store(saved.index, saved.image.clone());
+        }
+        let has_failed = matches!(result, JobResult::Unsaved(_));
+        node.threads.results.push_back(result);
+        if has_failed {
+            self.note(|| format!("{} cannot save a snapshot", node_at(at)));
+        }
         self.wake(at)
     }
 
     pub(super) fn finish_record(&mut self, at: usize) -> Result<(), Violation> {
+        self.limit_disk(at);
         let node = &mut self.nodes[at];
-        let stored = node.threads.recording.take().expect("a write has started");
-        node.disk.record(stored.clone());
+        let Some(stored) = node.threads.recording.take_if(|stored| node.disk.record(stored)) else {
+            let event = Event::Recorded { node: at, incarnation: node.incarnation };
+            self.queue.after(IDENTITY_PAUSE_US, event);
+            return Ok(());
+        };
         node.threads.results.push_back(JobResult::Recorded(stored));
         self.wake(at)
     }

@@ -56,6 +56,12 @@ pub struct Ended {
     pub outcome: Outcome<()>,
 }
 
+fn value_of(tag: u64, size_bytes: usize) -> Vec<u8> {
+    let mut value = tag.to_le_bytes().to_vec();
+    value.resize(size_bytes, 0);
+    value
+}
+
 /// Returns the tag of the put in an entry.
 fn tag_of(entry: &[u8]) -> Option<u64> {
     let Operation::Put { value, .. } = Command::decode(entry).ok()?.operation else { return None };
@@ -133,6 +139,25 @@ impl World {
         Ok(())
     }
 
+    /// Lets a load send a request now, beside its demand. `request` gets the value of a put, which this returns.
+    pub fn request(
+        &mut self,
+        at: usize,
+        key: &[u8],
+        request: impl for<'a> FnOnce(&'a [u8], &'a [u8]) -> Request<'a>,
+    ) -> Vec<u8> {
+        let (tag, now_us) = (self.ids.next(), self.now_us());
+        let load = &mut self.loads[at];
+        let value = value_of(tag, load.demand.value_bytes);
+        load.proposer.transport().socket().now = self.epoch + Duration::from_micros(now_us);
+        load.proposer.steer(None, None, Duration::from_micros(load.demand.timeout_us));
+        load.proposer.submit(tag, request(key, &value));
+        load.started.insert(tag, now_us);
+        load.wake_us = now_us;
+        self.queue.after(0, Event::Load(at));
+        value
+    }
+
     pub fn set_demand(&mut self, load: usize, demand: Demand) {
         self.loads[load].demand = demand;
     }
@@ -176,8 +201,7 @@ impl Load {
         let due = (per_second * TICK_US).div_ceil(1_000_000) as usize;
         for _ in 0..due.min(in_flight_max.saturating_sub(self.started.len())) {
             let tag = next_tag();
-            let mut value = tag.to_le_bytes().to_vec();
-            value.resize(value_bytes, 0);
+            let value = value_of(tag, value_bytes);
             self.proposer.submit(
                 tag,
                 if reads {

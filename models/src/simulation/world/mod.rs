@@ -7,7 +7,7 @@
 //! | subject | files |
 //! |---|---|
 //! | time | `events.rs` (start here), `queue.rs` |
-//! | nodes | `node.rs`, `starts.rs`, `turns.rs`, `host.rs`, `disk.rs`; their faults: `ailments.rs` |
+//! | nodes | `node.rs`, `starts.rs`, `turns.rs`, `host.rs`, `disk.rs`, `volumes.rs`; their faults: `ailments.rs` |
 //! | the cluster | `members.rs`; formatting it again: `lives.rs` |
 //! | the network | `datagrams.rs`, `network.rs` |
 //! | clients | `client.rs`, `link.rs`, `operations.rs`; many requests at once: `load.rs` |
@@ -37,6 +37,7 @@ mod selection;
 mod starts;
 mod trace;
 mod turns;
+mod volumes;
 
 pub use ailments::Ailment;
 pub use checks::Violation;
@@ -44,11 +45,12 @@ pub use client::{Call, Client};
 pub use datagrams::node_address;
 pub use level_2::{ALL, LEASE_US_MAX, encoded, same};
 pub use link::{File, WAIT_US_MAX};
-pub use load::{Demand, Load};
+pub use load::{Demand, Ended, Load};
 pub use network::LinkFault;
 pub use node::{Node, node_at, position};
 pub use run::Run;
 pub use selection::Selection;
+pub use volumes::Volume;
 
 use crate::simulation::plan::{Fault, Plan};
 use crate::simulation::tally::{Case, Period, Tally};
@@ -78,6 +80,7 @@ pub struct World {
     selection: Selection,
     queue: Queue<Event>,
     nodes: Vec<Node>,
+    volumes: Vec<Volume>,
     links: Links,
     clients: Vec<Client>,
     loads: Vec<Load>,
@@ -127,6 +130,7 @@ impl World {
         let mut world = World {
             queue: Queue::new(),
             nodes: Vec::new(),
+            volumes: Volume::all_of(&plan),
             links,
             clients,
             loads: Vec::new(),
@@ -165,6 +169,11 @@ impl World {
     /// The number of decided entries so far.
     pub fn decided_count(&self) -> u64 {
         self.oracle.decided().len() as u64
+    }
+
+    /// The decided entries from the one at `index` on.
+    pub fn decided_from(&self, index: usize) -> impl Iterator<Item = &[u8]> {
+        self.oracle.decided().iter().skip(index).map(|decided| &decided.entry[..])
     }
 
     /// Adds a fault or an action of the operator to the trace.

@@ -29,15 +29,18 @@ impl World {
     pub(super) fn new_disk(&mut self, at: usize, is_founder: bool) -> Disk {
         let record = if is_founder { identity::Record::founder } else { identity::Record::joining };
         let identity = Identity::new(&self.cluster.name, node_at(at), &self.cluster.layout());
-        Disk::new(
-            Stored::new(record(identity, DiskId(self.ids.next() as u32))),
-            self.plan.segment_bytes,
-        )
+        let identity = Stored::new(record(identity, DiskId(self.ids.next() as u32)));
+        let disk = Disk::new(identity, self.plan.segment_bytes);
+        if self.plan.volumes.copies_on_write {
+            disk.files.copy_on_write();
+        }
+        disk
     }
 
     /// Starts a node from its disk, unless it is running. The node must reject a damaged disk, and
     /// accept any other.
     pub fn restart(&mut self, at: usize) -> Result<(), Violation> {
+        self.limit_disk(at);
         let node = &mut self.nodes[at];
         if node.is_up() || node.gone {
             return Ok(());
@@ -55,7 +58,9 @@ impl World {
                 self.note(|| format!("n{} refuses to start: {refused}", at + 1));
                 Ok(())
             }
-            Err(refused) => Err(format!("n{} cannot start: {refused}", at + 1)),
+            Err(refused) => {
+                Err(format!("n{} cannot start: {refused}; {}", at + 1, node.disk.listing()))
+            }
         }
     }
 
@@ -92,6 +97,7 @@ impl World {
 
     /// Crashes a node, which may lose its unsynced records.
     pub fn crash(&mut self, at: usize) -> Result<(), Violation> {
+        self.limit_disk(at);
         let Node { disk, threads, .. } = &mut self.nodes[at];
         let has_written = !threads.syncing.is_empty();
         let kept = disk

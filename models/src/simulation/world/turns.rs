@@ -62,6 +62,9 @@ impl World {
         if let Some(violation) = self.violation.take() {
             return Err(violation);
         }
+        if driver.groups.damaged_count() > 0 && !self.nodes[at].disk.has_damaged_entry {
+            return Err(format!("{} cannot read its entries from a sound disk", node_at(at)));
+        }
         driver.transmit(now, 1, &mut |to, run| self.send(address, to, run.contents.into()));
         self.start_applying(at, driver.groups.at(0).replica());
 

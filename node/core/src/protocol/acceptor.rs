@@ -172,9 +172,10 @@ impl Acceptor {
         }
     }
 
-    /// Counts a tick. Returns the number of ticks for which the oldest pending write has waited.
-    pub fn stalled_ticks(&mut self) -> u32 {
-        if self.unsynced.is_empty() {
+    /// Counts a tick. Returns the number of ticks for which the oldest pending write has waited for the disk.
+    pub fn stalled_ticks(&mut self, awaits_room: bool) -> u32 {
+        if self.unsynced.is_empty() || awaits_room {
+            self.waited = None;
             return 0;
         }
         let ticks = self.waited.map_or(0, |ticks| ticks.saturating_add(1));

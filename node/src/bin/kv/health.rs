@@ -2,7 +2,8 @@
 //!
 //! The status of a node is only its own view. A linearizable read is proof: it succeeds only if the
 //! group has a leader, and a majority confirms this leader after the read has arrived. A read needs no
-//! decision, so the leaders are also asked whether their writes stall, or are more than they can decide.
+//! decision, so the leaders are also asked whether their writes stall, or are more than they can decide,
+//! and whether a voter falls behind for lack of room.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -12,7 +13,7 @@ use node::client::{Cause, Completion, Done, Failure, Outcome, Pipeline, Request,
 use node::internal::counted;
 use node::internal::mark;
 use node::internal::status::{Replica, STALLED_MS_MIN, Status};
-use node::wire::GroupId;
+use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
 use super::{FAILED, Kv, OK, Stop, complain, no_reply};
@@ -50,10 +51,14 @@ impl Kv {
         }
         let mut overloaded = BTreeSet::new();
         let mut refusing = BTreeSet::new();
+        let mut without_room = BTreeSet::new();
         if failed.is_empty() {
             for replica in self.replicas_with_writes(&mut pipeline, &keys) {
                 if replica.refuses_puts && replica.leads() {
                     refusing.insert(u64::from(replica.group));
+                }
+                if replica.leads() {
+                    without_room.extend(replica.without_room.iter().copied());
                 }
                 if let Some(ms) = replica.undecided_ms.filter(|ms| *ms >= STALLED_MS_MIN) {
                     let why = format!(
@@ -66,12 +71,19 @@ impl Kv {
                 }
             }
         }
-        let code = if failed.is_empty() { OK } else { FAILED };
+        let code = if failed.is_empty() && without_room.is_empty() { OK } else { FAILED };
         let mut text = sentence(keys.len(), &failed, &overloaded);
         let mut object = object(keys.len(), &failed, &overloaded);
         if !refusing.is_empty() {
             text += &format!("; group {} refuses puts: {NO_ROOM}", named(refusing.iter()));
             object["refuses_puts"] = json!(refusing);
+        }
+        if !without_room.is_empty() {
+            let nodes = NodeId::list(&Vec::from_iter(without_room.iter().copied().map(NodeId)));
+            text += &format!("; {nodes} cannot keep up: {NO_ROOM}");
+            object["outcome"] = json!("fail");
+            object["why"] = json!(text);
+            object["without_room"] = json!(without_room);
         }
         if has_no_reply {
             let ids = Vec::from_iter(self.cluster.all_nodes().map(|node| node.id));

@@ -532,6 +532,15 @@ impl Operator<'_> {
                 ));
                 continue;
             }
+            if let Some((node, _)) =
+                nodes.iter().find(|(node, _)| !votes(node) && views[node].lacks_room)
+            {
+                return Err(Stop::refused(format!(
+                    "{node} has no room for the data, so it stays a learner; give it more disk or \
+                     memory, as its log advises, and run: kv member promote {}",
+                    node.0
+                )));
+            }
             for member in &mut members {
                 member.votes |= nodes.iter().any(|(node, _)| *node == member.node);
             }

@@ -1,28 +1,32 @@
 //! Keeps the groups within the [`Budget`] of their node, and frees the [`Space`] of old values.
 
-use super::super::budget::{Allowance, Budget, Load};
-use super::super::host::{Host, Job, Measured, Measurement};
-use super::super::saves::Order;
-use super::super::shortage::{self, Notice, Shortage, Shortages, Voter};
-use super::super::space::{self, Space, Usage};
+use super::super::Settings;
+use super::super::budget::{Allowance, Budget, Load, Volume};
+use super::super::host::{Host, Job};
+use super::super::saves::{Claim, Order};
+use super::super::shortage::{self, Place, Puts, Shortage, Shortages, Voter};
+use super::super::space::{Space, Usage};
 use super::{Group, Groups};
 use crate::advice::MAKE_ROOM;
+use crate::kv::Store;
 use crate::kv::mvcc::Revision;
-use crate::protocol::{Envelope, Image, Input, Intake, LogRoom, Member, Message, NodeId};
+use crate::protocol::{
+    Envelope, Image, Input, Intake, LogRoom, Member, Message, NodeId, Replica, Roster,
+};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 
 /// The budget is checked at least this many times while the log fills its room, or the stores fill the memory.
 const STEPS: u64 = 32;
-const STEP_BYTES_MIN: u64 = 256 << 10;
-/// The time between two checks while the log is tight.
+/// The time between two checks while the log is tight, or puts wait.
 const TIGHT_INTERVAL: Duration = Duration::from_millis(10);
-/// The time for which writes wait before the node counts as crowded out. A snapshot that it has removed seems to be
-/// the file of another program, until no peer pulls it.
+/// The time for which a node has nothing to free before it counts as full. Some file systems free blocks late.
 const DOUBT: Duration = Duration::from_millis(500);
 /// The time after which a node asks again for a snapshot that was too large. Each request makes the peer keep its log.
 const PULL_PAUSE: Duration = Duration::from_secs(30);
+/// A peer without room is offered a new snapshot once the data has shrunk by this fraction.
+const SHRUNK_FRACTION: u64 = 16;
 
 #[derive(Clone)]
 pub(super) struct Upkeep {
@@ -35,50 +39,80 @@ pub(super) struct Upkeep {
     due: Option<Instant>,
     /// Whether the log must get shorter.
     is_tight: bool,
-    is_measuring: bool,
-    /// Since when the disk seems to be crowded.
-    crowded: Option<Instant>,
-    /// The size of the last snapshot of a peer that did not fit, and when it was offered.
-    refused_image: Option<(u64, Instant)>,
+    /// The load and the time at the request of the measurement that is under way.
+    measuring: Option<(Load, Instant)>,
+    /// When the last result was requested.
+    measured: Instant,
+    /// The last check at which the node had room, or something to free.
+    hopeful: Instant,
+    /// See [`Progress::full_count`](crate::wal::segments::Progress::full_count).
+    full_count: u64,
+    /// The largest size of the states since the peers were complete, or were offered new snapshots.
+    peak_bytes: u64,
 }
 
 impl Upkeep {
-    fn is_in_doubt(&self) -> bool {
-        self.crowded.is_some() && self.allowance.shortage != Some(Shortage::CrowdedOut)
-    }
-
-    /// Whether to hold a message back, because it asks for a snapshot that cannot fit.
-    pub fn withholds(&self, message: &Message, now: Instant) -> bool {
-        matches!(message, Message::SnapshotPull { .. })
-            && self.refused_image.is_some_and(|(size_bytes, offered)| {
-                size_bytes > self.allowance.image_bytes_max && now < offered + PULL_PAUSE
-            })
-    }
-
-    pub fn new(space: Space, shortages: Shortages, memory_bytes: u64) -> Upkeep {
-        let budget = Budget { memory_bytes, volume: None, resident_bytes: 0 };
+    pub fn new(space: Space, shortages: Shortages, settings: &Settings, now: Instant) -> Upkeep {
+        let Settings { memory_bytes, reserve_bytes, .. } = *settings;
+        let measured = Load::default();
+        let budget = Budget { memory_bytes, reserve_bytes, volume: Volume::UNLIMITED, measured };
         Upkeep {
             space,
             budget,
-            allowance: budget.assess(&Load::default()),
+            allowance: budget.assess(&measured),
             shortages,
             due_bytes: 0,
             due: None,
             is_tight: false,
-            is_measuring: false,
-            crowded: None,
-            refused_image: None,
+            measuring: None,
+            measured: now,
+            hopeful: now,
+            full_count: 0,
+            peak_bytes: u64::MAX,
         }
+    }
+
+    pub fn check_soon(&mut self, now: Instant) {
+        self.due = Some(now);
+    }
+
+    fn has_short_peer(&self, replica: &Replica<Store>, now: Instant) -> bool {
+        let is_short = |node| self.shortages.of_peer(node, now) > Some(Shortage::Waiting);
+        replica.config().members.iter().any(is_short)
+    }
+
+    /// Whether a group must not ask for a snapshot, because that cannot fit.
+    pub fn withholds_pulls(&self, group: &Group, now: Instant) -> bool {
+        self.refuses_image(group, now, PULL_PAUSE)
+    }
+
+    /// Whether a snapshot that does not fit was offered to `group` within the last `period`.
+    fn refuses_image(&self, group: &Group, now: Instant, period: Duration) -> bool {
+        group.refused_image.is_some_and(|(size_bytes, offered)| {
+            now < offered + period
+                && size_bytes > self.image_bytes_max(group)
+                && group.replica.may_lack_entries()
+        })
+    }
+
+    /// The size of the largest snapshot that a group can take from a peer.
+    fn image_bytes_max(&self, group: &Group) -> u64 {
+        let Allowance { growth_bytes, free_memory_bytes, .. } = self.allowance;
+        let live_bytes = group.replica.machine().image_bytes();
+        live_bytes.saturating_add_signed(growth_bytes).min(free_memory_bytes)
     }
 }
 
 impl Groups {
-    /// Takes what the host has measured.
-    pub fn measured(&mut self, Measured { volume, resident_bytes }: Measured) {
-        self.upkeep.budget.volume = volume;
-        self.upkeep.budget.resident_bytes = resident_bytes;
-        self.upkeep.is_measuring = false;
-        self.upkeep.due = Some(self.now);
+    /// Takes what the host has measured, unless the disk has become full since the request.
+    pub fn measured(&mut self, volume: Volume) {
+        let upkeep = &mut self.upkeep;
+        let (load, requested) = upkeep.measuring.take().expect("a result follows a request");
+        if requested >= upkeep.measured {
+            upkeep.budget = Budget { volume, measured: load, ..upkeep.budget };
+            upkeep.measured = requested;
+        }
+        upkeep.check_soon(self.now);
     }
 
     /// Whether the log has filled half of the room that it had when a snapshot became due, in the average group or on
@@ -91,7 +125,7 @@ impl Groups {
 
     /// Whether this node has no room for more data.
     pub fn lacks_room(&self) -> bool {
-        self.upkeep.allowance.shortage.is_some()
+        self.upkeep.shortages.own > Some(Shortage::Waiting)
     }
 
     /// The memory that this node may use.
@@ -108,54 +142,81 @@ impl Groups {
     pub(super) fn keep_up(&mut self, host: &mut dyn Host) {
         let is_regular = self.upkeep.space.is_due(self.now, self.log.size().size_bytes);
         let has_written = self.log.total_bytes() >= self.upkeep.due_bytes;
+        let full_count = self.log.progress().full_count;
+        let is_filled = std::mem::replace(&mut self.upkeep.full_count, full_count) < full_count;
+        // The leader must learn of a shortage before it sees that a learner has caught up.
+        let is_learning = self.touched.iter().any(|at| !self.groups[*at].replica.votes());
+        let is_due = is_learning || self.upkeep.due.is_some_and(|due| due <= self.now);
         if is_regular {
             self.log.locate(host.take_commits());
             self.repeat_saves(host);
             self.free_history(host);
-        } else if !has_written && self.upkeep.due.is_none_or(|due| self.now < due) {
+        } else if !has_written && !is_filled && !is_due {
             return;
         }
 
         let usages: Vec<Usage> = self.groups.iter().map(Group::usage).collect();
-        let load = self.load_of(&usages);
-        if is_regular || has_written || self.upkeep.is_in_doubt() {
-            self.measure(host, &load, is_regular && self.upkeep.space.has_just_settled());
+        let load = self.load_of(host, &usages);
+        if is_filled {
+            // The log has taken the reserve.
+            let Upkeep { budget, measured, .. } = &mut self.upkeep;
+            budget.volume = Volume { free_bytes: 0, reserve_bytes: 0, ..budget.volume };
+            budget.measured = load;
+            *measured = self.now;
         }
         self.keep_budget(host, &usages, &load);
+
+        let is_urgent =
+            self.upkeep.due.is_some() && self.now >= self.upkeep.measured + TIGHT_INTERVAL;
+        if is_regular || has_written || is_urgent {
+            self.measure(host, &usages, &load);
+        }
+        if is_regular && self.upkeep.space.has_just_settled() {
+            host.start(Job::Snapshots(Order::Collect));
+        }
         if is_regular && !self.upkeep.is_tight {
+            self.offer_smaller_snapshots(load.live_bytes);
             self.free_space(&usages);
         }
     }
 
     /// Handles a message that concerns the room of a node. Returns any other.
     pub(super) fn unless_of_room(&mut self, envelope: Envelope) -> Option<Envelope> {
-        let Upkeep { shortages, allowance, due, refused_image, .. } = &mut self.upkeep;
         if envelope.group == shortage::GROUP {
-            if shortages.receive(envelope.from, &envelope.message, self.now) {
-                *due = Some(self.now);
+            if self.upkeep.shortages.receive(envelope.from, &envelope.message, self.now) {
+                self.upkeep.check_soon(self.now);
             }
             return None;
         }
+        let Message::SnapshotPiece { size_bytes, offset, .. } = envelope.message else {
+            return Some(envelope);
+        };
+        let at = self.position(envelope.group)?;
+        let group = &mut self.groups[at];
         // The room shrinks while a snapshot arrives, so its first piece decides for all.
-        if let Message::SnapshotPiece { size_bytes, offset, .. } = envelope.message
-            && (offset == 0
-                || refused_image.is_some_and(|(refused_bytes, _)| refused_bytes == size_bytes))
-        {
-            let is_too_large = size_bytes > allowance.image_bytes_max;
-            if is_too_large && refused_image.is_none() {
+        if offset == 0 {
+            let free_bytes = self.upkeep.image_bytes_max(group);
+            if size_bytes > free_bytes && group.refused_image.is_none() {
                 warn!(
                     needed_bytes = size_bytes,
-                    free_bytes = allowance.image_bytes_max,
+                    free_bytes,
                     "cannot catch up: a snapshot does not fit the free disk or memory; give \
                      this node more memory, delete keys, or {MAKE_ROOM}"
                 );
             }
-            *refused_image = is_too_large.then_some((size_bytes, self.now));
-            if is_too_large {
-                return None;
-            }
+            group.refused_image = (size_bytes > free_bytes).then_some((size_bytes, self.now));
+            self.upkeep.check_soon(self.now);
         }
-        Some(envelope)
+        group.refused_image.is_none().then_some(envelope)
+    }
+
+    /// Returns a node that `next` would make a voter of the group at `at`, although it lacks room.
+    pub(super) fn new_voter_without_room(&self, at: usize, next: &Roster) -> Option<NodeId> {
+        let members = &self.groups[at].replica.config().members;
+        let is_new = |node: &NodeId| members.position(*node).is_none_or(|it| !members.votes(it));
+        let voters = next.members.list().iter().filter(|member| member.votes);
+        let mut new_voters = voters.map(|member| member.node).filter(is_new);
+        new_voters.find(|node| self.upkeep.shortages.of_peer(*node, self.now).is_some())
     }
 
     /// Passes the announcement of a shortage to `send`, for each peer, if one is due.
@@ -175,141 +236,189 @@ impl Groups {
         }
     }
 
-    fn load_of(&self, usages: &[Usage]) -> Load {
-        let mut load = Load { log_bytes: self.log.size().size_bytes, ..Load::default() };
-        for (Group { replica, saves, .. }, Usage { stored, live_bytes, .. }) in
-            self.groups.iter().zip(usages)
-        {
+    fn load_of(&self, host: &dyn Host, usages: &[Usage]) -> Load {
+        let progress = self.log.progress();
+        let mut load = Load {
+            log_bytes: progress.size_bytes,
+            zeroed_bytes: progress.zeroed_bytes,
+            sealed_bytes: self.log.total_bytes() + progress.marks_bytes,
+            written_bytes: progress.written_bytes + progress.marks_bytes,
+            ..Load::default()
+        };
+        for (group, Usage { stored, live_bytes, .. }) in self.groups.iter().zip(usages) {
+            let store = group.replica.machine();
             load.entries_bytes += stored.covered_bytes + stored.uncovered_bytes;
             load.images_bytes += stored.image_bytes;
             load.live_bytes += live_bytes;
-            load.data_bytes += replica.machine().pairs_bytes();
-            load.outdated_bytes += saves.largest_bytes().saturating_sub(*live_bytes);
-            load.stores_bytes += replica.machine().memory_bytes();
+            load.save_count += group.saves.count();
+            load.data_bytes += store.pairs_bytes();
+            load.stores_bytes += store.memory_bytes();
             // A revision that exceeds the history is not written.
             let (size_bytes, limit_bytes) =
-                replica.machine().view().map_or((0, 0), |view| view.history_bytes());
+                store.view().map_or((0, 0), |view| view.history_bytes());
             load.history_bytes += size_bytes.min(limit_bytes);
+        }
+        if load.stores_bytes > self.memory_bytes() / 2 {
+            load.resident_bytes = host.resident_bytes();
         }
         load
     }
 
-    fn measure(&mut self, host: &mut dyn Host, load: &Load, returns_memory: bool) {
-        let Upkeep { budget, allowance, due_bytes, is_measuring, .. } = &mut self.upkeep;
-        let step_bytes = allowance.log_bytes_max.min(budget.memory_bytes / 2) / STEPS;
-        *due_bytes = self.log.total_bytes() + step_bytes.max(STEP_BYTES_MIN);
-        if !std::mem::replace(is_measuring, true) || returns_memory {
-            let of_memory = load.stores_bytes > budget.memory_bytes / 2;
-            let needs_reserve = allowance.needs_reserve;
-            let measurement =
-                Measurement { of_memory, returns_memory, needs_reserve, is_full: false };
-            host.start(Job::Measure(measurement));
+    fn measure(&mut self, host: &mut dyn Host, usages: &[Usage], load: &Load) {
+        let Upkeep { budget, allowance, due_bytes, measuring, .. } = &mut self.upkeep;
+        let room_bytes = allowance.spare_bytes.unwrap_or(0).min(budget.memory_bytes / 2);
+        *due_bytes = self.log.total_bytes() + budget.step_bytes().max(room_bytes / STEPS);
+        if measuring.is_some() {
+            return;
         }
+        *measuring = Some((*load, self.now));
+
+        // A log that waits gets all room, because no snapshot can take effect without it.
+        let is_waiting = self.log.progress().is_waiting;
+        let wanted = |(group, usage): (&Group, &Usage)| {
+            (
+                group.id,
+                group.replica.status().snapshot,
+                if is_waiting { 0 } else { usage.live_bytes },
+            )
+        };
+        host.start(Job::Snapshots(Order::Measure(Claim {
+            snapshots: self.groups.iter().zip(usages).map(wanted).collect(),
+            reserve_bytes: if is_waiting { 0 } else { budget.reserve_bytes },
+            step_bytes: budget.step_bytes(),
+            kept_bytes: budget.kept_bytes(),
+        })));
     }
 
     fn keep_budget(&mut self, host: &mut dyn Host, usages: &[Usage], load: &Load) {
         let mut allowance = self.upkeep.budget.assess(load);
-        let is_crowded = allowance.shortage == Some(Shortage::CrowdedOut);
-        self.upkeep.crowded = is_crowded.then(|| self.upkeep.crowded.unwrap_or(self.now));
-        if self.upkeep.crowded.is_some_and(|since| self.now < since + DOUBT) {
-            allowance.shortage = self.upkeep.allowance.shortage;
+        if self.log.progress().is_waiting {
+            allowance.shortage = Some(Shortage::Exhausted);
         }
         let before = std::mem::replace(&mut self.upkeep.allowance, allowance);
-        if allowance.shortage != before.shortage {
-            log_shortage(allowance.shortage, &self.upkeep.budget, load);
-        }
         if before.keeps_history && !allowance.keeps_history {
             host.start(Job::Snapshots(Order::RetireHistory(Revision::MAX)));
         }
-        self.upkeep.shortages.own = self.upkeep.budget.notice(allowance.shortage);
 
-        let lacks_disk = load.log_bytes > allowance.log_bytes_max / 2;
-        let can_free = self.can_shrink() || space::can_free(usages, allowance.can_save());
-        self.upkeep.is_tight = can_free && (lacks_disk || self.upkeep.budget.has_long_logs(load));
-        let is_in_doubt = self.upkeep.is_in_doubt();
-        self.upkeep.due = (self.upkeep.is_tight || is_in_doubt).then(|| self.now + TIGHT_INTERVAL);
-        if self.upkeep.is_tight {
-            self.shorten_log(usages, lacks_disk);
+        let old_bytes = load.log_bytes + load.images_bytes.saturating_sub(load.live_bytes);
+        let lacks_disk =
+            allowance.spare_bytes < Some(old_bytes) || allowance.shortage >= Some(Shortage::Full);
+        let must_shorten = lacks_disk || self.upkeep.budget.has_long_logs(load);
+        self.upkeep.is_tight = must_shorten && self.shorten_log(usages, lacks_disk);
+
+        // While the node may still free enough, puts only wait.
+        let is_full = allowance.shortage == Some(Shortage::Full);
+        let upkeep = &mut self.upkeep;
+        if !is_full || upkeep.is_tight {
+            upkeep.hopeful = self.now;
         }
+        let was_short = before.shortage > Some(Shortage::Waiting);
+        if is_full && !was_short && upkeep.measured < upkeep.hopeful + DOUBT {
+            upkeep.allowance.shortage = Some(Shortage::Waiting);
+        }
+        let shortage = upkeep.allowance.shortage;
+        log_shortage(before.shortage, shortage, &upkeep.budget, load);
+        let is_urgent = upkeep.is_tight || shortage == Some(Shortage::Waiting);
+        upkeep.due = is_urgent.then(|| self.now + TIGHT_INTERVAL);
+        upkeep.peak_bytes = upkeep.peak_bytes.max(load.live_bytes);
 
-        // While no snapshot fits, a pause would not end, and would hold up the deletions.
-        let pauses = can_free && allowance.can_save() && load.log_bytes > allowance.log_bytes_max;
-        let of_peers = self.shortages_of_peers();
+        upkeep.shortages.own = shortage;
         for at in 0..self.groups.len() {
-            self.set_intake(at, pauses || is_in_doubt, &of_peers);
+            self.set_intake(at);
             self.extend_log(at);
         }
-        let capacities =
-            self.upkeep.shortages.of_peers(self.now).filter_map(|(_, notice)| match notice {
-                Notice::Capacity(size_bytes) => Some(size_bytes),
-                Notice::Short(_) => None,
-            });
-        let step_bytes =
-            (capacities.fold(allowance.log_bytes_max, u64::min) / STEPS).max(STEP_BYTES_MIN);
-        self.upkeep.due_bytes = self.upkeep.due_bytes.min(self.log.total_bytes() + step_bytes);
-    }
-
-    /// Returns the shortages that the peers have, or will have once they have caught up with this node.
-    fn shortages_of_peers(&self) -> BTreeMap<NodeId, Shortage> {
-        let shortage = |(peer, notice): (NodeId, Notice)| {
-            let replicas = self.groups.iter().map(Group::replica);
-            let shared = replicas.filter(|it| it.config().members.position(peer).is_some());
-            Some((peer, notice.shortage(shared.map(|it| it.machine().pairs_bytes()).sum())?))
-        };
-        self.upkeep.shortages.of_peers(self.now).filter_map(shortage).collect()
-    }
-
-    /// Whether the log gains enough by a copy of its needed entries, and the disk has room for that.
-    fn can_shrink(&self) -> bool {
-        let live_bytes = self.log.live_bytes();
-        space::shrinking_pays(self.log.size().size_bytes, live_bytes)
-            && live_bytes <= self.upkeep.allowance.free_bytes
-            && !self.log.copies_wait()
     }
 
     /// Prepares the next copies of the log, if the disk has room for all of them.
-    pub(super) fn continue_copies(&mut self, host: &dyn Host) {
-        self.log.limit_copies(|| self.upkeep.allowance.for_copies(host.free_bytes()));
+    pub(super) fn continue_copies(&mut self) {
+        let room_bytes =
+            if self.awaits_replacement() { 0 } else { self.upkeep.allowance.copies_bytes };
+        self.log.limit_copies(room_bytes);
         self.log.continue_shrinking();
     }
 
-    /// Takes the cheapest step that makes the log shorter.
-    fn shorten_log(&mut self, usages: &[Usage], lacks_disk: bool) {
-        if self.trim(space::to_trim_at_once(usages))
+    /// Takes the cheapest step that makes the log shorter. Returns whether any is under way.
+    fn shorten_log(&mut self, usages: &[Usage], lacks_disk: bool) -> bool {
+        let Upkeep { space, allowance, .. } = &self.upkeep;
+        let mut covered = space.to_trim_at_once(usages);
+        let mut longest = space.longest_logs(usages);
+        // A copy to a peer may keep these entries, but only for some time.
+        let has_covered = !covered.is_empty();
+        let live_bytes = self.log.live_bytes();
+        if space.shrinking_pays(self.log.size().size_bytes, live_bytes)
+            && live_bytes > allowance.copies_bytes
+        {
+            // Even few entries keep their segments, if there is no room to copy them.
+            covered = Vec::from_iter(0..usages.len());
+            longest = covered.clone();
+        }
+        if self.trim(covered)
             || self.log.is_shrinking() && !self.log.copies_wait()
+            || lacks_disk && self.shrink_if_it_pays()
+            || self.groups.iter().any(|group| group.saves.is_busy())
         {
-            return;
+            return true;
         }
-        if lacks_disk && self.can_shrink() {
-            return self.log.shrink();
-        }
-        if self.upkeep.allowance.can_save()
-            && !self.groups.iter().any(|group| group.replica.is_saving())
-        {
-            self.take_snapshots(space::longest_logs(usages));
-        }
+        let can_save = self.upkeep.allowance.spare_bytes.is_some()
+            && !self.groups.iter().any(|group| group.replica.is_saving());
+        can_save && self.take_snapshots(longest) || has_covered
     }
 
-    fn set_intake(&mut self, at: usize, pauses: bool, of_peers: &BTreeMap<NodeId, Shortage>) {
-        let own = self.upkeep.allowance.shortage;
-        let Group { replica, output, refuses_puts, .. } = &mut self.groups[at];
+    /// Starts to shrink the log if it gains enough, and the disk has room for a copy of its needed entries.
+    fn shrink_if_it_pays(&mut self) -> bool {
+        let Upkeep { space, allowance, .. } = &self.upkeep;
+        let (size, live_bytes) = (self.log.size(), self.log.live_bytes());
+        let pays = space.shrinking_pays(size.size_bytes, live_bytes)
+            && live_bytes <= allowance.copies_bytes
+            && !self.log.copies_wait()
+            && (allowance.may_roll || size.segments > 1);
+        if pays && allowance.may_roll {
+            self.log.shrink();
+        } else if pays {
+            self.log.shrink_earlier_segments();
+        }
+        pays
+    }
 
+    fn set_intake(&mut self, at: usize) {
+        let Allowance { shortage: mut own, spare_bytes, outruns_save, .. } = self.upkeep.allowance;
+        let group = &self.groups[at];
+        let place = if group.replica.leads() {
+            Place::Leader
+        } else if group.replica.is_far_behind() {
+            Place::FarBehind
+        } else {
+            Place::Follower
+        };
+        // Old puts would take the reserve, or the room of the next snapshot.
+        let is_full =
+            own == Some(Shortage::Full) && spare_bytes < Some(self.upkeep.budget.margin_bytes());
+        if is_full && place == Place::FarBehind
+            || self.upkeep.refuses_image(group, self.now, 2 * PULL_PAUSE)
+        {
+            own = Some(Shortage::Exhausted);
+            self.upkeep.shortages.own = own;
+        }
+        let Group { replica, output, puts, lagging, .. } = &mut self.groups[at];
         let (config, suspects) = (replica.config(), replica.status().suspects);
+        let members = config.members.list().iter().filter(|member| member.votes);
         let voter = |Member { node, .. }: &Member| Voter {
-            shortage: if *node == config.node { own } else { of_peers.get(node).copied() },
+            shortage: if *node == config.node {
+                own
+            } else {
+                self.upkeep.shortages.of_peer(*node, self.now)
+            },
             is_suspected: suspects.contains(node),
         };
-        let voters: Vec<Voter> =
-            config.members.list().iter().filter(|member| member.votes).map(voter).collect();
-        let response = shortage::response(own, &voters, config.members.quorum());
-        *refuses_puts = response.refuses_puts;
+        let voters = Vec::from_iter(members.clone().map(voter));
 
-        let intake = if response.withdraws {
-            Intake::Withdrawn
-        } else if pauses {
-            Intake::Paused
-        } else {
-            Intake::Open
+        *puts = shortage::puts(own, &voters);
+        let limit = if *puts == Puts::Refused { Shortage::Exhausted } else { Shortage::Full };
+        let short = members.zip(&voters).filter(|(_, voter)| voter.shortage >= Some(limit));
+        *lagging = short.map(|(member, _)| member.node).collect();
+        let intake = match shortage::intake(own, &voters, place) {
+            Intake::Open if outruns_save && self.upkeep.is_tight => Intake::Paused,
+            intake => intake,
         };
         if replica.set_intake(intake, output) {
             self.touch(at);
@@ -317,12 +426,37 @@ impl Groups {
     }
 
     pub(super) fn extend_log(&mut self, at: usize) {
-        let Group { replica, refuses_puts, .. } = &mut self.groups[at];
+        let group = &mut self.groups[at];
         let spare_bytes = self.upkeep.allowance.spare_bytes;
-        replica.extend_log(LogRoom {
-            free_bytes: spare_bytes.unwrap_or(0),
-            awaits_deletions: *refuses_puts && spare_bytes.is_none(),
+        group.replica.extend_log(LogRoom {
+            // A put takes room in the log, and in the next snapshot.
+            free_bytes: spare_bytes.unwrap_or(0) / 2,
+            awaits_deletions: group.refuses_puts() && spare_bytes.is_none(),
         });
+    }
+
+    /// A peer without room takes no entries, so only a snapshot can show it that the data has shrunk.
+    fn offer_smaller_snapshots(&mut self, live_bytes: u64) {
+        let Groups { groups, upkeep, now, .. } = self;
+        let has_short_peer = |group: &Group| upkeep.has_short_peer(&group.replica, *now);
+        let is_complete =
+            |group: &Group| !has_short_peer(group) && group.replica.status().suspects.is_empty();
+        let is_awaited =
+            |at: &usize| groups[*at].puts == Puts::Taken && has_short_peer(&groups[*at]);
+        let awaited = Vec::from_iter((0..groups.len()).filter(is_awaited));
+        let has_shrunk = live_bytes + live_bytes / SHRUNK_FRACTION < upkeep.peak_bytes;
+
+        let offers = has_shrunk && upkeep.space.is_quiet() && !awaited.is_empty();
+        if offers || groups.iter().all(is_complete) {
+            upkeep.peak_bytes = live_bytes;
+        }
+        for at in awaited.into_iter().filter(|_| offers) {
+            let Group { replica, output, .. } = &mut self.groups[at];
+            if replica.leads() {
+                replica.give_up_entries(output);
+                self.touch(at);
+            }
+        }
     }
 
     /// Takes the next steps that free the space of old values: see [`Space`].
@@ -334,8 +468,8 @@ impl Groups {
         let mut has_acted = self.trim(self.upkeep.space.to_trim(usages));
         has_acted |= self.take_snapshots(self.upkeep.space.to_snapshot(usages));
         // Last, so that it does not copy entries that are about to be trimmed.
-        if !has_acted && self.upkeep.space.is_quiet() && self.can_shrink() {
-            self.log.shrink();
+        if !has_acted && self.upkeep.space.is_quiet() {
+            self.shrink_if_it_pays();
         }
     }
 
@@ -344,6 +478,10 @@ impl Groups {
         let mut has_trimmed = false;
         for at in positions {
             let Group { replica, output, .. } = &mut self.groups[at];
+            if self.upkeep.has_short_peer(replica, self.now) {
+                // Its copy does not advance.
+                replica.give_up_covered();
+            }
             has_trimmed |= replica.trim_covered(output);
             self.touch(at);
         }
@@ -401,26 +539,28 @@ impl Group {
     }
 }
 
-fn log_shortage(shortage: Option<Shortage>, budget: &Budget, load: &Load) {
+fn log_shortage(before: Option<Shortage>, now: Option<Shortage>, budget: &Budget, load: &Load) {
     let data_bytes = load.data_bytes;
-    let disk_bytes = budget.volume.map(|volume| volume.size_bytes);
-    let others_bytes =
-        budget.volume.map(|volume| volume.size_bytes.saturating_sub(volume.available_bytes));
-    match shortage {
+    match now {
+        _ if now == before => {}
         Some(Shortage::Outgrown) => warn!(
             data_bytes,
-            disk_bytes,
             memory_bytes = budget.memory_bytes,
-            "no room: the data fills the disk or the memory of this node, so the cluster refuses puts; delete keys, or \
+            "no room: the data fills the memory of this node, so the cluster refuses puts; delete keys, or \
              give this node more"
         ),
-        Some(Shortage::CrowdedOut) => warn!(
+        Some(Shortage::Full) => warn!(
             data_bytes,
-            disk_bytes,
-            others_bytes,
-            "no room: the disk cannot hold another snapshot, so this node takes no puts; it \
-             needs four times its data, so delete keys, or {MAKE_ROOM}"
+            free_bytes = budget.volume.free_bytes,
+            "no room: the disk cannot hold two snapshots and the log, so this node takes no puts; \
+             delete keys, or {MAKE_ROOM}"
         ),
-        None => info!("this node has room again"),
+        Some(Shortage::Exhausted) => {
+            warn!("no room: the reserve is used up, so this node takes no writes; {MAKE_ROOM}")
+        }
+        Some(Shortage::Waiting) | None if before > Some(Shortage::Waiting) => {
+            info!("this node has room again")
+        }
+        Some(Shortage::Waiting) | None => {}
     }
 }

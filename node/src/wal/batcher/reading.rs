@@ -38,20 +38,14 @@ impl Batcher {
         end
     }
 
-    /// Whether entries must be [loaded](Batcher::load_for_copies) before the next write can copy them.
-    pub fn lacks_copied(&self) -> bool {
-        self.next_to_load().is_some()
+    /// Takes the entries that [`Batcher::next_to_load`] has named.
+    pub(crate) fn load(&mut self, id: GroupId, from: Index, entries: Entries) {
+        self.groups.get_mut(&id).expect("it was named").durable.load(from, entries);
     }
 
-    /// Loads the entries that are copied next. Returns their size.
-    pub fn load_for_copies(&mut self, read: ReadPart<'_>) -> io::Result<u64> {
-        let mut size_bytes = 0;
-        while let Some((id, run)) = self.next_to_load() {
-            let entries = self.read(id, run.clone(), read)?;
-            size_bytes += entries.size_bytes() as u64;
-            self.groups.get_mut(&id).expect("it was found").durable.load(run.start, entries);
-        }
-        Ok(size_bytes)
+    /// Returns the first entry of a group, after all appended records.
+    pub(crate) fn first(&self, id: GroupId) -> Index {
+        self.groups[&id].durable.log().first()
     }
 
     /// Reads entries that were unloaded. Fails if their records are damaged.
@@ -80,8 +74,9 @@ impl Batcher {
         Ok(Entries::join(&runs))
     }
 
-    /// Groups are copied one after the other, so only the first one needs its entries.
-    fn next_to_load(&self) -> Option<(GroupId, Range<Index>)> {
+    /// Returns the entries that must be loaded before the next write can copy them. Groups are copied one after the
+    /// other, so only the first one needs its entries.
+    pub(crate) fn next_to_load(&self) -> Option<(GroupId, Range<Index>)> {
         if self.vacated < self.progress.oldest {
             return None;
         }

@@ -1,10 +1,10 @@
 //! Frees the space of a log that gets few writes.
 //!
-//! Segments are removed only when a new one is started, so without writes they would stay. To shrink, the
+//! A segment stays while any of its entries is needed, and the last one always does. To shrink, the
 //! log does early what writes would cause later, and a crash is as harmless as it is then:
 //! 1. It starts a new segment.
 //! 2. It copies the needed entries of all earlier segments there, one piece in each write.
-//! 3. It starts another segment, whose header supersedes the earlier ones.
+//! 3. With one more write, the header of the last segment supersedes the earlier ones.
 
 use super::{Batcher, Group, MARK_BYTES};
 
@@ -21,11 +21,11 @@ impl Batcher {
 
     /// Makes copies wait while the rest of them does not fit `free_bytes`. A write that finds the disk full holds up all
     /// later ones, and another program may have taken the room since the copy began.
-    pub fn limit_copies(&mut self, free_bytes: impl FnOnce() -> u64) {
+    pub fn limit_copies(&mut self, free_bytes: u64) {
         let last = self.vacated.max(self.replaced);
         let vacating = self.groups.values().filter(|group| group.needed <= last);
         self.copies_wait = self.progress.oldest <= last
-            && vacating.map(Group::uncopied_bytes).sum::<u64>() > free_bytes();
+            && vacating.map(Group::uncopied_bytes).sum::<u64>() > free_bytes;
     }
 
     /// Whether copies wait for room.
@@ -37,8 +37,18 @@ impl Batcher {
     /// call [`Batcher::continue_shrinking`] regularly.
     pub fn shrink(&mut self) {
         if !self.is_shrinking() {
-            self.replaced = self.progress.segment;
+            self.shrink_again();
         }
+    }
+
+    /// As [`Batcher::shrink`], even if the log is shrinking.
+    pub(crate) fn shrink_again(&mut self) {
+        self.replaced = self.progress.segment;
+    }
+
+    /// As [`Batcher::shrink`], but keeps the last segment, and with it the zeros of the reserve.
+    pub(crate) fn shrink_earlier_segments(&mut self) {
+        self.replaced = self.replaced.max(self.progress.segment - 1);
     }
 
     /// Whether some segment that [`Batcher::shrink`] replaces is not superseded yet.
@@ -49,16 +59,16 @@ impl Batcher {
     /// Prepares the next write that shrinks the log, if one is needed and all earlier writes are durable.
     /// So other writes wait for one piece at most.
     pub fn continue_shrinking(&mut self) {
-        if !self.is_shrinking() || self.copies_wait || self.durable() < self.written() {
+        let is_copying = self.is_shrinking() && !self.copies_wait;
+        let has_unneeded = self.progress.oldest < self.batch.oldest;
+        if !is_copying && !has_unneeded || self.durable() < self.written() {
             return;
         }
-        let has_new_segment = self.progress.segment > self.replaced;
-        if has_new_segment {
-            self.vacated = self.vacated.max(self.replaced);
+        if is_copying {
+            self.batch.replaced = self.replaced;
         }
-        let is_vacated = self.groups.values().all(|group| group.needed > self.replaced);
-        if !has_new_segment || is_vacated {
-            self.batch.rolls = true;
+        if is_copying && self.progress.segment > self.replaced {
+            self.vacated = self.vacated.max(self.replaced);
         }
         if self.batch.is_empty() {
             self.batch.bytes.resize(MARK_BYTES, 0);

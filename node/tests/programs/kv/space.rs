@@ -35,9 +35,9 @@ fn files(dir: &Path, id: &str) -> Vec<PathBuf> {
     entries.map(|entry| entry.expect("readable").path()).collect()
 }
 
-/// Returns the bytes that the files of a node take. Preallocated space takes none.
+/// Returns the bytes that the files of a node take beside its reserve. Holes take none.
 fn used_bytes(dir: &Path, id: &str) -> u64 {
-    let files = files(dir, id).into_iter();
+    let files = files(dir, id).into_iter().filter(|file| !file.ends_with("reserve"));
     files.filter_map(|file| fs::metadata(file).ok()).map(|file| file.blocks() * 512).sum()
 }
 

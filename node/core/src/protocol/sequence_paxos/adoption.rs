@@ -510,6 +510,11 @@ impl<M: StateMachine> Adoption<M> {
         matches!(self.bridge, Bridge::Saving(_) | Bridge::Outdated(_))
     }
 
+    /// Whether a pulled snapshot is being saved, or is saved.
+    pub fn has_snapshot(&self) -> bool {
+        self.is_saving() || matches!(self.bridge, Bridge::Saved(_))
+    }
+
     fn is_complete(&self) -> bool {
         let bridged = matches!(self.bridge, Bridge::NotNeeded | Bridge::Saved(_));
         // A snapshot may be newer than the offer. The offer is repeated.
