@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Fills real nodes that have little memory and disk, and runs each kind of call at its largest.
 
-A seed draws the limits, the number of groups, and the sizes of keys and values. It fails if a node ends, if an
-acknowledged key is lost, or if deleting does not free the room. The logs of a failed seed are kept.
+A seed draws the limits, the number of groups, and the sizes of keys and values. It fails if a node ends, if the
+cluster takes too few keys, if an acknowledged key is lost, or if deleting does not free the room. The logs of a failed seed are kept.
 Needs iproute2 and user namespaces. Exit codes: 0 no seed fails, 1 one does, 254 could not run.
 """
 

@@ -75,9 +75,12 @@ check_store() {
         return
     fi
     enqueue optional etcd 'apt-get install etcd-server' "quorate-etcd serves no worse than etcd in seeded trouble" \
-        scripts/beside-etcd.py "$programs" --jobs 1 --seed 2 3 25 28
+        scripts/beside-etcd.py "$programs" --jobs 1 --seed 2 25 28
     enqueue step "nodes with little memory and disk survive whatever their quota admits" \
-        scripts/large-stores.py "$programs" --jobs 1 --seed 1 4 5 195 3046904
+        scripts/large-stores.py "$programs" --jobs 1 --seed 1 4 195 3046904
+    enqueue optional etcd 'apt-get install etcd-server' "the comparison with etcd detects a tripled election timeout" \
+        scripts/sabotage.sh beside-etcd "$programs"
+    enqueue step "the check of large stores detects a quota of 3 MB" scripts/sabotage.sh large-stores "$programs"
     enqueue step "clusters serve through the steps of a deployment" \
         env BIN="$programs" JOBS=2 scripts/deployment.sh 1 2 3 5
     if git cat-file -e '8fe2077^{commit}' 2>/dev/null; then

@@ -43,6 +43,8 @@ class EtcdTrial:
         # The leases of consecutive keys; zero for none.
         self.leases = [0]
         self.first_fill = 0
+        # Beyond this number of keys, a node with a smaller disk than the others may fall behind.
+        self.keys_max = self.sizes.keys_on_disk(0) if self.sizes.keys_on_disk(0) < self.sizes.keys_on_disk(1) else 1 << 62
         self.backed_up = range(0)
 
     def steps(self) -> list[Callable[[], None]]:
@@ -58,8 +60,12 @@ class EtcdTrial:
     def port(self) -> int:
         return self.random.choice([node.port for node in self.cluster.nodes if node.process])
 
+    def ports(self) -> list[int]:
+        ports = [node.port for node in self.cluster.nodes if node.process]
+        return self.random.sample(ports, len(ports))
+
     def call(self, path: str, request: Json, port: int | None = None) -> Json:
-        return call(self.cluster, port or self.port(), path, request)
+        return call(self.cluster, [port] if port else self.ports(), path, request)
 
     def key(self, number: int) -> bytes:
         return (b"k%011d" % number).ljust(self.sizes.key_bytes, b"-")
@@ -80,11 +86,11 @@ class EtcdTrial:
 
     def write(self, numbers: range) -> bool:
         """Returns false if the cluster has refused some of the keys for lack of space."""
-        port = self.port()
+        ports = self.ports()
 
         def write_batch(start: int) -> bool:
             try:
-                self.call("kv/txn", self.puts(numbers[start:start + self.batch]), port)
+                call(self.cluster, ports, "kv/txn", self.puts(numbers[start:start + self.batch]))
             except RefusedError as error:
                 if error.has(NO_SPACE):
                     return False
@@ -111,17 +117,21 @@ class EtcdTrial:
         hashes = {self.call("maintenance/hashkv", {}, node.port).get("hash") for node in self.cluster.nodes}
         require(len(hashes) == 1, "the nodes have different keys")
 
-    def grow(self) -> None:
-        """Adds keys up to the quota. Those of the last, refused attempt may exist, too."""
-        while self.write(range(self.present.stop, self.present.stop + 2 * WRITERS * self.batch)):
-            self.present = range(self.present.start, self.present.stop + 2 * WRITERS * self.batch)
+    def grow(self, keys_max: int) -> None:
+        """Adds keys up to the quota, or `keys_max`. Those of the last, refused attempt may exist, too."""
+        while self.present.stop < keys_max:
+            stop = min(keys_max, self.present.stop + 2 * WRITERS * self.batch)
+            if not self.write(range(self.present.stop, stop)):
+                return
+            self.present = range(self.present.start, stop)
 
     def make_room(self) -> None:
-        """Deletes the last tenth of the keys, and at least those that were in flight at the limit."""
+        """Deletes the last tenth of the keys, at least those that were in flight, and all that the smallest disk lacks."""
         count = len(self.present)
-        self.present = self.present[:min(count * 9 // 10, count - WRITERS * self.batch)]
+        self.present = self.present[:min(count * 9 // 10, count - WRITERS * self.batch, self.keys_max)]
         self.delete(self.present.stop, 10**10)
         self.await_room()
+        self.cluster.await_healthy()
 
     def grant(self, ttl_s: int) -> int:
         return int(self.call("lease/grant", {"TTL": ttl_s})["ID"])
@@ -129,12 +139,15 @@ class EtcdTrial:
     def fill(self) -> None:
         self.await_room()
         self.leases = [self.grant(3600) for _ in range(self.random.choice([1, 1, 2, 7]))]
-        self.grow()
-        self.first_fill = self.first_fill or len(self.present)
-        require(self.present, "the first keys are refused")
+        self.grow(1 << 62)
+        if not self.first_fill:
+            taken = len(self.present) + 2 * WRITERS * self.batch
+            require(self.present, "the first keys are refused")
+            require(taken >= self.sizes.keys_min(), f"too little capacity: {taken} of {self.sizes.keys_min()} keys")
+            self.first_fill = len(self.present)
 
         def is_as_full() -> bool:
-            self.grow()
+            self.grow(1 << 62)
             return len(self.present) >= self.first_fill * 0.8
 
         self.cluster.await_that("the deleted keys can be written again", is_as_full, 60)
@@ -215,7 +228,6 @@ class EtcdTrial:
                 for start in range(0, len(self.present) // 2, self.batch):
                     self.cluster.await_that("the majority takes a put", self.put_at(port, start), 30)
             else:
-                self.put_at(self.port(), 0)()
                 self.cluster.await_full()
                 require(not self.write(self.present[:1]), "a put succeeds on full disks")
                 self.present = self.present[:len(self.present) * 9 // 10]
@@ -253,9 +265,10 @@ class EtcdTrial:
         require(found <= len(self.present), f"a watch has {found} events for {len(self.present)} keys")
 
     def delete_all(self, deletion: Callable[[int], object]) -> None:
-        """Deletes all keys at the quota. One node serves the deletion, and clients that watch and read the keys."""
-        self.grow()
+        """Deletes all keys near the quota. One node serves the deletion, and clients that watch and read the keys."""
+        self.grow(min(self.keys_max, self.first_fill * 19 // 20))
         self.delete(self.present.stop, 10**10)
+        self.cluster.await_healthy()
         revision = self.revision()
         port = self.port()
         with ThreadPoolExecutor(2) as pool:

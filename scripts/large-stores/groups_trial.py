@@ -80,9 +80,14 @@ class GroupsTrial:
             return len(self.present) >= max(1.0, self.first_fill * 0.8)
 
         self.cluster.await_that("the keys can be written", is_as_full, 60)
-        self.first_fill = self.first_fill or len(self.present)
-        self.delete(sorted(set(wanted) - set(self.present[:len(self.present) * 8 // 10])))
+        if not self.first_fill:
+            self.first_fill = len(self.present)
+            keys_min = self.sizes.keys_min()
+            require(self.first_fill >= keys_min, f"too little capacity: {self.first_fill} of {keys_min} keys")
+        kept = min(len(self.present) * 8 // 10, self.sizes.keys_on_disk(0))
+        self.delete(sorted(set(wanted) - set(self.present[:kept])))
         self.await_room()
+        self.cluster.await_healthy()
 
     def overwrite(self) -> None:
         self.letter = chr((ord(self.letter) - ord("a") + 1) % 26 + ord("a"))

@@ -16,8 +16,9 @@ NO_SPACE = "database space exceeded"
 COMPACTED = "required revision has been compacted"
 NO_LEASE = "requested lease not found"
 TIMED_OUT = "request timed out"
+WITHDRAWN = "use another node"
 # The errors after which a client repeats its call.
-PASSING = ("too many requests", "no leader", TIMED_OUT, "no connection", "use another node")
+PASSING = ("too many requests", "no leader", TIMED_OUT, "no connection", WITHDRAWN)
 PAIR_MARK = b'"create_revision"'
 
 
@@ -55,16 +56,18 @@ def call_once(port: int, path: str, request: Json) -> Json:
         return reply
 
 
-def call(cluster: LimitedCluster, port: int, path: str, request: Json) -> Json:
-    """Repeats a call while the cluster is busy or has no leader."""
+def call(cluster: LimitedCluster, ports: list[int], path: str, request: Json) -> Json:
+    """Repeats a call while the cluster is busy or has no leader; at the next of `ports` if a node has no room."""
     deadline = time.monotonic() + TIMEOUT_S / 2
     may_have_run = False
     while True:
         try:
-            return call_once(port, path, request)
+            return call_once(ports[0], path, request)
         except RefusedError as error:
             if may_have_run and path == "lease/revoke" and error.has(NO_LEASE):
                 return {}
+            if error.has(WITHDRAWN):
+                ports = ports[1:] + ports[:1]
             may_have_run |= error.has(TIMED_OUT)
             if not error.has(*PASSING) or time.monotonic() > deadline:
                 raise

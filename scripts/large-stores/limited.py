@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -22,8 +23,6 @@ TIMEOUT_S = 120
 PROGRAM_MB = 32
 # What the faster allocator of a node with ample memory keeps.
 AMPLE_BASE_MB = 100
-# What a node frees for deletions if its disk is full.
-RESERVE_BYTES = 8 << 20
 IN_NAMESPACES = "LARGE_STORES_IN_NAMESPACES"
 # The network is private, so each cluster can have fixed ports.
 BASE_PORTS = itertools.count(7001, 10)
@@ -88,20 +87,18 @@ class LimitedNode:
         return max(self.earlier_peak_mb, self.status_mb("VmHWM"))
 
     def files_mb(self) -> int:
+        """The size of all files but the reserve."""
         size_bytes = 0
         for file in (self.volume / "data").iterdir():
             with contextlib.suppress(FileNotFoundError):
-                size_bytes += file.stat().st_blocks * 512
+                size_bytes += 0 if file.name == "reserve" else file.stat().st_blocks * 512
         return size_bytes // MB
 
-    def free_bytes(self) -> int:
-        return shutil.disk_usage(self.volume).free
-
-    def fill_disk(self, left_bytes: int = 0) -> None:
+    def fill_disk(self) -> None:
         """Takes the free space, as another program would."""
         with (self.volume / "other").open("ab", buffering=0) as file:
             try:
-                while self.free_bytes() > left_bytes:
+                while True:
                     file.write(bytes(1 << 20))
             except OSError as error:
                 if error.errno != errno.ENOSPC:
@@ -231,21 +228,39 @@ class LimitedCluster:
 
     @contextlib.contextmanager
     def full_disks(self, nodes: list[LimitedNode]) -> Iterator[None]:
-        for node in nodes:
-            node.fill_disk()
-        yield
+        """Fills the disks, and keeps taking all that the nodes free."""
+        has_ended = threading.Event()
+
+        def fill() -> None:
+            for node in nodes:
+                node.fill_disk()
+
+        def keep_filling() -> None:
+            while not has_ended.wait(0.02):
+                fill()
+
+        fill()
+        thread = threading.Thread(target=keep_filling)
+        thread.start()
+        try:
+            yield
+        finally:
+            has_ended.set()
+            thread.join()
         for node in nodes:
             (node.volume / "other").unlink()
 
-    def await_full(self) -> None:
-        """Takes what the nodes free of their own files, but not their reserves, until that has ended."""
-        def is_settled() -> bool:
-            for node in self.nodes:
-                node.fill_disk(RESERVE_BYTES)
-            time.sleep(3)
-            return all(node.free_bytes() <= RESERVE_BYTES for node in self.nodes)
+    def health(self) -> tuple[bool, str]:
+        """Whether `kv health` succeeds, and what it prints."""
+        line = [str(self.programs / "kv"), *self.kv_options(), "health", "--json"]
+        done = subprocess.run(line, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        return done.returncode == 0, done.stdout
 
-        self.await_that("the nodes free no more of their disks", is_settled)
+    def await_full(self) -> None:
+        self.await_that("the cluster refuses puts", lambda: "refuses_puts" in self.health()[1], 30)
+
+    def await_healthy(self) -> None:
+        self.await_that("all voters keep up", lambda: self.health()[0])
 
     def await_freed(self, memory_mb: int) -> None:
         """Waits until nodes without keys and clients have returned their disk, and all but `memory_mb`."""

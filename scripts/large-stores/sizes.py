@@ -6,6 +6,13 @@ from dataclasses import dataclass
 
 MB = 1_000_000
 AMPLE_MB = 4000
+# What a node needs by the manual: a multiple of its data, and a fixed size. Each key counts with further bytes.
+DISK_FACTOR = 2.3
+DISK_BASE_MB = 20
+PAIR_BYTES = 32
+# Even the smallest node has a quota of this fraction of its memory.
+MEMORY_FACTOR = 12
+PAIR_MEMORY_BYTES = 128
 
 
 @dataclass(frozen=True)
@@ -22,6 +29,19 @@ class Sizes:
 
     def memory_bytes(self, node: int) -> int:
         return (AMPLE_MB if node in self.ample else self.memory_mb) * MB
+
+    def keys_on_disk(self, rank: int) -> int:
+        """The number of keys that the disk with this rank holds by the manual, from 0 for the smallest."""
+        if not self.disks_mb:
+            return 1 << 62
+        data_bytes = (sorted(self.disks_mb)[rank] - DISK_BASE_MB) * MB / DISK_FACTOR
+        return int(data_bytes / (self.key_bytes + self.value_bytes + PAIR_BYTES))
+
+    def keys_min(self) -> int:
+        """The least number of keys that the cluster must take: what the memory holds, and the disks of a quorum."""
+        memory_bytes = min(self.memory_bytes(node) for node in (1, 2, 3))
+        in_memory = memory_bytes // MEMORY_FACTOR // (self.key_bytes + self.value_bytes + PAIR_MEMORY_BYTES)
+        return min(in_memory, self.keys_on_disk(1))
 
     def __str__(self) -> str:
         disks = "/".join(map(str, self.disks_mb)) + " MB" if self.disks_mb else "large"
