@@ -117,7 +117,7 @@ pub struct Plan {
     pub quota_backend_bytes: i64,
     /// Allow client and peer URLs without certificates beyond loopback: any machine that reaches such a port may get
     /// all keys
-    #[arg(long, env = "QUORATE_INSECURE", hide_env_values = true, value_parser = BoolishValueParser::new())]
+    #[arg(long, env = "QUORATE_INSECURE", hide_env_values = true, value_parser = is_on)]
     #[arg(help_heading = ACCESS)]
     pub insecure: bool,
     /// Skip the checks of rights that release 0.3 lacked: those of leases, compactions, the status, the lists of
@@ -156,6 +156,9 @@ pub struct Plan {
     /// The settings of etcd that have no effect.
     #[arg(skip)]
     pub ignored_settings: Vec<String>,
+    /// One of them that would restrict who may join.
+    #[arg(skip)]
+    pub peer_restriction: Option<String>,
     /// Whether the program is called `etcd`, or has its flags for a cluster. It then has etcd's defaults.
     #[arg(skip)]
     pub is_as_etcd: bool,
@@ -325,14 +328,15 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         // Playbooks read this line.
         grammar = grammar.display_name("etcd Version:").version(ETCD_VERSION);
     }
-    let settings::Completed { arguments, added, ignored, restricts_peers } =
+    let settings::Completed { arguments, added, ignored, peer_restriction } =
         settings::complete(arguments, std::env::vars_os())
             .map_err(|why| clap::Error::raw(ErrorKind::UnknownArgument, why))?;
     let matches = usage::matches(&mut grammar, &arguments, GUESSES);
     let matches = matches.map_err(|error| name_variable(error, &added))?;
-    let mut plan = Plan { ignored_settings: ignored, ..Plan::from_arg_matches(&matches)? };
+    let mut plan =
+        Plan { ignored_settings: ignored, peer_restriction, ..Plan::from_arg_matches(&matches)? };
     plan.is_as_etcd = is_etcd || plan.founding.initial_cluster.is_some();
-    plan.founding.complete(restricts_peers);
+    plan.founding.complete(plan.peer_restriction.is_some());
     if let Some(level) = plan.log_level.as_ref().filter(|_| plan.run.log == LevelFilter::INFO) {
         plan.run.log = level.parse().unwrap_or(LevelFilter::ERROR);
     }
@@ -395,6 +399,15 @@ fn name_variable(error: clap::Error, added: &[(String, String)]) -> clap::Error 
             clap::Error::raw(error.kind(), format!("{mistake}; {flag} comes from {variable}"))
         }
         None => error,
+    }
+}
+
+/// Parses `QUORATE_INSECURE`, which is off if it is empty.
+fn is_on(text: &str) -> Result<bool, &'static str> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "1" | "yes" | "on" => Ok(true),
+        off if off.is_empty() || table::OFF.contains(&off) => Ok(false),
+        _ => Err("set QUORATE_INSECURE to true or false"),
     }
 }
 

@@ -138,7 +138,8 @@ fn chosen(plan: &Plan) -> Result<PathBuf, Failure> {
     let is_named = plan.founding.several().is_some() || named.join(founder::FILE).exists();
     let own = if is_named { named } else { DEFAULT.into() };
     let of_etcd = PathBuf::from(format!("{name}.etcd"));
-    match !own.exists() && plan.is_as_etcd && of_etcd.join("member").exists() {
+    let replaces_etcd = plan.is_as_etcd || plan.founding.name.is_some();
+    match !own.exists() && replaces_etcd && of_etcd.join("member").exists() {
         true => Err(has_data_of_etcd(&of_etcd)),
         false => Ok(own),
     }

@@ -18,8 +18,8 @@ pub struct Completed {
     pub added: Vec<(String, String)>,
     /// The settings that have no effect, as the user wrote them.
     pub ignored: Vec<String>,
-    /// Whether one of them would restrict who may join.
-    pub restricts_peers: bool,
+    /// One of them that would restrict who may join.
+    pub peer_restriction: Option<String>,
 }
 
 struct Setting {
@@ -36,7 +36,7 @@ pub fn complete(
 ) -> Result<Completed, String> {
     let (mut settings, arguments) = split(arguments);
     let mut completed =
-        Completed { arguments, added: Vec::new(), ignored: Vec::new(), restricts_peers: false };
+        Completed { arguments, added: Vec::new(), ignored: Vec::new(), peer_restriction: None };
     let has = |names: &[&str]| {
         completed.arguments.iter().filter_map(flag).any(|it| names.contains(&&*it.0))
     };
@@ -74,7 +74,7 @@ pub fn complete(
                 refused.push(setting.as_written())
             }
             Kind::OfPeers if !setting.value.is_empty() => {
-                completed.restricts_peers = true;
+                completed.peer_restriction = Some(setting.as_written());
                 if has_peers { &mut refused } else { &mut completed.ignored }
                     .push(setting.as_written());
             }

@@ -178,6 +178,12 @@ impl Founder {
     }
 
     fn check_access(&self, plan: &Plan, port: &Port) -> Result<(), Failure> {
+        if let Some(setting) = &plan.peer_restriction {
+            return Err(Failure::arguments(format!(
+                "{setting} is not supported, so a certificate that it excludes could get the secret \
+                 of the cluster; remove it, and trust an authority that has signed only the members"
+            )));
+        }
         if port.checks_peers() || port.address.ip().to_canonical().is_loopback() || plan.insecure {
             return Ok(());
         }

@@ -54,6 +54,17 @@ async fn first_member_with_a_lost_disk_founds_no_second_cluster() {
 }
 
 #[tokio::test]
+async fn member_with_a_peer_port_refuses_a_later_restriction_of_peers() {
+    let founders = Founders::new("http");
+    let url = format!("--initial-advertise-peer-urls=http://{}:2380", founders.ip);
+    let flags = ["--name=a", &url, ANY_PORT[0], ANY_PORT[1], FAST];
+    Node::start(founders.dir.path(), &flags).await.ready().await;
+    let (code, said) =
+        cluster::refused(founders.dir.path(), &[&flags[..], &["--peer-crl-file=a"]].concat());
+    assert!(code == 254 && said.contains("--peer-crl-file is not supported"), "{said}");
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn member_adopts_a_peer_url_at_a_later_start_and_grows() {
     let mut founders = Founders::new("http");

@@ -205,6 +205,8 @@ fn bad_start_gets_one_line_and_changes_no_file() {
         ),
         (&[listen, any, "ETCD_MAX_REQUEST_BYTES=99000000"], 254, "comes from ETCD_MAX_REQUEST"),
         (&[listen, any, "--data-dir=groups"], 254, "no directory data"),
+        (&[listen, any, "--name=old"], 254, "old.etcd: has the data of etcd"),
+        (&[listen, "http://0.0.0.0:0", "QUORATE_INSECURE="], 254, "allow it with --insecure"),
         (&[listen, any, "--data-dir=old.etcd"], 254, "kv restore --from-etcd"),
         (
             &[listen, any, "--id=1", "--cluster=groups/cluster.json", "--data=n1"],

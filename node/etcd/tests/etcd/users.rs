@@ -286,6 +286,21 @@ async fn users_need_all_members() {
 }
 
 #[tokio::test]
+async fn backup_with_roles_does_not_switch_authentication_off() {
+    let ((_source, from, source), (_target, to, dir)) =
+        tokio::join!(Node::single(&[]), Node::single(&[CHEAP]));
+    from.put("secret", "s").await;
+    from.run("Auth/RoleAdd", AuthName { name: "r".into() }).await.unwrap();
+    to.enable_users().await;
+    let (cluster, backup) = ("--cluster=default.quorate/cluster.json", dir.path().join("backup"));
+    assert_eq!(kv(source.path(), &[cluster, "backup", backup.to_str().unwrap()]).0, 0);
+
+    let (code, said) = kv(dir.path(), &[cluster, "restore", "backup"]);
+    assert!(code == 1 && said.contains("auth disable") && said.lines().count() == 1, "{said}");
+    assert_eq!(text(to.try_get("secret").await), "user name is empty");
+}
+
+#[tokio::test]
 async fn copy_without_the_users_needs_a_flag() {
     let ((source, from, _kept), (_target, to, dir)) =
         tokio::join!(Node::single(&[CHEAP]), Node::single(&[]));

@@ -42,6 +42,9 @@ impl Kv {
         if has_users || target == Target::Unfinished {
             replaced = self.current_users()?;
         }
+        if has_users {
+            users::check_replacement(&replaced, &head.users)?;
+        }
 
         let count = backup.count;
         let mut restorer = self.start_restore(target, Some(revision), count)?;

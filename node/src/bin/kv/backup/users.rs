@@ -3,7 +3,7 @@
 
 use node::backup::pairs;
 use node::internal::pages;
-use node::kv::mvcc::{Edit, Operation};
+use node::kv::mvcc::{Edit, GUARD, Operation};
 use node::wire::GroupId;
 
 use super::super::{Kv, Stop};
@@ -19,6 +19,18 @@ impl Kv {
         let (mut download, _) = Download::start(self, GroupId(0), pages::OF_LEVEL_2)?;
         download.users()
     }
+}
+
+/// Fails if `users` would switch off the authentication that an operator has switched on. Both are blocks of pairs.
+pub(super) fn check_replacement(earlier: &[u8], users: &[u8]) -> Result<(), Stop> {
+    let are_enabled = |users| pairs(users).flatten().any(|(name, _)| name == GUARD);
+    if are_enabled(earlier) && !are_enabled(users) && !are_of_restore(earlier) {
+        return Err(Stop::refused(
+            "the backup has users or roles with authentication off, so every client could read and \
+             write all keys; keep clients out, run etcdctl auth disable, restore, and enable it again",
+        ));
+    }
+    Ok(())
 }
 
 /// Replaces the users, before there is a key that they protect. Both are blocks of pairs.
