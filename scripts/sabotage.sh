@@ -9,7 +9,7 @@ set -euo pipefail
 
 case ${1-} in
 large-stores) flag=--quota-backend-bytes=3000000 seed=1 report='too little capacity' ;;
-beside-etcd) flag=--election-timeout=3000 seed=61 report='outage_s' ;;
+beside-etcd) flag=--election-timeout=3000 seed=61 report='^FAILS.*; outage_s' ;;
 *) seed= ;;
 esac
 if [ -z "$seed" ] || [ ! -x "${2-}/quorate-etcd" ]; then
@@ -27,4 +27,4 @@ chmod +x "$work/quorate-etcd"
 code=0
 TMPDIR=$work "$(dirname "$0")/$1.py" "$work" --seed "$seed" >"$work/output" || code=$?
 cat "$work/output"
-[ "$code" -eq 1 ] && grep -q "$report" "$work/output"
+[ "$code" -eq 1 ] && grep -qE "$report" "$work/output"

@@ -105,7 +105,7 @@ def deficits(case: Case, ours: Service, theirs: Service) -> list[str]:
     # The time after which etcd gives up a request.
     request_timeout_s = 5 + 2 * election_s
     limits = {
-        "outage_s": theirs.outage_s + election_s + 1,
+        "outage_s": theirs.outage_s + election_s + 0.5,
         "latency_s": 1.5 * theirs.latency_s + 0.05,
         "failed_calls": 1.25 * theirs.failed_calls + case.load.clients / 6,
         "failure_s": max(theirs.failure_s, request_timeout_s) + 3,
