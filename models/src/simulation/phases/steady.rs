@@ -81,6 +81,8 @@ fn slow_down_links(world: &mut World) -> Result<(), Violation> {
     world.heal_links(latency_us..latency_us + jitter_us, 0);
     put_within(world, put_us_max)?;
     put_within(world, put_us_max)?;
+    // The sudden silence may cause an election, and the news of that silence is slow, too.
+    world.run_for(4 * latency_us)?;
     with_changes_of_leader(world, 0, |world| put_within(world, put_us_max))?;
 
     let decided = Index(world.decided_count());
