@@ -105,13 +105,13 @@ fn traced(cluster: &Cluster, id: NodeId, fault: &str, trace: &Path) -> Option<Co
     let node = cluster.command(id);
     let mut command = Command::new("strace");
     command.env_remove("LD_LIBRARY_PATH");
-    command.args(["-f", "-D", "--seccomp-bpf", "-qq", "-o"]).arg(trace);
+    command.args(["-f", "-y", "-D", "--seccomp-bpf", "-qq", "-o"]).arg(trace);
     command.args(["-e", &format!("trace={calls}"), "-e", &format!("inject={fault}")]);
     command.arg(node.get_program()).args(node.get_args());
     Some(command)
 }
 
-/// Each node runs with one fault, until it has ended or has run long enough.
+/// A node repeats what only frees or takes room. Each node runs with one fault, until it has ended or has run long enough.
 #[test]
 #[ignore = "slow"]
 fn node_stops_after_any_failed_call_to_its_disk() {
@@ -145,11 +145,16 @@ fn node_stops_after_any_failed_call_to_its_disk() {
             thread::sleep(Duration::from_millis(10));
         }
         let text = fs::read_to_string(&trace).unwrap_or_default();
-        let injected = text.lines().find(|line| line.contains("INJECTED"));
+        let mut injected = text.lines().filter(|line| line.contains("INJECTED"));
         // The dynamic linker searches libraries in several directories.
         let data = cluster.file(id, "data").display().to_string();
         let is_harmless = |call: &&str| fault.starts_with("openat") && !call.contains(&data);
-        if let Some(call) = injected.filter(|call| !is_harmless(call)) {
+        let is_repeated = |call: &&str| {
+            let is_of_room = call.contains("/snapshot-") || call.contains("/reserve");
+            is_of_room && !fault.starts_with("unlink")
+                || fault.contains("ENOSPC") && !fault.contains("sync")
+        };
+        if let Some(call) = injected.find(|call| !is_harmless(call) && !is_repeated(call)) {
             let code = cluster.ended(id).code();
             let log = cluster.log(id).split_off(since);
             assert!(matches!(code, Some(1 | 254)), "{code:?} after {call}\n{log}");

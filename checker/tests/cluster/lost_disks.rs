@@ -209,6 +209,7 @@ fn idle_node_survives_a_full_disk() {
     cluster.nodes.kill(three);
     // There is no room for a new identity file, and node 1 has to record the next start of node 3.
     let unfinished = cluster.file(one, "data/identity.new");
+    fs::remove_file(&unfinished).expect("it keeps that room");
     symlink("/dev/full", &unfinished).expect("nothing is there");
     cluster.launch(&[three]);
     cluster.wait_for_log(one, "disk is full");

@@ -59,6 +59,8 @@ pub struct Claim {
     pub reserve_bytes: u64,
     /// Smaller images get no file in advance.
     pub step_bytes: u64,
+    /// The zeros after the last record of the log.
+    pub zeroed_bytes: u64,
     /// What should stay free.
     pub kept_bytes: u64,
 }

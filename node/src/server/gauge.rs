@@ -24,19 +24,27 @@ pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
         is_full |= result.is_err_and(|error| error.kind() == ErrorKind::QuotaExceeded);
     };
 
+    // Without zeros to overwrite, deletions need free space: some beside a snapshot, and more beside its headroom.
+    let reserve = dir.join(RESERVE);
+    let has_reserve = storage.allocated_bytes(&reserve).is_some();
+    let (least_bytes, left_bytes) = match has_reserve || claim.zeroed_bytes > 2 * claim.kept_bytes {
+        true => (0, claim.kept_bytes),
+        false => (2 * claim.kept_bytes, 4 * claim.kept_bytes),
+    };
+
     let mut next_snapshots_bytes = 0;
     let mut unowned_bytes = 0;
     for &(group, _, live_bytes) in &claim.snapshots {
         let path = images.next_file(group);
-        let reach_bytes = storage.allocated_bytes(&path).unwrap_or(0) + free_bytes();
+        let owned_bytes = storage.allocated_bytes(&path).unwrap_or(0);
+        let reach_bytes = owned_bytes + free_bytes();
         let headroom_bytes =
             live_bytes / HEADROOM_FRACTION + claim.kept_bytes / claim.snapshots.len() as u64;
-        let wanted_bytes = reach_bytes
-            .saturating_sub(claim.kept_bytes)
-            .clamp(live_bytes, live_bytes + headroom_bytes);
+        let wanted_bytes =
+            reach_bytes.saturating_sub(left_bytes).clamp(live_bytes, live_bytes + headroom_bytes);
         if live_bytes < claim.step_bytes {
             note(resize(storage, &path, 0));
-        } else if live_bytes <= reach_bytes {
+        } else if live_bytes <= owned_bytes || live_bytes + least_bytes <= reach_bytes {
             note(resize(storage, &path, wanted_bytes));
         }
         let owned_bytes = storage.allocated_bytes(&path).unwrap_or(0);
@@ -45,8 +53,7 @@ pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
     }
 
     // The snapshots come first, because only they end a lack of room.
-    let reserve = dir.join(RESERVE);
-    let lacks_reserve = claim.reserve_bytes > 0 && storage.allocated_bytes(&reserve).is_none();
+    let lacks_reserve = claim.reserve_bytes > 0 && !has_reserve;
     if lacks_reserve && free_bytes() >= unowned_bytes + claim.reserve_bytes + claim.kept_bytes {
         note(write_reserve(images, claim.reserve_bytes));
     }
@@ -58,7 +65,7 @@ pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
         let Some(owned_bytes) = storage.allocated_bytes(&path) else { continue };
         let wanted_bytes = storage.allocated_bytes(&images.next_file(group)).unwrap_or(0);
         let size_bytes = storage.size_bytes(&path).unwrap_or(u64::MAX);
-        let reach_bytes = (owned_bytes + free_bytes()).saturating_sub(claim.kept_bytes);
+        let reach_bytes = (owned_bytes + free_bytes()).saturating_sub(left_bytes);
         if owned_bytes < wanted_bytes && wanted_bytes <= reach_bytes {
             _ = storage.open(&path).and_then(|mut file| storage.allocate(&mut file, wanted_bytes));
         } else if owned_bytes.saturating_sub(claim.step_bytes) > wanted_bytes.max(size_bytes) {

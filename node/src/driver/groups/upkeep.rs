@@ -1,19 +1,17 @@
 //! Keeps the groups within the [`Budget`] of their node, and frees the [`Space`] of old values.
 
+mod intake;
+
 use super::super::Settings;
 use super::super::budget::{Allowance, Budget, Load, Volume};
 use super::super::host::{Host, Job};
 use super::super::saves::{Claim, Order};
-use super::super::shortage::{self, Place, Puts, Shortage, Shortages, Voter};
+use super::super::shortage::{Shortage, Shortages};
 use super::super::space::{Space, Usage};
 use super::{Group, Groups};
 use crate::advice::MAKE_ROOM;
-use crate::kv::Store;
 use crate::kv::mvcc::Revision;
-use crate::protocol::{
-    Envelope, Image, Input, Intake, LogRoom, Member, Message, NodeId, Replica, Roster,
-};
-use std::collections::BTreeMap;
+use crate::protocol::{Image, Input, LogRoom};
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 
@@ -23,10 +21,6 @@ const STEPS: u64 = 32;
 const TIGHT_INTERVAL: Duration = Duration::from_millis(10);
 /// The time for which a node has nothing to free before it counts as full. Some file systems free blocks late.
 const DOUBT: Duration = Duration::from_millis(500);
-/// The time after which a node asks again for a snapshot that was too large. Each request makes the peer keep its log.
-const PULL_PAUSE: Duration = Duration::from_secs(30);
-/// A peer without room is offered a new snapshot once the data has shrunk by this fraction.
-const SHRUNK_FRACTION: u64 = 16;
 
 #[derive(Clone)]
 pub(super) struct Upkeep {
@@ -75,32 +69,6 @@ impl Upkeep {
     pub fn check_soon(&mut self, now: Instant) {
         self.due = Some(now);
     }
-
-    fn has_short_peer(&self, replica: &Replica<Store>, now: Instant) -> bool {
-        let is_short = |node| self.shortages.of_peer(node, now) > Some(Shortage::Waiting);
-        replica.config().members.iter().any(is_short)
-    }
-
-    /// Whether a group must not ask for a snapshot, because that cannot fit.
-    pub fn withholds_pulls(&self, group: &Group, now: Instant) -> bool {
-        self.refuses_image(group, now, PULL_PAUSE)
-    }
-
-    /// Whether a snapshot that does not fit was offered to `group` within the last `period`.
-    fn refuses_image(&self, group: &Group, now: Instant, period: Duration) -> bool {
-        group.refused_image.is_some_and(|(size_bytes, offered)| {
-            now < offered + period
-                && size_bytes > self.image_bytes_max(group)
-                && group.replica.may_lack_entries()
-        })
-    }
-
-    /// The size of the largest snapshot that a group can take from a peer.
-    fn image_bytes_max(&self, group: &Group) -> u64 {
-        let Allowance { growth_bytes, free_memory_bytes, .. } = self.allowance;
-        let live_bytes = group.replica.machine().image_bytes();
-        live_bytes.saturating_add_signed(growth_bytes).min(free_memory_bytes)
-    }
 }
 
 impl Groups {
@@ -121,11 +89,6 @@ impl Groups {
         let config = self.groups[0].replica.config();
         let average_bytes = self.log.size().size_bytes / self.groups.len() as u64;
         self.upkeep.is_tight || average_bytes > config.snapshot_bytes.midpoint(config.log_bytes_max)
-    }
-
-    /// Whether this node has no room for more data.
-    pub fn lacks_room(&self) -> bool {
-        self.upkeep.shortages.own > Some(Shortage::Waiting)
     }
 
     /// The memory that this node may use.
@@ -180,62 +143,6 @@ impl Groups {
         }
     }
 
-    /// Handles a message that concerns the room of a node. Returns any other.
-    pub(super) fn unless_of_room(&mut self, envelope: Envelope) -> Option<Envelope> {
-        if envelope.group == shortage::GROUP {
-            if self.upkeep.shortages.receive(envelope.from, &envelope.message, self.now) {
-                self.upkeep.check_soon(self.now);
-            }
-            return None;
-        }
-        let Message::SnapshotPiece { size_bytes, offset, .. } = envelope.message else {
-            return Some(envelope);
-        };
-        let at = self.position(envelope.group)?;
-        let group = &mut self.groups[at];
-        // The room shrinks while a snapshot arrives, so its first piece decides for all.
-        if offset == 0 {
-            let free_bytes = self.upkeep.image_bytes_max(group);
-            if size_bytes > free_bytes && group.refused_image.is_none() {
-                warn!(
-                    needed_bytes = size_bytes,
-                    free_bytes,
-                    "cannot catch up: a snapshot does not fit the free disk or memory; give \
-                     this node more memory, delete keys, or {MAKE_ROOM}"
-                );
-            }
-            group.refused_image = (size_bytes > free_bytes).then_some((size_bytes, self.now));
-            self.upkeep.check_soon(self.now);
-        }
-        group.refused_image.is_none().then_some(envelope)
-    }
-
-    /// Returns a node that `next` would make a voter of the group at `at`, although it lacks room.
-    pub(super) fn new_voter_without_room(&self, at: usize, next: &Roster) -> Option<NodeId> {
-        let members = &self.groups[at].replica.config().members;
-        let is_new = |node: &NodeId| members.position(*node).is_none_or(|it| !members.votes(it));
-        let voters = next.members.list().iter().filter(|member| member.votes);
-        let mut new_voters = voters.map(|member| member.node).filter(is_new);
-        new_voters.find(|node| self.upkeep.shortages.of_peer(*node, self.now).is_some())
-    }
-
-    /// Passes the announcement of a shortage to `send`, for each peer, if one is due.
-    pub(super) fn announce_shortage(&mut self, send: &mut impl FnMut(&Envelope)) {
-        let Some(message) = self.upkeep.shortages.announcement(self.now) else { return };
-        let configs = self.groups.iter().map(|group| group.replica.config());
-        let peers: BTreeMap<_, _> =
-            configs.flat_map(|config| config.members.iter().map(move |to| (to, config))).collect();
-        for (to, config) in peers.into_iter().filter(|(to, config)| *to != config.node) {
-            send(&Envelope {
-                group: shortage::GROUP,
-                from: config.node,
-                disk: config.disk,
-                to,
-                message: message.clone(),
-            });
-        }
-    }
-
     fn load_of(&self, host: &dyn Host, usages: &[Usage]) -> Load {
         let progress = self.log.progress();
         let mut load = Load {
@@ -286,6 +193,7 @@ impl Groups {
             snapshots: self.groups.iter().zip(usages).map(wanted).collect(),
             reserve_bytes: if is_waiting { 0 } else { budget.reserve_bytes },
             step_bytes: budget.step_bytes(),
+            zeroed_bytes: load.zeroed_bytes,
             kept_bytes: budget.kept_bytes(),
         })));
     }
@@ -380,51 +288,6 @@ impl Groups {
         pays
     }
 
-    fn set_intake(&mut self, at: usize) {
-        let Allowance { shortage: mut own, spare_bytes, outruns_save, .. } = self.upkeep.allowance;
-        let group = &self.groups[at];
-        let place = if group.replica.leads() {
-            Place::Leader
-        } else if group.replica.is_far_behind() {
-            Place::FarBehind
-        } else {
-            Place::Follower
-        };
-        // Old puts would take the reserve, or the room of the next snapshot.
-        let is_full =
-            own == Some(Shortage::Full) && spare_bytes < Some(self.upkeep.budget.margin_bytes());
-        if is_full && place == Place::FarBehind
-            || self.upkeep.refuses_image(group, self.now, 2 * PULL_PAUSE)
-        {
-            own = Some(Shortage::Exhausted);
-            self.upkeep.shortages.own = own;
-        }
-        let Group { replica, output, puts, lagging, .. } = &mut self.groups[at];
-        let (config, suspects) = (replica.config(), replica.status().suspects);
-        let members = config.members.list().iter().filter(|member| member.votes);
-        let voter = |Member { node, .. }: &Member| Voter {
-            shortage: if *node == config.node {
-                own
-            } else {
-                self.upkeep.shortages.of_peer(*node, self.now)
-            },
-            is_suspected: suspects.contains(node),
-        };
-        let voters = Vec::from_iter(members.clone().map(voter));
-
-        *puts = shortage::puts(own, &voters);
-        let limit = if *puts == Puts::Refused { Shortage::Exhausted } else { Shortage::Full };
-        let short = members.zip(&voters).filter(|(_, voter)| voter.shortage >= Some(limit));
-        *lagging = short.map(|(member, _)| member.node).collect();
-        let intake = match shortage::intake(own, &voters, place) {
-            Intake::Open if outruns_save && self.upkeep.is_tight => Intake::Paused,
-            intake => intake,
-        };
-        if replica.set_intake(intake, output) {
-            self.touch(at);
-        }
-    }
-
     pub(super) fn extend_log(&mut self, at: usize) {
         let group = &mut self.groups[at];
         let spare_bytes = self.upkeep.allowance.spare_bytes;
@@ -433,30 +296,6 @@ impl Groups {
             free_bytes: spare_bytes.unwrap_or(0) / 2,
             awaits_deletions: group.refuses_puts() && spare_bytes.is_none(),
         });
-    }
-
-    /// A peer without room takes no entries, so only a snapshot can show it that the data has shrunk.
-    fn offer_smaller_snapshots(&mut self, live_bytes: u64) {
-        let Groups { groups, upkeep, now, .. } = self;
-        let has_short_peer = |group: &Group| upkeep.has_short_peer(&group.replica, *now);
-        let is_complete =
-            |group: &Group| !has_short_peer(group) && group.replica.status().suspects.is_empty();
-        let is_awaited =
-            |at: &usize| groups[*at].puts == Puts::Taken && has_short_peer(&groups[*at]);
-        let awaited = Vec::from_iter((0..groups.len()).filter(is_awaited));
-        let has_shrunk = live_bytes + live_bytes / SHRUNK_FRACTION < upkeep.peak_bytes;
-
-        let offers = has_shrunk && upkeep.space.is_quiet() && !awaited.is_empty();
-        if offers || groups.iter().all(is_complete) {
-            upkeep.peak_bytes = live_bytes;
-        }
-        for at in awaited.into_iter().filter(|_| offers) {
-            let Group { replica, output, .. } = &mut self.groups[at];
-            if replica.leads() {
-                replica.give_up_entries(output);
-                self.touch(at);
-            }
-        }
     }
 
     /// Takes the next steps that free the space of old values: see [`Space`].

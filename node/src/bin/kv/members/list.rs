@@ -128,6 +128,9 @@ fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
         return ": runs an earlier release, which lacks level 2; start it with this one".to_owned();
     }
     match views_of(views, member) {
+        Some(View { lacks_room: true, .. }) => {
+            format!(": has no room for more data; see the log of {node}")
+        }
         Some(View { connected: true, .. }) => String::new(),
         Some(_) => format!(": does not reach a majority; see the log of {node}"),
         None if views.contains_key(&node) => {
