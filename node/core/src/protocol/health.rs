@@ -76,10 +76,14 @@ impl ProgressWatch {
         }
     }
 
-    /// Counts a tick of a follower.
-    fn follower_tick(&mut self, decided: Index) {
+    /// Counts a tick of a follower. While its disk `hangs`, it gets only the few entries that come with repeated ones,
+    /// which is no progress.
+    fn follower_tick(&mut self, decided: Index, hangs: bool) {
         self.wait = None;
         self.served = NodeSet::default();
+        if hangs {
+            self.standstill = self.standstill.map(|(_, ticks)| (decided, ticks));
+        }
         self.standstill.take_if(|(index, _)| *index != decided);
         if core::mem::take(&mut self.is_behind) {
             self.standstill = Some((decided, ticks_at(self.standstill, decided)));
@@ -149,7 +153,7 @@ impl<M: StateMachine> Replica<M> {
             let waits = self.election.is_connected() && leader.awaits_entries(&self.acceptor);
             watch.leader_tick(config, waits.then_some(self.acceptor.decided));
         } else {
-            watch.follower_tick(self.acceptor.decided);
+            watch.follower_tick(self.acceptor.decided, self.election.is_stalled());
         }
     }
 
