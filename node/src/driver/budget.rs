@@ -191,7 +191,8 @@ impl Budget {
             outruns_save: has_saved && spare_bytes.is_none() && taken_bytes > kept_bytes,
             copies_bytes: copies_bytes.min(writable_bytes.saturating_sub(kept_bytes)),
             may_roll: volume.reserve_bytes > 0
-                || free_bytes >= kept_bytes && load.zeroed_bytes < kept_bytes,
+                || load.zeroed_bytes < kept_bytes
+                    && free_bytes >= kept_bytes.min(load.zeroed_bytes + self.step_bytes()),
             growth_bytes: lasting_bytes.min(fitting_bytes),
             free_memory_bytes: usable_bytes(self.memory_bytes).saturating_sub(load.stores_bytes),
         }

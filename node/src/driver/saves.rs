@@ -57,9 +57,10 @@ pub struct Claim {
     /// Each group with its newest snapshot, and the size of an image of its present state.
     pub snapshots: Vec<(GroupId, Index, u64)>,
     pub reserve_bytes: u64,
-    /// Smaller images get no file in advance.
+    /// Less is not worth giving back.
     pub step_bytes: u64,
-    /// The zeros after the last record of the log.
+    /// The applied entries in the log, and the zeros after its last record.
+    pub entries_bytes: u64,
     pub zeroed_bytes: u64,
     /// What should stay free.
     pub kept_bytes: u64,

@@ -24,13 +24,13 @@ pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
         is_full |= result.is_err_and(|error| error.kind() == ErrorKind::QuotaExceeded);
     };
 
-    // Without zeros to overwrite, deletions need free space: some beside a snapshot, and more beside its headroom.
+    // Without zeros to overwrite, deletions need free space. A snapshot takes all of it only to free a long log.
     let reserve = dir.join(RESERVE);
     let has_reserve = storage.allocated_bytes(&reserve).is_some();
-    let (least_bytes, left_bytes) = match has_reserve || claim.zeroed_bytes > 2 * claim.kept_bytes {
-        true => (0, claim.kept_bytes),
-        false => (2 * claim.kept_bytes, 4 * claim.kept_bytes),
-    };
+    let few_bytes = 2 * claim.kept_bytes;
+    let has_zeros = has_reserve || claim.zeroed_bytes > few_bytes;
+    let least_bytes = if has_zeros || claim.entries_bytes > few_bytes { 0 } else { few_bytes };
+    let left_bytes = if has_zeros { claim.kept_bytes } else { 2 * few_bytes };
 
     let mut next_snapshots_bytes = 0;
     let mut unowned_bytes = 0;
@@ -38,13 +38,11 @@ pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
         let path = images.next_file(group);
         let owned_bytes = storage.allocated_bytes(&path).unwrap_or(0);
         let reach_bytes = owned_bytes + free_bytes();
-        let headroom_bytes =
-            live_bytes / HEADROOM_FRACTION + claim.kept_bytes / claim.snapshots.len() as u64;
+        let share_bytes = claim.kept_bytes / claim.snapshots.len() as u64;
+        let headroom_bytes = live_bytes / HEADROOM_FRACTION + share_bytes.min(live_bytes);
         let wanted_bytes =
             reach_bytes.saturating_sub(left_bytes).clamp(live_bytes, live_bytes + headroom_bytes);
-        if live_bytes < claim.step_bytes {
-            note(resize(storage, &path, 0));
-        } else if live_bytes <= owned_bytes || live_bytes + least_bytes <= reach_bytes {
+        if live_bytes <= owned_bytes || live_bytes + least_bytes <= reach_bytes {
             note(resize(storage, &path, wanted_bytes));
         }
         let owned_bytes = storage.allocated_bytes(&path).unwrap_or(0);
@@ -87,6 +85,11 @@ fn resize<S: Storage>(storage: &S, path: &Path, size_bytes: u64) -> io::Result<(
     let mut file = match storage.allocated_bytes(path) {
         None if size_bytes == 0 => return Ok(()),
         Some(_) if size_bytes == 0 => return storage.remove(path),
+        Some(owned_bytes)
+            if owned_bytes >= size_bytes && storage.size_bytes(path)? == size_bytes =>
+        {
+            return Ok(());
+        }
         None => storage.create(path)?,
         Some(_) => storage.open(path)?,
     };

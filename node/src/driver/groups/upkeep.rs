@@ -193,6 +193,7 @@ impl Groups {
             snapshots: self.groups.iter().zip(usages).map(wanted).collect(),
             reserve_bytes: if is_waiting { 0 } else { budget.reserve_bytes },
             step_bytes: budget.step_bytes(),
+            entries_bytes: load.entries_bytes,
             zeroed_bytes: load.zeroed_bytes,
             kept_bytes: budget.kept_bytes(),
         })));
