@@ -81,8 +81,12 @@ pub struct Group {
     aged: Index,
     /// The pulled snapshot that could not be saved, until it is pulled again.
     unsaved_pull: Option<Index>,
+    /// The snapshot that the durable records name. Older images are retired.
+    named: Index,
     /// The size of the last snapshot of a peer that did not fit, and when it was offered.
     refused_image: Option<(u64, Instant)>,
+    /// The highest decided index that a leader has sent.
+    known_decided: Index,
     puts: Puts,
     /// The voters that fall behind, because they lack room.
     lagging: Vec<NodeId>,
@@ -121,7 +125,9 @@ impl Group {
             cost,
             aged: Index::ZERO,
             unsaved_pull: None,
+            named: Index::ZERO,
             refused_image: None,
+            known_decided: Index::ZERO,
             puts: Puts::Taken,
             lagging: Vec::new(),
             led: None,
@@ -322,7 +328,10 @@ impl Groups {
 
         let Envelope { group, from, message: what, .. } = &envelope;
         trace!(group = group.0, from = from.0, %what, "received");
-        let Group { replica, output, synced, .. } = &mut self.groups[at];
+        let Group { replica, output, synced, known_decided, .. } = &mut self.groups[at];
+        if let Message::Accept { decided, .. } | Message::Decide { decided, .. } = what {
+            *known_decided = (*known_decided).max(*decided);
+        }
         replica.set_pull_bytes(pull_bytes);
         let (synced, handling) = match self.recovering.contains(&at) {
             true => (*synced, recovery::receive(replica, &envelope, output)),
@@ -434,6 +443,11 @@ impl Groups {
         debug!(group = group.0, index = index.0, bytes = image.size_bytes(), "snapshot saved");
         let at = self.position(group).expect("only replicas of this node save snapshots");
         self.groups[at].saves.finished();
+        let needed = self.groups[at].named;
+        if index < needed {
+            // The replica has overtaken an image that it was pulling.
+            host.start(Job::Snapshots(Order::Retire { group, needed, is_read: true }));
+        }
         if let Some(state) = restored {
             self.groups[at].replica.restored(index, state);
         }
@@ -481,7 +495,9 @@ impl Groups {
 
     fn remove_files(&mut self, host: &mut dyn Host) {
         while let Some((group, needed)) = self.log.snapshot_named() {
-            let is_read = self.replica(group).is_some_and(Replica::sends_older_snapshot);
+            let at = self.position(group).expect("the log has only the groups of this node");
+            self.groups[at].named = needed;
+            let is_read = self.groups[at].replica.sends_older_snapshot();
             host.start(Job::Snapshots(Order::Retire { group, needed, is_read }));
         }
         while let Some(file) = self.log.superseded() {

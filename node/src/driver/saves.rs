@@ -7,6 +7,7 @@
 use crate::kv::Store;
 use crate::kv::mvcc::Revision;
 use crate::protocol::{Content, GroupId, Image, Index, Save, State};
+use crate::wal::Position;
 use std::collections::VecDeque;
 use std::path::PathBuf;
 
@@ -59,6 +60,7 @@ pub struct Claim {
     pub reserve_bytes: u64,
     /// Less is not worth giving back.
     pub step_bytes: u64,
+    pub log_end: Position,
     /// The applied entries in the log, and the zeros after its last record.
     pub entries_bytes: u64,
     pub zeroed_bytes: u64,

@@ -63,7 +63,9 @@ pub struct Voter {
 pub enum Place {
     Leader,
     Follower,
-    /// The entries that it gets next are old, and so may be puts.
+    /// The group has decided entries without it. They may be puts for which it has no room.
+    Behind,
+    /// It lacks more than a window of them.
     FarBehind,
 }
 
@@ -144,7 +146,9 @@ pub fn puts(own: Option<Shortage>, voters: &[Voter]) -> Puts {
 /// Returns which entries a replica takes. A leader that waits still takes deletions.
 pub fn intake(own: Option<Shortage>, voters: &[Voter], place: Place) -> Intake {
     match own {
-        Some(Shortage::Waiting) if place == Place::FarBehind => Intake::Paused,
+        Some(Shortage::Waiting) if matches!(place, Place::Behind | Place::FarBehind) => {
+            Intake::Paused
+        }
         Some(Shortage::Exhausted) if place == Place::FarBehind => Intake::Withdrawn,
         Some(Shortage::Waiting) if place == Place::Follower && has_quorum(voters, None) => {
             Intake::Paused
@@ -187,6 +191,14 @@ mod tests {
             let own = voters[0].shortage;
             assert_eq!((puts(own, &voters), intake(own, &voters, Place::Follower)), expected);
         }
+    }
+
+    #[test]
+    fn node_without_room_takes_no_entries_that_were_decided_without_it() {
+        let voters = [Voter { shortage: Some(Waiting), is_suspected: false }; 3];
+        let places = [Place::Follower, Place::Behind, Place::FarBehind];
+        let expected = [Intake::Open, Intake::Paused, Intake::Paused];
+        assert_eq!(places.map(|place| intake(Some(Waiting), &voters, place)), expected);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::driver::budget::Volume;
 use crate::driver::saves::Claim;
 use crate::snapshot::{self, Images};
 use crate::storage::{BLOCK_BYTES, NewFile, Storage};
-use crate::wal::RESERVE;
+use crate::wal::{RESERVE, segments};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
@@ -31,6 +31,15 @@ pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
     let has_zeros = has_reserve || claim.zeroed_bytes > few_bytes;
     let least_bytes = if has_zeros || claim.entries_bytes > few_bytes { 0 } else { few_bytes };
     let left_bytes = if has_zeros { claim.kept_bytes } else { 2 * few_bytes };
+
+    if !has_zeros {
+        // Promises and starts must not depend on free space, which other nodes may share.
+        let path = dir.join(segments::name(claim.log_end.segment));
+        let size_bytes = claim.log_end.offset + claim.kept_bytes / 2;
+        if storage.allocated_bytes(&path).is_some_and(|owned_bytes| owned_bytes < size_bytes) {
+            _ = storage.open(&path).and_then(|mut file| storage.allocate(&mut file, size_bytes));
+        }
+    }
 
     let mut next_snapshots_bytes = 0;
     let mut unowned_bytes = 0;

@@ -125,8 +125,9 @@ pub fn recover<S: Storage>(
             if is_lack_of_room(&error) =>
         {
             // The room of the next snapshots is of no use to a node that cannot start.
-            for config in &configs {
-                _ = images.storage.remove(&images.next_file(config.group));
+            let files = configs.iter().map(|config| images.next_file(config.group));
+            for file in files.filter(|file| images.storage.allocated_bytes(file).is_some()) {
+                images.storage.remove(&file).map_err(disk_failed)?;
             }
             attempt()
         }

@@ -14,6 +14,7 @@ use super::steady::{IDLE, PREFERRED, TIMEOUT_US, draw_other_node};
 use crate::simulation::tally::Case;
 use crate::simulation::world::{Demand, Ended, Violation, Volume, World};
 use node::client::{Outcome, Request};
+use node::protocol::{Ballot, Replica};
 use std::ops::Range;
 use std::path::Path;
 
@@ -44,6 +45,8 @@ struct Facts {
     reserved_at: Vec<Option<usize>>,
     /// For each node: whether it had room before other programs came, and they have taken none that it freed.
     owns_room: Vec<bool>,
+    /// The highest ballot when no entry was last undecided.
+    settled: Ballot,
 }
 
 pub fn fill_disks(world: &mut World) -> Result<(), Violation> {
@@ -53,6 +56,7 @@ pub fn fill_disks(world: &mut World) -> Result<(), Violation> {
         key_count: 0,
         reserved_at: vec![Some(0); world.plan().nodes],
         owns_room: vec![false; world.plan().nodes],
+        settled: Ballot::NONE,
     };
     let least_bytes = world.plan().volumes.sizes_bytes.iter().min().copied().unwrap_or_default();
     let own_bytes = least_bytes as usize / world.neighbours(0).count();
@@ -145,7 +149,8 @@ impl Facts {
         let used_bytes: u64 = world.neighbours(at).map(|node| world.used_bytes(node)).sum();
         let volume = world.volume(at);
         for node in world.neighbours(at) {
-            if !volume.is_contested && !self.owns_room[node] && !has_reserve(world, node) {
+            let had_room = self.owns_room[node] && !is_filled(world, node);
+            if !volume.is_contested && !had_room && !has_reserve(world, node) {
                 self.reserved_at[node] = None;
             }
         }
@@ -223,7 +228,10 @@ impl Facts {
         let (readable, writable) = (count(Call::Put), count(Call::Delete));
         // Without free blocks, no election could replace a leader that has withdrawn.
         let may_elect = !nodes.clone().any(|at| lacks_blocks(world, at));
-        if !is_quorum(readable) || !may_elect && nodes.len() > 1 {
+        // A new leader must first decide the entries that it has adopted.
+        let must_write = self.has_inherited_entries(world);
+        if !is_quorum(if must_write { writable } else { readable }) || !may_elect && nodes.len() > 1
+        {
             return Ok(());
         }
         require(world, Call::Get, 0..1, "a quorum runs")?;
@@ -237,8 +245,8 @@ impl Facts {
             // A node may still own the zeros of an earlier reserve.
             let count =
                 world.plan().settings.reserve_bytes as usize / pair_bytes(world.plan().value_bytes);
-            let put =
-                send(world, Call::Put, std::iter::repeat_n(0, count))?.pop().expect("one was sent");
+            send(world, Call::Put, std::iter::repeat_n(0, count))?;
+            let put = send(world, Call::Put, 0..1)?.pop().expect("one was sent");
             if is_ok(&put) || put.ended_us > put.started_us + SECOND_US {
                 let what =
                     format!("no quorum has room, but a put is not refused: {:?}", put.outcome);
@@ -258,6 +266,16 @@ impl Facts {
             }
         }
         Ok(())
+    }
+
+    /// Whether entries are undecided, and the leader may have changed since they were sent.
+    fn has_inherited_entries(&mut self, world: &World) -> bool {
+        let statuses = Vec::from_iter(world.members().map(Replica::status));
+        let ballot = statuses.iter().map(|status| status.promised).max().unwrap_or(self.settled);
+        if statuses.iter().all(|status| status.accepted.0 <= world.decided_count()) {
+            self.settled = ballot;
+        }
+        ballot != self.settled
     }
 
     /// Whether the volume of a node has what the manual asks for.

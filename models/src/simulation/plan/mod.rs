@@ -365,6 +365,7 @@ impl Plan {
         self.limits.snapshot_bytes = RESERVE_BYTES / 2;
         self.limits.log_bytes_max = 64 * RESERVE_BYTES;
         self.limits.window_bytes = RESERVE_BYTES / 8;
+        self.limits.message_bytes = RESERVE_BYTES as usize / 16;
         self.save_us = range(random, 500..5_000, 1_000..200_000);
         self
     }

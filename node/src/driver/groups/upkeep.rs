@@ -12,6 +12,7 @@ use super::{Group, Groups};
 use crate::advice::MAKE_ROOM;
 use crate::kv::mvcc::Revision;
 use crate::protocol::{Image, Input, LogRoom};
+use crate::wal::segments::Progress;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 
@@ -181,18 +182,16 @@ impl Groups {
         *measuring = Some((*load, self.now));
 
         // A log that waits gets all room, because no snapshot can take effect without it.
-        let is_waiting = self.log.progress().is_waiting;
+        let Progress { is_waiting, synced, .. } = self.log.progress();
         let wanted = |(group, usage): (&Group, &Usage)| {
-            (
-                group.id,
-                group.replica.status().snapshot,
-                if is_waiting { 0 } else { usage.live_bytes },
-            )
+            let live_bytes = if is_waiting { 0 } else { usage.live_bytes };
+            (group.id, group.replica.status().snapshot, live_bytes)
         };
         host.start(Job::Snapshots(Order::Measure(Claim {
             snapshots: self.groups.iter().zip(usages).map(wanted).collect(),
             reserve_bytes: if is_waiting { 0 } else { budget.reserve_bytes },
             step_bytes: budget.step_bytes(),
+            log_end: synced,
             entries_bytes: load.entries_bytes,
             zeroed_bytes: load.zeroed_bytes,
             kept_bytes: budget.kept_bytes(),

@@ -116,6 +116,8 @@ impl Groups {
             Place::Leader
         } else if group.replica.is_far_behind() {
             Place::FarBehind
+        } else if group.known_decided > group.replica.log().accepted() {
+            Place::Behind
         } else {
             Place::Follower
         };
@@ -158,8 +160,10 @@ impl Groups {
     pub(super) fn offer_smaller_snapshots(&mut self, live_bytes: u64) {
         let Groups { groups, upkeep, now, .. } = self;
         let has_short_peer = |group: &Group| upkeep.has_short_peer(&group.replica, *now);
-        let is_complete =
-            |group: &Group| !has_short_peer(group) && group.replica.status().suspects.is_empty();
+        let is_complete = |Group { replica, .. }: &Group| {
+            let has_room = |node| upkeep.shortages.of_peer(node, *now).is_none();
+            replica.config().members.iter().all(has_room) && replica.status().suspects.is_empty()
+        };
         let is_awaited =
             |at: &usize| groups[*at].puts == Puts::Taken && has_short_peer(&groups[*at]);
         let awaited = Vec::from_iter((0..groups.len()).filter(is_awaited));
