@@ -356,7 +356,9 @@ impl Plan {
         } else {
             (0..self.nodes).map(|_| size_bytes * choose(random, &[2, 3, 3, 3, 6]) / 3).collect()
         };
-        self.volumes = Volumes { sizes_bytes, copies_on_write: random.u8(0..6) == 0 };
+        // Such a file system lets no node own room, so the manual asks for one for each node.
+        let copies_on_write = random.u8(0..6) == 0 && sizes_bytes.len() == self.nodes;
+        self.volumes = Volumes { sizes_bytes, copies_on_write };
 
         self.value_bytes = logarithmic(random, 200..2_000) as usize;
         self.settings.reserve_bytes = RESERVE_BYTES;
