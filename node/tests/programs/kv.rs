@@ -13,6 +13,7 @@ mod levels;
 mod lives;
 mod mistakes;
 mod reserved;
+mod small_disk;
 mod space;
 mod values;
 
@@ -89,7 +90,16 @@ fn format_and_start(dir: &Path, file: &str, id: &str) -> Process {
 
 /// Starts a node. After that, its log is not read, which must not disturb the node.
 fn launch(dir: &Path, file: &str, id: &str, flags: &[&str]) -> Process {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    launch_by(Command::new(env!("CARGO_BIN_EXE_quorate-node")), dir, (file, id), flags)
+}
+
+/// As [`launch`], with a command that ends with the program of the node.
+fn launch_by(
+    mut command: Command,
+    dir: &Path,
+    (file, id): (&str, &str),
+    flags: &[&str],
+) -> Process {
     command.args(["--id", id, "--cluster"]).arg(dir.join(file)).arg("--data");
     command.arg(dir.join("data").join(id)).args(flags);
     command.stdin(Stdio::null()).stderr(Stdio::piped());
