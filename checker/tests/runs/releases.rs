@@ -195,6 +195,8 @@ fn assert_same_keys(sample: &str, features: &[Feature]) {
         {
             gone.retain(|key| !key.starts_with("/service_outages/"));
         }
+        // Nodes of 0.8 made this system call for their reserve.
+        gone.remove("/deterministic/counts/open");
         // These keys name the programs and the variables of one machine.
         let local = ["/deterministic/programs/", "/deterministic/environment/"];
         gone.retain(|key| !local.iter().any(|start| key.starts_with(start)));
