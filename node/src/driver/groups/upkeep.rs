@@ -256,7 +256,7 @@ impl Groups {
         if space.shrinking_pays(self.log.size().size_bytes, live_bytes)
             && live_bytes > allowance.copies_bytes
         {
-            // Even few entries keep their segments, if there is no room to copy them.
+            // Without room for a copy, each needed entry keeps its whole segment.
             covered = Vec::from_iter(0..usages.len());
             longest = covered.clone();
         }
