@@ -52,9 +52,12 @@ pub fn table(tally: &Tally, took: Duration, jobs: usize) {
         println!("  {:<34}{:>16}{:>16}", fault.name(), grouped(injected), grouped(effective));
     }
     println!();
-    println!("  {:<34}{:>16}", "level 2", "count");
-    Case::ALL.into_iter().for_each(|(case, name)| row(name, grouped(tally.cases.get(case))));
-    println!();
+    let (of_level_2, of_disks) = Case::ALL.split_at(Case::PutsBesideFullDisk as usize);
+    for (title, cases) in [("level 2", of_level_2), ("small disks", of_disks)] {
+        println!("  {title:<34}{:>16}", "count");
+        cases.iter().for_each(|(case, name)| row(name, grouped(tally.cases.get(*case))));
+        println!();
+    }
     println!("  {:<34}{:>16}", "datagrams", "count");
     row("sent", grouped(tally.sent));
     row("lost", grouped(tally.lost));

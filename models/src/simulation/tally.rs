@@ -159,7 +159,7 @@ impl Case {
         (Case::DeletionWithoutRoom, "deletions without room"),
         (Case::ReadWithoutReserve, "reads after the end of the reserve"),
         (Case::StartOnFullDisk, "starts on a full disk"),
-        (Case::LogWaited, "writes of a log that waited for room"),
+        (Case::LogWaited, "waits of a log for room"),
     ];
 }
 

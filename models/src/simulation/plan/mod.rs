@@ -308,6 +308,7 @@ impl Plan {
             segment_bytes: 1 << 18,
             turn_us: 0,
             bottleneck: None,
+            volumes: Volumes::default(),
             ..self
         }
     }
