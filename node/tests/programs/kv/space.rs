@@ -35,10 +35,18 @@ fn files(dir: &Path, id: &str) -> Vec<PathBuf> {
     entries.map(|entry| entry.expect("readable").path()).collect()
 }
 
-/// Returns the bytes that the files of a node take beside its reserve. Holes take none.
+/// Returns the bytes that the data of a node takes, or those that it holds for snapshots if they are more. Holes and
+/// the reserve do not count.
 fn used_bytes(dir: &Path, id: &str) -> u64 {
-    let files = files(dir, id).into_iter().filter(|file| !file.ends_with("reserve"));
-    files.filter_map(|file| fs::metadata(file).ok()).map(|file| file.blocks() * 512).sum()
+    let (mut data_bytes, mut room_bytes) = (0, 0);
+    for file in files(dir, id).into_iter().filter(|file| !file.ends_with("reserve")) {
+        let Ok(found) = fs::metadata(&file) else { continue };
+        let is_room = file.extension().is_some_and(|extension| extension == "new");
+        let own_bytes = if is_room { 0 } else { found.len().min(found.blocks() * 512) };
+        data_bytes += own_bytes;
+        room_bytes += found.blocks() * 512 - own_bytes;
+    }
+    data_bytes.max(room_bytes)
 }
 
 /// Waits until each of these nodes takes less than 2 MB. `meanwhile` is called between two looks.
