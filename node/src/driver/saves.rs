@@ -58,7 +58,7 @@ pub struct Claim {
     /// Each group with its newest snapshot, and the size of an image of its present state.
     pub snapshots: Vec<(GroupId, Index, u64)>,
     pub reserve_bytes: u64,
-    /// Less is not worth giving back.
+    /// A snapshot keeps unneeded blocks up to this size.
     pub step_bytes: u64,
     pub log_end: Position,
     /// The applied entries in the log, and the zeros after its last record.

@@ -63,9 +63,9 @@ pub struct Voter {
 pub enum Place {
     Leader,
     Follower,
-    /// The group has decided entries without it. They may be puts for which it has no room.
+    /// A follower that lacks decided entries, which may include puts.
     Behind,
-    /// It lacks more than a window of them.
+    /// A follower that lacks more than a window of decided entries.
     FarBehind,
 }
 

@@ -76,8 +76,8 @@ impl ProgressWatch {
         }
     }
 
-    /// Counts a tick of a follower. While its disk `hangs`, it gets only the few entries that come with repeated ones.
-    /// These do not count as progress.
+    /// Counts a tick of a follower. While its disk `hangs`, each repeated accept may bring a few new entries.
+    /// That trickle does not count as progress.
     fn follower_tick(&mut self, decided: Index, hangs: bool) {
         self.wait = None;
         self.served = NodeSet::default();
