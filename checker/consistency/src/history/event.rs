@@ -1,5 +1,6 @@
 //! One recorded event: an invocation, a completion, or a fault.
 
+use core::fmt::NumBuffer;
 use std::borrow::Cow;
 use std::fmt;
 use std::io::Write;
@@ -265,7 +266,7 @@ impl<'a> Datum<'a> {
         bytes.clear();
         bytes.push(NO_STRING);
         match self {
-            Datum::Int(number) => bytes.extend(itoa::Buffer::new().format(*number).as_bytes()),
+            Datum::Int(number) => bytes.extend(number.format_into(&mut NumBuffer::new()).as_bytes()),
             other => write!(bytes, "{other}").expect("a vector takes any bytes"),
         }
     }

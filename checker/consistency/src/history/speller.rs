@@ -1,5 +1,6 @@
 //! Spells the data of any format as JSON, with the fields of each object sorted.
 
+use core::fmt::NumBuffer;
 use std::ops::Range;
 
 use hashbrown::HashMap;
@@ -45,7 +46,7 @@ impl Speller {
     pub fn write(&mut self, datum: Datum<'_>) {
         match datum {
             Datum::Nil => self.text.push_str("null"),
-            Datum::Int(number) => self.text.push_str(itoa::Buffer::new().format(number)),
+            Datum::Int(number) => self.text.push_str(number.format_into(&mut NumBuffer::new())),
             Datum::String(text) => self.write_string(text),
             Datum::Symbol(name) => self.write_string(name.strip_prefix(':').unwrap_or(name)),
             Datum::List(parts) => self.write_list(parts),

@@ -10,6 +10,7 @@ mod ledger;
 mod opened;
 mod subset;
 
+use core::fmt::NumBuffer;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 
@@ -246,7 +247,7 @@ impl Account {
         }
         let name = values.map_key(name);
         match name.parse::<i64>() {
-            Ok(number) if itoa::Buffer::new().format(number) == name => Account::Number(number),
+            Ok(number) if number.format_into(&mut NumBuffer::new()) == name => Account::Number(number),
             _ => Account::Name(name.into_bytes().into()),
         }
     }
