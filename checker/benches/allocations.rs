@@ -9,13 +9,13 @@
 //! Then the memory of the replicated state for each key and each session, measured in this process.
 
 use harness::{Cluster, TIMEOUT, eventually};
-use node::cli::{LogFormat, Member, Run};
-use node::client::{self, Client, Outcome};
-use node::kv::{self, Operation, Reply, Store};
-use node::protocol::{Index, NodeId, StateMachine};
+use node::command_line::{LogFormat, Member, Run};
 use node::server::Server;
-use node::session::{Limits, SessionId};
 use node::wal::SyncMode;
+use quorate_client::client::{self, Client, Outcome};
+use quorate_core::kv::{self, Operation, Reply, Store};
+use quorate_core::protocol::{Index, NodeId, StateMachine};
+use quorate_core::session::{Limits, SessionId};
 use serde_json::json;
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, Stats, StatsAlloc};
 use std::alloc::System;

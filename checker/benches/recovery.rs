@@ -14,8 +14,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use harness::{Cluster, TIMEOUT, eventually};
-use node::client::{Outcome, Request};
-use node::wire::NodeId;
+use quorate_client::client::{Outcome, Request};
+use quorate_client::wire::NodeId;
 use serde_json::{Value, json};
 
 #[path = "../tests/cluster/harness.rs"]

@@ -27,22 +27,18 @@ mod interrupts;
 mod machine;
 mod output;
 mod plan;
-pub mod report;
+mod report;
 mod run;
 mod storage;
 mod terminal;
 mod verdict;
 
-#[doc(hidden)]
 pub use commands::main;
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };
 // Only its manifest matters.
 use quorate_features as _;
-pub use quorate_harness::nemesis;
-pub use quorate_lab::{disk, guard, proxy, sandbox};
-pub use quorate_terminal::stdio;
 
 /// The examples of the client in the manual must compile. They are tested here, because this crate
 /// rebuilds quickly, and its tests run the rest of the manual.

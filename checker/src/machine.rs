@@ -6,12 +6,11 @@ use std::env;
 use std::process::Command;
 use std::sync::OnceLock;
 
-use quorate_harness::internal::faults::Needs;
-use quorate_harness::internal::nodes::clocks::Library;
+use quorate_harness::faults::Needs;
+use quorate_harness::nodes::clocks::Library;
+use quorate_lab::budget::usable_memory_bytes;
 use quorate_lab::disk::Disk;
-use quorate_lab::internal::budget::usable_memory_bytes;
-use quorate_lab::internal::check_time;
-use quorate_lab::sandbox;
+use quorate_lab::sandbox::{self, check_time};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Deployment, Machine, Plan, Test};

@@ -19,8 +19,8 @@
 //! new cluster, so the write may be indeterminate.
 
 pub(crate) mod draft;
-pub(crate) mod mark;
-pub(crate) mod pages;
+pub mod mark;
+pub mod pages;
 pub(crate) mod revision;
 pub(crate) mod stamps;
 
@@ -30,12 +30,16 @@ use crate::protocol::Malformed;
 use crate::storage::PIECE_BYTES;
 use crate::wire::MESSAGE_BYTES_MAX;
 use draft::Draft;
+pub use draft::scratch;
+pub use revision::continued_revision;
+pub use stamps::{Head, stamped};
 use std::fmt;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-pub(crate) use stamps::{Head, stamped};
+/// The highest limit for a write through etcd's API, and so for a value. It fits an entry and a block of a backup.
+pub const REQUEST_BYTES_MAX: usize = 7 << 20;
 
 const MAGIC: [u8; 8] = *b"QUOBACK\n";
 const VERSION_OF_LEVEL_1: u16 = 1;
@@ -153,7 +157,6 @@ impl Writer {
     }
 }
 
-#[doc(hidden)]
 impl Writer {
     /// Creates a backup in an open file or a pipe. `path` stands for it in errors.
     pub fn of_stream(file: File, path: &Path) -> Writer {
@@ -264,7 +267,6 @@ impl Reader {
     }
 }
 
-#[doc(hidden)]
 impl Reader {
     /// As [`Reader::open`], for an open file or a pipe. `path` stands for it in errors.
     pub fn of_stream(file: File, path: &Path) -> Result<Reader, Unusable> {

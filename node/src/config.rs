@@ -5,5 +5,6 @@ pub(crate) mod rotation;
 
 pub use create::{Init, init};
 use create::{create, secret_of_nodes};
-pub use quorate_client::config::*;
-pub(crate) use rotation::Step;
+pub use create::{init_with, write_client_secret};
+pub(crate) use quorate_client::config::*;
+pub use rotation::{Step, rotate};

@@ -62,7 +62,7 @@ use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-pub(crate) use stored::Stored;
+pub use stored::Stored;
 
 /// The version of the format of the file `identity`.
 pub const FORMAT: u32 = 6;
@@ -384,7 +384,6 @@ impl Record {
     }
 
     /// As [`Record::renew`], with a random number from the caller.
-    #[doc(hidden)]
     pub fn renew_with(&mut self, random: u32) {
         if self.next == self.version {
             self.next = self.version.successor(random);

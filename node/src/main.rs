@@ -1,16 +1,17 @@
 //! The program `quorate-node`.
 
 use clap::CommandFactory;
-use node::config;
+use node::command_line;
+use node::command_line::{Member, NodeCommand, NodeLine, Run, Salvage};
 use node::identity::Refused;
-use node::internal::metrics::Endpoint;
-use node::internal::{self, NodeCommand, NodeLine};
-use node::internal::{BAD_ARGUMENTS, Member, Run, Salvage, counted};
+use node::metrics::Endpoint;
 use node::server::{self, Failure, Salvaged, Server};
+use quorate_client::config;
+use quorate_terminal::{BAD_ARGUMENTS, counted};
 use serde_json::json;
 use std::io::{self, Write};
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use tracing::level_filters::LevelFilter;
 
@@ -21,25 +22,25 @@ fn main() -> ExitCode {
     if let Some(code) = quorate_terminal::generate::run_if_requested(NodeLine::command) {
         return code;
     }
-    let line = match internal::parse_node(std::env::args_os()) {
+    let line = match command_line::parse_node(std::env::args_os()) {
         Ok(line) => line,
-        Err(stop) => return internal::refuse_start(&stop),
+        Err(stop) => return command_line::refuse_start(&stop),
     };
     match line.command {
         None => {
             let member = line.member.expect("without a command, clap requires these flags");
-            run(&member, &line.run, line.metrics, line.trace.as_deref())
+            run(&member, &line.run, line.metrics)
         }
         Some(NodeCommand::Init { init, allow_unencrypted }) => {
-            report_files(node::internal::init_with(&init, !allow_unencrypted).map(|file| [file]))
+            report_files(node::config::init_with(&init, !allow_unencrypted).map(|file| [file]))
         }
         Some(NodeCommand::Format { member, join }) => format(&member, join),
         Some(NodeCommand::Salvage(plan)) => salvage(&plan),
         Some(NodeCommand::ClientSecret { cluster, to }) => report_files(
-            node::internal::write_client_secret(&cluster, to.as_deref()).map(|file| [file]),
+            node::config::write_client_secret(&cluster, to.as_deref()).map(|file| [file]),
         ),
         Some(NodeCommand::Secret { step, cluster }) => {
-            report_files(node::internal::rotate(&cluster, step).map(|(files, line)| {
+            report_files(node::config::rotate(&cluster, step).map(|(files, line)| {
                 let _ = writeln!(io::stderr(), "{line}");
                 files
             }))
@@ -114,13 +115,9 @@ fn salvage(plan: &Salvage) -> ExitCode {
     result.map_or_else(|(_, code)| ExitCode::from(code), |_| ExitCode::SUCCESS)
 }
 
-fn run(member: &Member, plan: &Run, metrics: Option<SocketAddr>, trace: Option<&Path>) -> ExitCode {
+fn run(member: &Member, plan: &Run, metrics: Option<SocketAddr>) -> ExitCode {
     // Dropped last, so that the reason for a failure still reaches the log.
     let _log = server::start_logging(plan);
-    if let Some(file) = trace {
-        let file = file.display();
-        tracing::warn!("--trace writes nothing to {file}; to log each message, use --log trace");
-    }
     match open(member, plan, metrics).and_then(Server::run) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

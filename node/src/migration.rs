@@ -27,7 +27,7 @@ use crate::server::Failure;
 use crate::snapshot::{self, Images, Unusable};
 use crate::storage::{self, NewFile, Storage};
 use crate::wal::{Options, Position, format_1};
-use quorate_client::internal::first_word;
+use quorate_client::wire::first_word;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;

@@ -11,20 +11,22 @@ mod format;
 mod gauge;
 mod logging;
 mod machine;
-pub(crate) mod memory;
+pub mod memory;
 pub(crate) mod probe;
 mod recorder;
 mod replay;
 mod salvage;
 pub(crate) mod saver;
 pub(crate) mod startup;
-pub(crate) mod survivors;
+pub mod survivors;
 mod worker;
 
 pub use failure::Failure;
 pub use format::format;
 pub use logging::start as start_logging;
 pub use salvage::{Salvaged, salvage};
+pub use saver::{Failures, carry_out};
+pub use startup::recover;
 
 use crate::command_line::{Member, Run};
 use crate::config::Cluster;
@@ -37,7 +39,7 @@ use machine::Machine;
 use mio::net::UnixStream;
 use mio::{Events, Interest, Poll, Token, Waker};
 use probe::{Probe, Sampler};
-use quorate_client::internal::Refresher;
+use quorate_client::config::Refresher;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use std::io::{self, Read};
@@ -80,7 +82,6 @@ impl Server {
     }
 
     /// As [`Server::open`], for a program that may read the history.
-    #[doc(hidden)]
     pub fn open_with(
         member: &Member,
         run: &Run,
@@ -236,7 +237,6 @@ impl Server {
     }
 }
 
-#[doc(hidden)]
 impl Server {
     /// Embeds this node in a program.
     pub fn embed(&mut self, embedder: Arc<dyn Embedder>) {
@@ -268,7 +268,6 @@ impl Server {
     }
 
     /// Returns the address of the node's socket.
-    #[doc(hidden)]
     pub fn bound(&self) -> SocketAddr {
         self.bound
     }

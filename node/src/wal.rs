@@ -49,11 +49,12 @@ mod thread;
 
 use crate::protocol::{Durable, GroupId, Index, Record};
 use crate::storage::{Disk, Storage};
+pub use batcher::Batch;
 use batcher::Batcher;
 pub use options::{Options, Position, SyncMode};
 pub use refused::{Damage, Refused};
-#[doc(hidden)]
 pub use replay::groups as read_groups;
+pub use segments::{Commit, Progress, Segments};
 pub(crate) use segments::{RESERVE, number as segment_number};
 use std::collections::BTreeMap;
 use std::io;
@@ -170,7 +171,6 @@ impl<S: Storage> Wal<S> {
     }
 }
 
-#[doc(hidden)]
 impl<S: Storage> Wal<S> {
     /// Returns the part that decides what to write.
     pub fn batcher(&mut self) -> &mut Batcher {

@@ -12,11 +12,11 @@ mod migration;
 #[path = "wal_crash/workload.rs"]
 mod workload;
 
-use node::internal::disk::{Crash, Fault, TestDisk};
-use node::protocol::{Ballot, Entries, GroupId, Index, Record};
 use node::storage::Storage;
+use node::storage::simulated::{Crash, Fault, TestDisk};
 use node::wal::format::Header;
 use node::wal::{Opened, Options, Refused, SyncMode, Wal, WriteNumber};
+use quorate_core::protocol::{Ballot, Entries, GroupId, Index, Record};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::Duration;

@@ -1,21 +1,25 @@
 #![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
 
 pub mod check;
-mod compat;
-mod engine;
+#[doc(hidden)]
+pub mod engine;
 pub mod explain;
 mod hash;
 pub mod history;
-#[doc(hidden)]
-pub mod internal;
 pub mod linearizability;
 pub mod object;
 pub mod objects;
-mod page;
+#[doc(hidden)]
+pub mod page;
 mod shorten;
-mod smallest;
+#[doc(hidden)]
+pub mod smallest;
 mod specification;
 mod trail;
 pub mod transactions;
+mod violation_kinds;
 
 pub use linearizability::Bounds;
+#[doc(hidden)]
+pub use violation_kinds::violation_kinds;

@@ -26,7 +26,6 @@ pub struct Library {
 
 /// The clock of one node process.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Clock {
     file: PathBuf,
     percent: u32,

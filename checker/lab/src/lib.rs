@@ -10,16 +10,13 @@
 //! - [`clocks`]: the rate of a node's monotonic clock;
 //! - [`guard`]: processes that end with the checker.
 
-mod budget;
+pub mod budget;
 pub mod clocks;
-mod compat;
 pub mod disk;
 pub mod guard;
-#[doc(hidden)]
-pub mod internal;
-mod lock;
-mod masking;
+pub mod lock;
+pub mod masking;
 mod processes;
 pub mod proxy;
 pub mod sandbox;
-mod scratch;
+pub mod scratch;

@@ -5,8 +5,9 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::{Bottleneck, Late, Lateness, MessageEvent};
-use quorate_lab::proxy::{Counts, Endpoint, Link, LinkFaults, Proxy};
+use quorate_lab::proxy::{
+    Bottleneck, Counts, Endpoint, Late, Lateness, Link, LinkFaults, MessageEvent, Proxy,
+};
 
 /// For actions that take milliseconds on an idle machine.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -34,7 +35,8 @@ struct Rig {
 impl Rig {
     fn new(seed: u64) -> Rig {
         let (a, b) = (socket(), socket());
-        let proxy = Proxy::start(&[(A, address(&a)), (B, address(&b))], 2, seed);
+        let proxy =
+            Proxy::of_sockets(&[(A, address(&a)), (B, address(&b))], 2, seed, Default::default());
         Rig { a, b, proxy: proxy.expect("sockets on loopback") }
     }
 

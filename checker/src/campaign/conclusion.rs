@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use quorate_harness::internal::nodes;
+use quorate_harness::nodes;
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 use serde::Serialize;

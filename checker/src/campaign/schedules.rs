@@ -7,7 +7,7 @@
 //! - The remaining schedules are skipped after Ctrl-C, after a finding with `--stop-at-first`, and
 //!   after a run that has not passed on a running cluster.
 
-use quorate_harness::internal::nodes;
+use quorate_harness::nodes;
 use quorate_terminal::stdio;
 
 use super::conclusion::{Conclusion, Failure, Kind};

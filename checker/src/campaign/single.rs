@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use quorate_harness::internal::nodes;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes;
+use quorate_lab::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::{counted, stdio};
 

@@ -22,9 +22,9 @@ mod file;
 mod recorder;
 
 pub(crate) use file::{FILE, read};
-use quorate_client::internal::{Dissection, Importance};
-use quorate_harness::internal::nodes::subject::PacketReader;
-use quorate_lab::internal::Packet;
+use quorate_client::wire::{Dissection, Importance};
+use quorate_harness::nodes::subject::PacketReader;
+use quorate_lab::proxy::Packet;
 pub(crate) use recorder::Recorder;
 
 /// The frames of a run, ascending by time.

@@ -5,9 +5,9 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
-use quorate_harness::internal::nodes::subject::PacketReader;
-use quorate_lab::internal::Ranges;
-use quorate_lab::internal::budget::Size;
+use quorate_harness::nodes::subject::PacketReader;
+use quorate_lab::budget::Size;
+use quorate_lab::disk::Ranges;
 use quorate_scheduler::capture::{Event, FileId, Remains};
 use quorate_terminal::counted;
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use quorate_consistency::engine;
 use quorate_consistency::explain::transactions::{Explainer, Explanation};
+use quorate_consistency::explain::{LostCommits, keys};
 use quorate_consistency::history::transactions::{Key, Outcome};
-use quorate_consistency::internal::{LostCommits, engine, keys};
 use quorate_consistency::objects::Row;
 use quorate_consistency::transactions::{Anomaly, Checked, Level, Violation, Why};
 use quorate_terminal::counted;

@@ -1,8 +1,7 @@
 //! Checks objects that promise less than linearizability.
 
 use quorate_consistency::history::{History, Rank, ReadError, Value};
-use quorate_consistency::internal::{ClassifiedVerdict as OfKey, Tally, Weak, final_reads};
-use quorate_consistency::objects::Kind;
+use quorate_consistency::objects::{ClassifiedVerdict as OfKey, Kind, Tally, Weak, final_reads};
 
 use super::keys::{Keys, Remarks};
 use super::objects::{self, Object};

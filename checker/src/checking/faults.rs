@@ -1,7 +1,7 @@
 //! Lists the events of the nemesis that may have caused a violation.
 
-use quorate_consistency::history::{Fault, History, Rank};
-use quorate_consistency::internal::{NemesisEvent, faults_around, faults_between, last_proof};
+use quorate_consistency::explain::{faults_around, faults_between, last_proof};
+use quorate_consistency::history::{Fault, History, NemesisEvent, Rank};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 

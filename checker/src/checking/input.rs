@@ -72,9 +72,9 @@ fn read_file(
     let read = |input: &mut dyn Read| {
         let input = Abandonable { input, is_abandoned };
         if settings.program.is_some() {
-            return quorate_consistency::internal::read_calls(input, settings.format, skew);
+            return quorate_consistency::history::read_calls(input, settings.format, skew);
         }
-        quorate_consistency::internal::read_any(
+        quorate_consistency::history::read_any(
             input,
             settings.format,
             &settings.pairing,

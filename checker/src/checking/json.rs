@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::explain::faults_between;
 use quorate_consistency::history::{History, Rank, ReadError};
-use quorate_consistency::internal::faults_between;
 use quorate_consistency::objects::Row;
 use serde_json::{Value as Json, json};
 

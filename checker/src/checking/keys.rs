@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use quorate_consistency::explain::prefix;
 use quorate_consistency::history::{History, Rank, Shown, Value};
-use quorate_consistency::internal::{Causes, Tally, Weak, prefix};
 use quorate_consistency::linearizability;
 use quorate_consistency::linearizability::{Limit, Unproven, Verdict as OfKey};
+use quorate_consistency::objects::{Causes, Tally, Weak};
 use serde_json::{Value as Json, json};
 
 use super::Model;

@@ -5,11 +5,10 @@ use std::sync::LazyLock;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use quorate_consistency::history::transactions::{Access, Objects};
-use quorate_consistency::history::{History, ReadError};
-use quorate_consistency::internal::{Weak, Workload};
-use quorate_consistency::objects::Kind;
+use quorate_consistency::history::{History, ReadError, Workload};
+use quorate_consistency::objects::{Kind, Weak};
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::workloads;
+use quorate_harness::workloads;
 
 /// The operations of a history, and what they promise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

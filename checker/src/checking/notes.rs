@@ -1,7 +1,7 @@
 //! Adds to a verdict what the reader decided, and the names of clients.
 
 use quorate_consistency::history::{Events, Shown};
-use quorate_harness::internal::client::Mistake;
+use quorate_harness::client::Mistake;
 use quorate_terminal::counted;
 use serde_json::{Value as Json, json};
 

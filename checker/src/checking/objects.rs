@@ -2,14 +2,14 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::explain::prefix;
 use quorate_consistency::history::objects::{Data, Function};
-use quorate_consistency::history::{History, Rank, ReadError, Value};
-use quorate_consistency::internal::{
-    Causes, Classified, ClassifiedVerdict as OfKey, Opening, check_opened, check_with_causes,
-    final_reads, prefix, total,
-};
+use quorate_consistency::history::{History, Rank, ReadError, Value, total};
 use quorate_consistency::linearizability::{Bounds, Limit};
-use quorate_consistency::objects::Kind;
+use quorate_consistency::objects::{
+    Causes, Classified, ClassifiedVerdict as OfKey, Kind, Opening, check_opened, check_with_causes,
+    final_reads,
+};
 use serde_json::{Value as Json, json};
 
 use super::json::operation;
@@ -123,7 +123,7 @@ impl KeyType for Object {
     }
 
     fn explain(history: &History, at: usize, found: &Classified) -> verdicts::Violation {
-        let violation = quorate_consistency::internal::add_failed_insertion(
+        let violation = quorate_consistency::explain::add_failed_insertion(
             history,
             &history.objects[at],
             found,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::Duration;
 
+use quorate_consistency::explain::timeline;
 use quorate_consistency::history::History;
-use quorate_consistency::internal::timeline;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 

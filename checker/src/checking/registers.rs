@@ -5,11 +5,10 @@ use std::io::{self, Write};
 
 use quorate_consistency::explain::Explainer;
 use quorate_consistency::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
-use quorate_consistency::internal::{
-    check_all_until, check_eventual, narrow_to_missed_writes, observed,
+use quorate_consistency::linearizability::{
+    self, Cause, Evidence, Verdict, Violation, check_all_until, check_eventual,
+    narrow_to_missed_writes, observed,
 };
-use quorate_consistency::linearizability;
-use quorate_consistency::linearizability::{Cause, Evidence, Verdict, Violation};
 use serde_json::{Value as Json, json};
 
 use super::json::{event, write_open};

@@ -3,9 +3,9 @@
 use std::fs;
 
 use quorate_consistency::history::{self, Pairing};
-use quorate_harness::internal::faults::kinds::kill::KILL;
-use quorate_harness::internal::load::Recorder;
-use quorate_harness::internal::workloads::{Completion, register};
+use quorate_harness::faults::kinds::kill::KILL;
+use quorate_harness::load::Recorder;
+use quorate_harness::workloads::{Completion, register};
 
 use super::{Settings, check_file};
 

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use quorate_consistency::history::{Keyed, Pairing};
-use quorate_consistency::internal::{FinalPhase, Opening, Skew, Syntax};
+use quorate_consistency::history::{Format, Keyed, Pairing, Skew};
 use quorate_consistency::linearizability::Bounds;
+use quorate_consistency::objects::{FinalPhase, Opening};
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::client::Mistake;
+use quorate_harness::client::Mistake;
 
 use super::Model;
 
@@ -17,7 +17,7 @@ pub struct Settings {
     /// The histories; `-` is standard input.
     pub files: Vec<PathBuf>,
     /// The format of all files. `None`: detected for each.
-    pub format: Option<Syntax>,
+    pub format: Option<Format>,
     /// The operations of the histories. `None`: detected from their names and results.
     pub model: Option<Model>,
     /// The file or the command of a model of the user. It replaces `model`.
@@ -100,6 +100,6 @@ impl Settings {
     /// The settings for a history of `checker run`. `consistency`: the level of its transactions.
     pub fn of_own(consistency: Option<Level>) -> Settings {
         let pairing = Pairing { keyed: Keyed::Yes, ..Pairing::default() };
-        Settings { format: Some(Syntax::Jsonl), consistency, pairing, ..Settings::default() }
+        Settings { format: Some(Format::Jsonl), consistency, pairing, ..Settings::default() }
     }
 }

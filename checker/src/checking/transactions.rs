@@ -9,12 +9,12 @@
 use std::io::{self, Write};
 use std::time::Instant;
 
+use quorate_consistency::engine::Explanation;
+use quorate_consistency::explain::explain_impasse;
 use quorate_consistency::explain::transactions::Explainer;
 use quorate_consistency::history::{History, Nil, ReadError};
-use quorate_consistency::internal::engine::Explanation;
-use quorate_consistency::internal::{check_with_impasse, explain_impasse};
 use quorate_consistency::linearizability::{Bounds, Unproven};
-use quorate_consistency::transactions::{Checked, Level, Moment, Status};
+use quorate_consistency::transactions::{Checked, Level, Moment, Status, check_with_impasse};
 use serde_json::{Map, Value as Json, json};
 
 use super::json::{add_loss, write_open};

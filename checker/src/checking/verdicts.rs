@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::engine::Explanation;
+use quorate_consistency::explain::CycleInWords;
 use quorate_consistency::history::{History, Rank};
-use quorate_consistency::internal::CycleInWords;
-use quorate_consistency::internal::engine::Explanation;
 use quorate_consistency::objects::Row;
 use quorate_terminal::counted;
 use serde_json::Value as Json;

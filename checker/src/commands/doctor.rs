@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use quorate_harness::internal::nodes::clocks::Library;
-use quorate_lab::internal::{check_seccomp, check_time, obstacle_to_disks, obstacles_to_hosts};
+use quorate_harness::nodes::clocks::Library;
+use quorate_lab::sandbox::{check_seccomp, check_time, obstacle_to_disks, obstacles_to_hosts};
 use quorate_systems::quorate::program;
 use quorate_terminal::stdio;
 

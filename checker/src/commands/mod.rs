@@ -34,7 +34,7 @@ const STEP_FAILED: u8 = 1;
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    quorate_lab::internal::budget::limit_arenas();
+    quorate_lab::budget::limit_arenas();
     if let Some(code) = quorate_terminal::generate::run_if_requested(line::grammar) {
         return code;
     }

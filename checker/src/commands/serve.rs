@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use percent_encoding::percent_decode_str;
-use quorate_client::internal::{AddressError, address_argument};
+use quorate_client::config::{AddressError, address_argument};
 use quorate_terminal::stdio;
 use tiny_http::{Header, Request, Response, Server};
 

@@ -5,9 +5,9 @@ use std::{fmt, io};
 
 use quorate_client::client::ClusterError;
 use quorate_consistency::history::ReadError;
-use quorate_harness::internal::nodes::subject;
-use quorate_harness::internal::{faults, nodes};
-use quorate_lab::internal::budget::Exceeded;
+use quorate_harness::faults;
+use quorate_harness::nodes::{self, subject};
+use quorate_lab::budget::Exceeded;
 use quorate_terminal::stdio::located;
 use rustix::io::Errno;
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_harness::internal::nodes::{Exit, error_in_tail};
+use quorate_harness::nodes::{Exit, error_in_tail};
 use quorate_terminal::printable::printable;
 
 use super::Output;

@@ -7,7 +7,7 @@ use std::process::ExitStatus;
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::{error_in_tail, tail_of_log};
+use quorate_harness::nodes::{error_in_tail, tail_of_log};
 
 use super::causes::cause_of_fact;
 use super::excerpts::lines_of_source;

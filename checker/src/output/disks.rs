@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::fmt::Write;
 
-use quorate_lab::internal::disk::Rules;
+use quorate_lab::disk::Rules;
 use quorate_terminal::counted;
 
 use crate::plan::Plan;
@@ -74,7 +74,7 @@ pub(super) fn crash_points(disks: &Disks) -> String {
         return String::new();
     }
     points.sort_by_key(|(_, point)| (Reverse(point.hits() > 0), point.calls()));
-    let line = |(class, point): (&String, &quorate_harness::internal::nodes::CrashPoint)| {
+    let line = |(class, point): (&String, &quorate_harness::nodes::CrashPoint)| {
         format!("{class}: {}, {}", counted(point.calls(), "call"), counted(point.hits(), "hit"))
     };
     let mut text = format!("  crash points: {hit} of {} hit\n", points.len());

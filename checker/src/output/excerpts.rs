@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::SystemTime;
 
-use quorate_harness::internal::nodes::is_date_word;
+use quorate_harness::nodes::is_date_word;
 
 use crate::storage::{dated, passwords};
 
@@ -115,7 +115,7 @@ pub(super) fn on_clock_of_history(log_tail: &str, started: SystemTime) -> String
 mod tests {
     use std::collections::BTreeSet;
 
-    use quorate_harness::internal::nodes::{error_in_tail, tail_of_log};
+    use quorate_harness::nodes::{error_in_tail, tail_of_log};
 
     use super::*;
 
@@ -201,10 +201,14 @@ mod tests {
                 assert_eq!(cause_of(&changed), cause_of(&log), "{changed}");
             }
 
-            let error = quorate_harness::internal::nodes::Error::Ended {
+            let error = quorate_harness::nodes::Error::Ended {
                 id: quorate_client::wire::NodeId(1),
                 status: Default::default(),
-                log: format!("{}\n  whole log: node.log", tail_of_log(&log, true)),
+                log: quorate_harness::nodes::LogExcerpt {
+                    tail: tail_of_log(&log, true),
+                    advice: None,
+                    file: Some("node.log".into()),
+                },
             };
             assert_eq!(error.fatal_message(), Some(message_of(&log)));
         }

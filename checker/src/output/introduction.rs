@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_harness::internal::faults::{Condition, Directive};
+use quorate_harness::faults::{Condition, Directive};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 

@@ -5,8 +5,8 @@ use std::os::unix::fs::symlink;
 use std::{fs, io};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::Totals;
-use quorate_harness::internal::nodes::{Messages, Traffic};
+use quorate_harness::load::Totals;
+use quorate_harness::nodes::{Messages, Traffic};
 use quorate_terminal::stdio::located;
 use serde_json::{Value as Json, json};
 

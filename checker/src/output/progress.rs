@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use quorate_harness::internal::service::{ClaimedOutage, Function, ListedOutage};
+use quorate_harness::service::{ClaimedOutage, Function, ListedOutage};
 
 use super::{Output, seconds};
 use crate::verdict::observation::of_keys;

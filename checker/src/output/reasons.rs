@@ -3,8 +3,8 @@
 use std::net::SocketAddrV4;
 
 use quorate_consistency::linearizability::Cause;
-use quorate_harness::internal::nodes::most_frequent_trace;
-use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_harness::nodes::most_frequent_trace;
+use quorate_harness::workloads::register::REGISTER;
 use quorate_lab::sandbox;
 use quorate_systems::described::LOCAL_READS_ADVICE;
 use quorate_terminal::counted;

@@ -1,7 +1,7 @@
 //! What the user should change after a finding. Each rule and waiver has a general remedy; this file
 //! has those that the evidence of a run makes more exact.
 
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 
 use super::Output;
 use super::shortage::Shortage;

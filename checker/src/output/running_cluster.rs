@@ -3,10 +3,10 @@
 use std::io::{self, Write};
 use std::ops::Range;
 
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::load::StoredOutages;
-use quorate_harness::internal::nodes::subject::Serving;
-use quorate_harness::internal::service::OUTAGE_NS_MIN;
+use quorate_harness::faults::Kind;
+use quorate_harness::load::StoredOutages;
+use quorate_harness::nodes::subject::Serving;
+use quorate_harness::service::OUTAGE_NS_MIN;
 use quorate_systems::described::Source;
 use quorate_systems::running::RunningSubject;
 

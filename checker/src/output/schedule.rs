@@ -1,7 +1,6 @@
 //! The text of `schedule.txt`: the faults of a run in the notation of `--schedule`.
 
-use quorate_harness::internal::faults::written;
-use quorate_harness::internal::faults::written::Hit;
+use quorate_harness::faults::written::{self, Hit};
 
 use super::Output;
 use crate::plan::Written;

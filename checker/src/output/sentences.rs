@@ -1,6 +1,6 @@
 //! The sentence for each finding: what has happened. `remedies` has what the user should change.
 
-use quorate_harness::internal::nodes::{Exit, error_in_tail};
+use quorate_harness::nodes::{Exit, error_in_tail};
 use quorate_systems::described::COMMANDS_LOG;
 
 use super::excerpts::{in_one_line, on_clock_of_history};

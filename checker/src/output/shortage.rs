@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Display};
 
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::load::Failures;
+use quorate_harness::faults::Kind;
+use quorate_harness::load::Failures;
 
 use super::{Output, seconds};
 use crate::verdict::coverage::{Extension, Gap, Remedy};

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_harness::internal::load::Recorder;
+use quorate_harness::load::Recorder;
 use quorate_terminal::stdio;
 
 /// A progress bar on standard error. Does nothing if that is not a terminal.

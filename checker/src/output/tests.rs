@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_harness::internal::load::Failures;
+use quorate_harness::load::Failures;
 
 use super::*;
 use crate::commands::line::tests::plan_of;

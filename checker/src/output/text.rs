@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use quorate_harness::internal::faults::{Directive, Kind};
-use quorate_harness::internal::load::Tally;
-use quorate_harness::internal::nodes::CommandKind;
-use quorate_harness::internal::nodes::subject::Serving;
+use quorate_harness::faults::{Directive, Kind};
+use quorate_harness::load::Tally;
+use quorate_harness::nodes::CommandKind;
+use quorate_harness::nodes::subject::Serving;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 

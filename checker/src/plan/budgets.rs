@@ -4,8 +4,8 @@
 
 use std::str::FromStr;
 
-use quorate_harness::internal::workloads::Values;
-use quorate_lab::internal::budget::Budgets;
+use quorate_harness::workloads::Values;
+use quorate_lab::budget::Budgets;
 use quorate_systems::running::Volume;
 use quorate_terminal::duration::{self, Unit};
 
@@ -129,7 +129,7 @@ fn peak_rate(plan: &Plan) -> u32 {
 
 /// The probes per second that write: one for each key, and a few for the whole function.
 fn probe_rate(plan: &Plan) -> u64 {
-    (plan.load.keys as u64 + 4).min(quorate_harness::internal::service::PROBES_PER_SECOND_MAX / 2)
+    (plan.load.keys as u64 + 4).min(quorate_harness::service::PROBES_PER_SECOND_MAX / 2)
 }
 
 /// Estimates the space that a run takes in a running cluster.

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::workloads::{Phases, Workload};
+use quorate_harness::workloads::{Phases, Workload};
 use quorate_systems::described::VALUE_BYTES_MAX;
 use serde::{Deserialize, Serialize};
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use quorate_harness::internal::faults::{Kind, Needs};
-use quorate_lab::internal::MessageEvent;
+use quorate_harness::faults::{Kind, Needs};
+use quorate_lab::proxy::MessageEvent;
 use serde::{Deserialize, Serialize};
 
 use super::{Plan, Selection, Test, Time};

@@ -20,7 +20,7 @@
 //! A setting that only one variant has is a field of that variant. Only this directory can change a
 //! plan; `derive` makes those of replays, surveys and tries.
 
-use quorate_lab::internal::budget::Budgets;
+use quorate_lab::budget::Budgets;
 
 use crate::error::Error;
 

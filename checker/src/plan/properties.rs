@@ -4,15 +4,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use quorate_consistency::history::Keyed;
-use quorate_consistency::internal::Opening;
-use quorate_consistency::internal::Weak;
+use quorate_consistency::objects::{Opening, Weak};
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::faults::{Kind, Needs};
-use quorate_harness::internal::nodes::subject::{Profile, Subject};
-use quorate_harness::internal::service::Function;
-use quorate_harness::internal::workloads::bank::{ACCOUNTS, BANK, OPENING_BALANCE};
-use quorate_harness::internal::workloads::register::REGISTER;
-use quorate_harness::internal::workloads::{Generator, SeenValues};
+use quorate_harness::faults::{Kind, Needs};
+use quorate_harness::nodes::subject::{Profile, Subject};
+use quorate_harness::service::Function;
+use quorate_harness::workloads::bank::{ACCOUNTS, BANK, OPENING_BALANCE};
+use quorate_harness::workloads::register::REGISTER;
+use quorate_harness::workloads::{Generator, SeenValues};
 use quorate_systems::described::Source;
 use quorate_systems::running::RunningSubject;
 
@@ -190,18 +189,18 @@ impl Plan {
             settings.model = Some(checking::Model::EventualRegister);
         }
         if self.promised_model().is_some_and(Weak::allows_lag) {
-            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
+            settings.final_phase = quorate_consistency::objects::FinalPhase::Marked;
         }
         if *self.load.workload == BANK {
             settings.opening = Some(Opening::of(&[OPENING_BALANCE; ACCOUNTS]));
-            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
+            settings.final_phase = quorate_consistency::objects::FinalPhase::Marked;
         }
         if let Some(model @ checking::Model::Weak(_)) =
             checking::Model::of_maelstrom(self.load.workload.name)
         {
             settings.model = Some(model);
             settings.pairing.keyed = Keyed::No;
-            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
+            settings.final_phase = quorate_consistency::objects::FinalPhase::Marked;
         }
         settings
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use quorate_harness::internal::nodes::CrashHit;
+use quorate_harness::nodes::CrashHit;
 use serde::{Deserialize, Serialize};
 
 /// The default time of day at the start: 15 January 2027.

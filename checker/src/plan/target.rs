@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::faults::{Kind, Roles};
-use quorate_harness::internal::nodes::subject::{Profile, Serving, Subject};
-use quorate_harness::internal::workloads::Workload;
-use quorate_lab::internal::disk::Rules;
+use quorate_harness::faults::{Kind, Roles};
+use quorate_harness::nodes::subject::{Profile, Serving, Subject};
+use quorate_harness::workloads::Workload;
+use quorate_lab::disk::Rules;
 use quorate_systems::described::Source;
 use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;

@@ -23,14 +23,14 @@ use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::faults::kinds::cpu::CPU;
-use quorate_harness::internal::faults::{
+use quorate_harness::faults::kinds::cpu::CPU;
+use quorate_harness::faults::{
     Aim, Condition, Directive, FaultRequest, HealLines, Kind, Schedule, Step,
 };
-use quorate_harness::internal::nodes::CrashSelection;
-use quorate_harness::internal::workloads::{Phases, Workload};
-use quorate_lab::internal::budget::Budgets;
-use quorate_lab::internal::disk::Rules;
+use quorate_harness::nodes::CrashSelection;
+use quorate_harness::workloads::{Phases, Workload};
+use quorate_lab::budget::Budgets;
+use quorate_lab::disk::Rules;
 use quorate_systems::described::Source;
 use quorate_systems::running::RunningCluster;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use quorate_harness::internal::workloads::Origin;
+use quorate_harness::workloads::Origin;
 
 use super::leaders::{self, LeaderRecord, Leaders};
 use super::logs::{self, Log};

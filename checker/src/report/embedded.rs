@@ -3,7 +3,7 @@
 
 use std::io;
 
-use quorate_harness::internal::load::{
+use quorate_harness::load::{
     AUDIT_PROCESSES, BACKGROUND_PROCESSES, COLD_PROCESSES, COMMAND_PROCESSES,
     CONTRADICTION_READERS, FINAL_READERS, FaultRecord, PROBE_PROCESSES, WRITER_PROCESSES,
     probe_client,

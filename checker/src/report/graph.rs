@@ -8,8 +8,8 @@
 //! ```
 //! The browser sizes the cells, so texts of any length fit.
 
+use quorate_consistency::explain::CycleInWords;
 use quorate_consistency::history::Events;
-use quorate_consistency::internal::CycleInWords;
 use quorate_consistency::objects::Row;
 use serde::Serialize;
 

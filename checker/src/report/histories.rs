@@ -3,7 +3,7 @@
 
 use minijinja::value::Serde;
 use minijinja::{Value as Safe, context};
-use quorate_consistency::internal::page::{Lanes, SCRIPT, STYLE};
+use quorate_consistency::page::{Lanes, SCRIPT, STYLE};
 use quorate_terminal::counted;
 use serde::Serialize;
 

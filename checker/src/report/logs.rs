@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
-use quorate_consistency::internal::page::cut;
+use quorate_consistency::page::cut;
 use serde::Serialize;
 
 use crate::storage::{Error, dated};

@@ -1,8 +1,8 @@
 //! Selects the operations and faults that the lanes of a history show.
 
 use quorate_consistency::history::{Fault, History, Rank};
-use quorate_consistency::internal::page::{self, Entry, Lanes, Role};
 use quorate_consistency::objects::Row;
+use quorate_consistency::page::{self, Entry, Lanes, Role};
 
 use super::operation_list::{self, Recorded};
 use super::violations::ROWS_MAX;
@@ -41,7 +41,7 @@ pub(super) fn around(
 ) -> (Lanes, Option<Lanes>) {
     let Violation { operations, offending, .. } = violation;
     let shown =
-        quorate_consistency::internal::shown(operations.len(), offending.unwrap_or(0), ROWS_MAX);
+        quorate_consistency::explain::shown(operations.len(), offending.unwrap_or(0), ROWS_MAX);
     let core = shown.clone().map(|index| {
         let mut row = operations[index].clone();
         let found = all.binary_search_by_key(&row.invoke, |one| one.invoke).ok().map(|at| all[at]);
@@ -51,7 +51,7 @@ pub(super) fn around(
     });
     let mut entries: Vec<Entry> = core.collect();
     let rows = &operations[shown];
-    let mut marked = quorate_consistency::internal::row_ranks(rows);
+    let mut marked = quorate_consistency::explain::row_ranks(rows);
     marked.retain(|&rank| rank != Rank::NEVER);
 
     let related = operation_list::on_keys_of(rows, all, history);
@@ -106,7 +106,7 @@ fn faults<'a>(
     count: usize,
 ) -> Vec<&'a Fault> {
     let rows: Vec<Row> = entries.iter().map(|entry| entry.row.clone()).collect();
-    let mut faults: Vec<_> = quorate_consistency::internal::faults_around(history, &rows)
+    let mut faults: Vec<_> = quorate_consistency::explain::faults_around(history, &rows)
         .into_iter()
         .map(|event| event.fault)
         .enumerate()

@@ -6,8 +6,9 @@ use quorate_consistency::explain;
 use quorate_consistency::explain::Explainer;
 use quorate_consistency::history::objects::{Data, Done, Function};
 use quorate_consistency::history::transactions::Outcome;
-use quorate_consistency::history::{History, Operation, Rank, Shown, Value};
-use quorate_consistency::internal::{RecordedCall, Workload, kafka, watches};
+use quorate_consistency::history::{
+    History, Operation, Rank, RecordedCall, Shown, Value, Workload, kafka, watches,
+};
 use quorate_consistency::objects::Row;
 
 /// Number of elements of a large collection to print.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use hashbrown::HashMap;
 use quorate_consistency::history::Shown;
-use quorate_harness::internal::workloads::commands::RUN_COMMAND;
+use quorate_harness::workloads::commands::RUN_COMMAND;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;

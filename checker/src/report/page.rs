@@ -24,7 +24,7 @@ const NARRATED_MAX: usize = 2_000;
 
 const STYLE: [&str; 3] = [
     include_str!("vendor/uPlot.min.css"),
-    quorate_consistency::internal::page::STYLE,
+    quorate_consistency::page::STYLE,
     include_str!("page/timeline.css"),
 ];
 

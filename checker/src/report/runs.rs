@@ -7,7 +7,7 @@ use std::{fs, io};
 use minijinja::context;
 use minijinja::value::Serde;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use quorate_consistency::internal::page::cut;
+use quorate_consistency::page::cut;
 use serde::Serialize;
 use serde_json::Value as Json;
 
@@ -89,7 +89,7 @@ fn row(store: &Path, dir: &Path) -> Option<Row> {
         verdict: results.as_ref().map_or("unfinished", |results| results.verdict.name()),
         label: Label::of(&test).to_string(),
         nodes: test.target.nodes,
-        faults: quorate_harness::internal::faults::Kind::join(&test.faults.kinds, ", "),
+        faults: quorate_harness::faults::Kind::join(&test.faults.kinds, ", "),
         operations: results.map_or(0, |results| results.totals.invoked),
         seed: test.seed,
         reason: reason(dir).unwrap_or_default(),

@@ -1,10 +1,10 @@
 //! The times in which a node did not run, because a fault had ended or paused it.
 
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use quorate_harness::internal::faults::kinds::pause::PAUSE;
-use quorate_harness::internal::faults::kinds::terminate::TERMINATE;
-use quorate_harness::internal::faults::{FaultyState, Phase};
-use quorate_harness::internal::load::FaultRecord;
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::faults::kinds::pause::PAUSE;
+use quorate_harness::faults::kinds::terminate::TERMINATE;
+use quorate_harness::faults::{FaultyState, Phase};
+use quorate_harness::load::FaultRecord;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Stop {
@@ -64,7 +64,7 @@ fn of_old_text(fault: &FaultRecord, to_ns: u64) -> Vec<Stop> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::kinds::partition::PARTITION;
+    use quorate_harness::faults::kinds::partition::PARTITION;
 
     use super::*;
 

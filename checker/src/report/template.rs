@@ -4,7 +4,7 @@
 //! scripts get inert JSON (see `embedded.rs`), and scripts set only text, never HTML.
 
 use minijinja::Value;
-use quorate_consistency::internal::page;
+use quorate_consistency::page;
 
 /// The names end in `html`, which turns on escaping.
 const TEMPLATES: &[(&str, &str)] = &[

@@ -1,8 +1,8 @@
 //! Converts counterexamples to the form in which the page shows them.
 
 use quorate_consistency::history::{History, Rank};
-use quorate_consistency::internal::page::Order;
 use quorate_consistency::objects;
+use quorate_consistency::page::Order;
 use quorate_terminal::counted;
 use serde::Serialize;
 
@@ -102,11 +102,11 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
     let end =
         |row: &objects::Row| if row.complete == Rank::NEVER { row.invoke } else { row.complete };
     let line = |row: &objects::Row| history.events.line(row.invoke).unwrap_or(0);
-    let shown = quorate_consistency::internal::shown(rows.len(), offending.unwrap_or(0), ROWS_MAX);
-    let ranks = quorate_consistency::internal::row_ranks(&rows[shown.clone()]);
+    let shown = quorate_consistency::explain::shown(rows.len(), offending.unwrap_or(0), ROWS_MAX);
+    let ranks = quorate_consistency::explain::row_ranks(&rows[shown.clone()]);
     let row = |index: usize| {
         let [process, node, call, result, invoked, completed] =
-            quorate_consistency::internal::cells(&history.events, &rows[index]);
+            quorate_consistency::explain::cells(&history.events, &rows[index]);
         let operation = &rows[index];
         // The reasons may refer to any part of the operation.
         let call = if text.is_some() || order.is_some() { operation.call.clone() } else { call };

@@ -8,13 +8,12 @@ use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::{Access, Client};
-use quorate_harness::internal::load;
-use quorate_harness::internal::load::{
-    Background, ClientLoad, Dispatcher, ProbeControl, Reserved, Shared,
+use quorate_harness::client::{Access, Client};
+use quorate_harness::load::{
+    self, Background, ClientLoad, Dispatcher, ProbeControl, Reserved, Shared,
 };
-use quorate_harness::internal::service::Prober;
-use quorate_harness::internal::workloads::Generator;
+use quorate_harness::service::Prober;
+use quorate_harness::workloads::Generator;
 
 use super::context::RunContext;
 use crate::error::Error;

@@ -1,6 +1,6 @@
 //! The results of performing a run, in real or in virtual time.
 
-use quorate_harness::internal::nodes;
+use quorate_harness::nodes;
 
 use super::Frozen;
 use super::local::Cluster;

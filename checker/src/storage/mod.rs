@@ -125,7 +125,7 @@ impl RunDir {
     /// Deletes the data directories of all nodes, but not their logs.
     pub(crate) fn remove_data(&self, ids: &[NodeId]) -> io::Result<()> {
         ids.iter().try_for_each(|id| {
-            let data = quorate_harness::internal::nodes::data(&self.nodes(), *id);
+            let data = quorate_harness::nodes::data(&self.nodes(), *id);
             match fs::remove_dir_all(&data) {
                 Err(error) if error.kind() == NotFound => Ok(()),
                 removed => removed.map_err(located(&data)),

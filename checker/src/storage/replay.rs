@@ -17,8 +17,8 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_harness::internal::load::BACKGROUND_PROCESSES;
-use quorate_harness::internal::workloads::{Generator, Operation, Origin};
+use quorate_harness::load::BACKGROUND_PROCESSES;
+use quorate_harness::workloads::{Generator, Operation, Origin};
 use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;

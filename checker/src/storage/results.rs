@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::path::Path;
 
-use quorate_harness::internal::load::{FaultRecord, Tally, Totals};
-use quorate_harness::internal::service::{Function, ListedOutage};
-use quorate_harness::internal::workloads::key_name;
+use quorate_harness::load::{FaultRecord, Tally, Totals};
+use quorate_harness::service::{Function, ListedOutage};
+use quorate_harness::workloads::key_name;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 

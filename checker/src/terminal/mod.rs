@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-use quorate_lab::internal::lock::lock;
+use quorate_lab::lock::lock;
 use quorate_terminal::stdio;
 
 mod colour;

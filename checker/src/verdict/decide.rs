@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use quorate_harness::internal::service::ClaimedOutage;
+use quorate_harness::service::ClaimedOutage;
 
 use super::consequences;
 use super::coverage::{self, Gap};

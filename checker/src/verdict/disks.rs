@@ -1,7 +1,7 @@
 //! What a run records about its simulated disks. These are also fields of `results.json`.
 
-use quorate_harness::internal::nodes::{CrashHit, CrashPoints};
-use quorate_lab::internal::disk::Undone;
+use quorate_harness::nodes::{CrashHit, CrashPoints};
+use quorate_lab::disk::Undone;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -2,9 +2,9 @@
 
 use std::fmt::{self, Display};
 
-use quorate_harness::internal::faults::Condition;
-use quorate_harness::internal::service::{Function, IN_FLIGHT_NS, ListedOutage};
-use quorate_harness::internal::workloads::key_name;
+use quorate_harness::faults::Condition;
+use quorate_harness::service::{Function, IN_FLIGHT_NS, ListedOutage};
+use quorate_harness::workloads::key_name;
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 

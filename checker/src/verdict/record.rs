@@ -7,13 +7,13 @@ use std::process::ExitStatus;
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::assertions::Assertion;
-use quorate_harness::internal::client::Mistake;
-use quorate_harness::internal::faults::{Effect, Fault, Idle, Kind, Step, Struck};
-use quorate_harness::internal::load::{Availability, FaultRecord, Tally, Totals};
-use quorate_harness::internal::nodes::{CommandKind, Exit, Messages, error_in_tail};
-use quorate_harness::internal::service::{ClaimedOutage, ListedOutage};
-use quorate_lab::internal::{Bottleneck, MessageEvent};
+use quorate_harness::assertions::Assertion;
+use quorate_harness::client::Mistake;
+use quorate_harness::faults::{Effect, Fault, Idle, Kind, Step, Struck};
+use quorate_harness::load::{Availability, FaultRecord, Tally, Totals};
+use quorate_harness::nodes::{CommandKind, Exit, Messages, error_in_tail};
+use quorate_harness::service::{ClaimedOutage, ListedOutage};
+use quorate_lab::proxy::{Bottleneck, MessageEvent};
 use quorate_scheduler::connections::End;
 use serde::{Deserialize, Serialize};
 

@@ -7,18 +7,14 @@
 
 mod clients;
 pub mod described;
-#[doc(hidden)]
 pub mod maelstrom;
 pub mod quorate;
-#[doc(hidden)]
 pub mod relay;
-#[doc(hidden)]
 pub mod running;
 mod text;
 
 use quorate_consistency::transactions;
-use quorate_harness::internal::nodes::{self, subject};
-use quorate_harness::internal::{assertions, faults, workloads};
-use quorate_lab::internal::{budget, lock, scratch};
-use quorate_lab::{disk, guard, proxy, sandbox};
+use quorate_harness::nodes::{self, subject};
+use quorate_harness::{assertions, faults, workloads};
+use quorate_lab::{budget, disk, guard, lock, proxy, sandbox, scratch};
 use quorate_terminal::stdio;

@@ -3,7 +3,7 @@
 use std::net::UdpSocket;
 use std::time::Duration;
 
-use node::wire::{
+use quorate_client::wire::{
     CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, GroupId, Keys, NodeId, Packer, Packet, Request,
     RequestBody, ResponseBody,
 };

@@ -3,9 +3,9 @@
 use std::thread;
 use std::time::Duration;
 
-use checker::proxy::LinkFaults;
-use node::client::{Client, Completion, Done, Failure, Outcome, Request};
-use node::wire::NodeId;
+use quorate_client::client::{Client, Completion, Done, Failure, Outcome, Request};
+use quorate_client::wire::NodeId;
+use quorate_lab::proxy::LinkFaults;
 use serde_json::json;
 
 use crate::harness::shared::{Text, random};

@@ -1,14 +1,13 @@
 //! Datagrams that are damaged, repeated, forged or malformed, and senders whose address is not verified.
 
-use checker::proxy::{Counts, Endpoint, LinkFaults, Triggered};
-use node::client::{self, Outcome, Secret};
 use node::identity::{Known, Version};
-use node::protocol::{Ballot, DiskId, Message};
-use node::wire::{
-    Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, GroupId, Introduction, Keys,
-    NodeId, Operation, Packer, RequestBody, SessionId,
+use quorate_client::client::{self, Outcome, Secret};
+use quorate_client::wire::{
+    Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, Format, Greeting, GroupId,
+    Introduction, Keys, NodeId, Operation, Packer, RequestBody, SessionId,
 };
-use quorate_client::internal::{Format, Greeting};
+use quorate_core::protocol::{Ballot, DiskId, Message};
+use quorate_lab::proxy::{Counts, Endpoint, LinkFaults, Triggered};
 
 use crate::caller::Caller;
 use crate::harness::shared::random;

@@ -7,8 +7,8 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use node::client::Outcome;
-use node::wire::NodeId;
+use quorate_client::client::Outcome;
+use quorate_client::wire::NodeId;
 use rustix::process::{Resource, Rlimit, prlimit};
 use serde_json::json;
 

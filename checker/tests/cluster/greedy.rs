@@ -6,9 +6,9 @@ use std::panic;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use node::client::{Completion, Done, Failure, Outcome, Pipeline, Request};
-use node::wire::NodeId;
-use quorate_lab::internal::Bottleneck;
+use quorate_client::client::{Completion, Done, Failure, Outcome, Pipeline, Request};
+use quorate_client::wire::NodeId;
+use quorate_lab::proxy::Bottleneck;
 use rustix::process::Signal;
 use serde_json::json;
 

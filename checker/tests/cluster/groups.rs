@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use node::client::{Outcome, Table};
-use node::wire::{GroupId, NodeId, RequestBody};
+use quorate_client::client::{Outcome, Table};
+use quorate_client::wire::{GroupId, NodeId, RequestBody};
 
 use crate::caller::Caller;
 use crate::harness::{Cluster, eventually};

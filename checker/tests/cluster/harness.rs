@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use checker::proxy::{Endpoint, Link, Proxy};
-use node::client::{self, Client, Outcome, Pipeline, Request, Secret};
-use node::wire::NodeId;
-use quorate_harness::internal::nodes::Nodes;
-use quorate_harness::internal::nodes::subject::Site;
+use quorate_client::client::{self, Client, Outcome, Pipeline, Request, Secret};
+use quorate_client::wire::NodeId;
+use quorate_harness::nodes::Nodes;
+use quorate_harness::nodes::subject::Site;
+use quorate_lab::proxy::{Endpoint, Link, Proxy};
 use quorate_systems::quorate::LocalCluster;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};

@@ -9,12 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 
-use quorate_harness::internal::client::{Access, Client};
-use quorate_harness::internal::load::{ClientLoad, Process, Recorder, Shared, run_client};
-use quorate_harness::internal::workloads::register::{self, REGISTER};
-use quorate_harness::internal::workloads::{
-    Completion, Found, Generator, Operation, RateLimit, SeenValues,
-};
+use quorate_harness::client::{Access, Client};
+use quorate_harness::load::{ClientLoad, Process, Recorder, Shared, run_client};
+use quorate_harness::workloads::register::{self, REGISTER};
+use quorate_harness::workloads::{Completion, Found, Generator, Operation, RateLimit, SeenValues};
 use serde_json::Value as Json;
 
 use crate::harness::shared::{Run, checker};

@@ -6,8 +6,8 @@ use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use node::client::Outcome;
-use node::wire::NodeId;
+use quorate_client::client::Outcome;
+use quorate_client::wire::NodeId;
 use rustix::process::{Signal, kill_process};
 use serde_json::json;
 

@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use checker::proxy::{Link, LinkFaults};
-use node::client::{Failure, Outcome};
-use node::wire::NodeId;
+use quorate_client::client::{Failure, Outcome};
+use quorate_client::wire::NodeId;
+use quorate_lab::proxy::{Link, LinkFaults};
 use serde_json::json;
 
 use crate::harness::shared::{Output, Run, Text, files_in};

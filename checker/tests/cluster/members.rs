@@ -7,9 +7,9 @@ use std::process::{Child, ChildStderr};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use node::client::{Cause, Done, Outcome, Request};
-use node::protocol::{DiskId, Member, Members, Roster};
-use node::wire::{GroupId, NodeId};
+use quorate_client::client::{Cause, Done, Outcome, Request};
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_core::protocol::{DiskId, Member, Members, Roster};
 use serde_json::Value;
 
 use crate::harness::shared::{Output, Run, Text};

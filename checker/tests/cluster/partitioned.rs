@@ -3,10 +3,10 @@
 
 use std::time::{Duration, Instant};
 
-use checker::nemesis::Shape;
-use checker::proxy::{Endpoint, Link, LinkFaults};
-use node::client::{Client, Failure, Outcome};
-use node::wire::NodeId;
+use quorate_client::client::{Client, Failure, Outcome};
+use quorate_client::wire::NodeId;
+use quorate_harness::faults::Shape;
+use quorate_lab::proxy::{Endpoint, Link, LinkFaults};
 
 use crate::harness::{Cluster, TIMEOUT};
 

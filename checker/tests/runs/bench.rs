@@ -4,9 +4,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use node::client::{Client, Cluster, Outcome};
-use node::wire::NodeId;
-use quorate_harness::internal::nodes::Nodes;
+use quorate_client::client::{Client, Cluster, Outcome};
+use quorate_client::wire::NodeId;
+use quorate_harness::nodes::Nodes;
 use quorate_systems::quorate::LocalCluster;
 use serde_json::Value as Json;
 

@@ -1,24 +1,14 @@
-//! The borders of `docs/internals/architecture.md`: modules use only those below them, no source outside a module `compat`
-//! uses a released type, and a node's driver stays free of I/O.
+//! The borders of `docs/internals/architecture.md`: modules use only those below them, and a node's driver stays free
+//! of I/O.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The name of each crate with a module `compat`, and the directory of its sources.
-const CRATES: [(&str, &str); 5] = [
-    ("quorate_consistency", "checker/consistency/src"),
-    ("quorate_harness", "checker/harness/src"),
-    ("quorate_lab", "checker/lab/src"),
-    ("node", "node/src"),
-    ("quorate_client", "node/client/src"),
-];
-
 fn sources(dir: &Path) -> Vec<PathBuf> {
     let paths =
         fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
-    let inner = paths.filter(|path| path.file_stem().is_some_and(|name| name != "compat"));
-    let all = inner.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
+    let all = paths.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
     all.filter(|path| path.extension().is_some_and(|it| it == "rs")).collect()
 }
 
@@ -48,37 +38,6 @@ fn uses(statement: &str, root: &str, name: &str) -> bool {
                     .take(count)
                     .any(|it| it.trim().split(|c| !is_word(c)).next() == Some(name))
         })
-}
-
-#[test]
-fn only_exports_name_the_compatible_modules() {
-    let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let read = |path: &Path| fs::read_to_string(path).expect("a source");
-    let dirs = CRATES.iter().map(|(_, dir)| *dir).chain([
-        "checker/src",
-        "checker/systems/src",
-        "node/etcd/src",
-        "models/src",
-    ]);
-    let files: Vec<PathBuf> = dirs.flat_map(|dir| sources(&top.join(dir))).collect();
-    let texts: Vec<Vec<String>> = files.iter().map(|file| statements(&read(file))).collect();
-    let mut found = Vec::new();
-    for (name, dir) in CRATES {
-        let root = statements(&read(&top.join(dir).join("lib.rs")));
-        let lists = root.iter().filter_map(|it| it.strip_prefix("pub use compat::"));
-        let exported = lists.flat_map(|list| list.trim_matches(['{', '}']).split(", "));
-        for module in exported.chain(["compat"]) {
-            for (file, text) in files.iter().zip(&texts) {
-                let is_own = file.starts_with(top.join(dir));
-                let is_use =
-                    |it: &&String| uses(it, name, module) || is_own && uses(it, "crate", module);
-                found.extend(
-                    text.iter().filter(is_use).map(|it| format!("{}: {it}", file.display())),
-                );
-            }
-        }
-    }
-    assert_eq!(found, [""; 0]);
 }
 
 #[test]
@@ -157,20 +116,6 @@ fn modules_use_only_those_below_them() {
         for (position, name) in layers.iter().enumerate() {
             assert_eq!(uses_of(Path::new(dir), root, name, &layers[position + 1..]), [""; 0]);
         }
-    }
-}
-
-#[test]
-fn other_crates_are_used_by_their_own_names() {
-    let root = statements(&fs::read_to_string("src/lib.rs").expect("a source"));
-    let imports = root
-        .iter()
-        .filter_map(|statement| statement.split_once("use quorate_")?.1.rsplit("::").next());
-    let names = imports.flat_map(|list| list.split(['{', '}', ',', ' ']));
-    let aliases = Vec::from_iter(names.filter(|name| !name.is_empty()).map(String::from));
-    assert!(aliases.contains(&String::from("stdio")), "{aliases:?}");
-    for name in layers("Layers of the checker") {
-        assert_eq!(uses_of(Path::new("src"), "crate", &name, &aliases), [""; 0]);
     }
 }
 

@@ -22,7 +22,10 @@ fn left_out(mut checker: Command, project: &Project) -> Vec<String> {
     let named: Vec<String> = named.collect();
     let test = project.plan();
     let used = test["nemesis"].as_array().expect("a list");
-    for kind in <checker::nemesis::Kind as clap::ValueEnum>::value_variants() {
+    for kind in quorate_harness::faults::kinds::ALL
+        .iter()
+        .filter(|kind| !kind.is_opt_in && !kind.limits_rate)
+    {
         let is_used = used.contains(&json!(kind));
         assert_ne!(is_used, named.contains(&kind.to_string()), "{kind}: {said}");
     }

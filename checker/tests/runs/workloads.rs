@@ -6,9 +6,9 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use quorate_harness::internal::client::Client;
-use quorate_harness::internal::load::{Process, Recorder};
-use quorate_harness::internal::workloads::{
+use quorate_harness::client::Client;
+use quorate_harness::load::{Process, Recorder};
+use quorate_harness::workloads::{
     Completion, Generator, Operation, SeenValues, Workload, bank, counter,
 };
 

@@ -104,7 +104,10 @@ pub fn run_dir(history: &str) -> Project {
 
 /// The page of the run in `project`.
 pub fn page_of_run(project: &Project) -> String {
-    project.read(checker::report::rebuild(&project.dir).expect("it is the directory of a run"))
+    let mut report = std::process::Command::new(env!("CARGO_BIN_EXE_checker"));
+    let output = report.arg("report").arg(&project.dir).output().expect("the checker starts");
+    assert!(output.status.success(), "{output:?}");
+    project.read("report.html")
 }
 
 /// A write of `a`, then a write of `b`, then a stale read of `a`.

@@ -1,7 +1,7 @@
 //! The choices of a model: which are possible in a state, and what each costs.
 
 use super::{Bounds, Budget, Elections, Machine, Node, Shared, World};
-use ::node::protocol::{Envelope, NodeId};
+use quorate_core::protocol::{Envelope, NodeId};
 
 /// A choice of the model. All but the last are an event at one node.
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -3,13 +3,13 @@
 
 use super::{Machine, Writes};
 use crate::watchdog;
-use node::memory::{Node, RECORDS_REPLAY};
-use node::protocol::invariants::Observed;
-use node::protocol::{
+use quorate_core::memory::{Node, RECORDS_REPLAY};
+use quorate_core::oracle::{Events, Violation};
+use quorate_core::protocol::invariants::Observed;
+use quorate_core::protocol::{
     Answer, Ballot, Config, Content, Contradiction, Durable, Envelope, Index, Input, Log, Message,
     NodeId, Output, Record, Round, Suspicion, Timer,
 };
-use quorate_core::oracle::{Events, Violation};
 
 /// A node, with the outputs that its owner has not taken yet.
 #[derive(Clone)]

@@ -1,7 +1,7 @@
 //! The bounds of a model: its nodes and links, and how often each kind of choice may occur on a
 //! path.
 
-use ::node::protocol::{
+use quorate_core::protocol::{
     Config, DiskId, Envelope, GroupId, Member, Members, Message, NodeId, Roster,
 };
 

@@ -1,8 +1,8 @@
 //! A minimal state machine for models: its state differs if the logs differ.
 
 use crate::hash::hash_of;
-use node::protocol::{Index, Malformed, StateMachine};
 use quorate_core::oracle::EntryText;
+use quorate_core::protocol::{Index, Malformed, StateMachine};
 
 /// A hash over all applied entries, in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

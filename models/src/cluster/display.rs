@@ -4,9 +4,9 @@ use super::bounds::MESSAGE_BYTES;
 use super::{Action, Bounds, Budget, Elections, Machine, Node, Shared, World, Writes};
 use crate::search::model::Legend;
 use crate::search::views::diagram::Event;
-use ::node::protocol::invariants::Observed;
-use ::node::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, Status, Write};
 use quorate_core::oracle::{MESSAGE_WORDS, entry_text};
+use quorate_core::protocol::invariants::Observed;
+use quorate_core::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, Status, Write};
 use std::fmt;
 
 /// The words of the models that run the core.

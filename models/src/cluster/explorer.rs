@@ -3,7 +3,7 @@
 use super::display::log_text;
 use super::{Action, Machine, Node, World};
 use crate::search::model::{ActionKind, NodeRow};
-use ::node::protocol::{Ballot, Index, Replica};
+use quorate_core::protocol::{Ballot, Index, Replica};
 use quorate_terminal::counted;
 use serde::Serialize;
 

@@ -13,8 +13,8 @@
 use super::reductions::Reductions;
 use super::{Action, Bounds, Budget, Elections, Machine, Network, World, is_heartbeat};
 use crate::hash::hash_of;
-use node::protocol::{Ballot, Member, NodeId, Outcome, Status};
 use quorate_core::oracle::{Violation, replica_text};
+use quorate_core::protocol::{Ballot, Member, NodeId, Outcome, Status};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 

@@ -23,7 +23,6 @@ mod shared;
 mod tests;
 mod transition;
 
-pub use ::node::memory::Node;
 pub use action::{Action, ClientRequest};
 pub use active_node::{ActiveNode, WRITES_MAX, endless_writes};
 pub use bounds::{Bounds, Budget, Elections, Writes};
@@ -31,14 +30,15 @@ pub use chain::Chain;
 pub use explorer::Role;
 pub use model::{Choice, WalkedModel};
 pub use network::{Addressed, Network, is_heartbeat};
+pub use quorate_core::memory::Node;
 pub use setup::{Move, NO_SETUP, Setup};
 pub use shared::Shared;
 pub use transition::{KEY, Transition, entry_name};
 
 use crate::guard::{NO_ASSERTION_FAILS, guarded};
 use crate::watchdog;
-use ::node::protocol::{DiskId, Envelope, NodeId, Replica};
 use quorate_core::oracle::{self, EntryText, Events, Host, Oracle, Violation};
+use quorate_core::protocol::{DiskId, Envelope, NodeId, Replica};
 use reductions::Reductions;
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 
 use super::{Action, Bounds, Machine, Stepped, World};
 use crate::search::model::CheckedModel;
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use std::fmt::Display;
 
 /// A model of a cluster of real replicas.

@@ -3,7 +3,7 @@
 //! so that they can arrive again as duplicates, and sending one again adds no state.
 
 use super::shared::Shared;
-use node::protocol::{Envelope, Message};
+use quorate_core::protocol::{Envelope, Message};
 use std::hash::Hash;
 
 /// A set of messages, in an order that depends only on its content.
@@ -96,7 +96,7 @@ impl<T: Addressed> Network<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use node::protocol::{Ballot, DiskId, GroupId, NodeId};
+    use quorate_core::protocol::{Ballot, DiskId, GroupId, NodeId};
 
     fn prepare(from: u16, round: u64) -> Shared<Envelope> {
         let ballot = Ballot { round, priority: 0, node: NodeId(from) };

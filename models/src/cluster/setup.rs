@@ -4,7 +4,7 @@
 use super::reductions::Reductions;
 use super::{Action, Bounds, Budget, Elections, Machine, Network, World, Writes};
 use crate::hash::hash_of;
-use ::node::protocol::{Envelope, NodeId};
+use quorate_core::protocol::{Envelope, NodeId};
 
 /// Fixed steps that run before a search, with a summary.
 #[derive(Clone, Copy)]

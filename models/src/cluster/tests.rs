@@ -2,7 +2,7 @@
 
 use super::Move::{Arrive, Elect, Exchange, Propose, Settle};
 use super::*;
-use ::node::protocol::{Ballot, Entries, GroupId, Index, Message, Report, Round};
+use quorate_core::protocol::{Ballot, Entries, GroupId, Index, Message, Report, Round};
 
 const FIRST: Ballot = Ballot { round: 1, priority: 0, node: NodeId(1) };
 const SECOND: Ballot = Ballot { round: 1, priority: 0, node: NodeId(3) };

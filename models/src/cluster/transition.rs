@@ -3,9 +3,9 @@
 use super::{Action, ActiveNode, Bounds, ClientRequest, Machine, Shared, Writes};
 use crate::guard::guarded;
 use crate::watchdog;
-use node::memory::{Node, RECORDS_REPLAY};
-use node::protocol::{Answer, Body, Envelope, Input, NodeId, Request, Timer};
+use quorate_core::memory::{Node, RECORDS_REPLAY};
 use quorate_core::oracle::{self, Events, Violation};
+use quorate_core::protocol::{Answer, Body, Envelope, Input, NodeId, Request, Timer};
 
 /// What a node did in an action.
 pub struct Transition<M: Machine> {

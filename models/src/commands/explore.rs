@@ -21,7 +21,7 @@ pub struct Explore {
     /// cluster that runs, with lessons.
     model: String,
     /// The address to listen on.
-    #[arg(default_value = "127.0.0.1:3000", value_parser = node::internal::address_argument)]
+    #[arg(default_value = "127.0.0.1:3000", value_parser = quorate_client::config::address_argument)]
     address: SocketAddr,
     /// The first search whose bounds, as printed by `models list`, contain TEXT [default: one with two
     /// elections, so that leaders compete].

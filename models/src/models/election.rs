@@ -14,7 +14,7 @@ use super::overrides::Overrides;
 use crate::cluster::Move::{Elect, Exchange, Propose, Settle, Tick};
 use crate::cluster::{Bounds, Budget, Elections, Setup};
 use crate::search::{Search, Size};
-use node::protocol::{Ballot, Message, NodeId, Replica, StateMachine};
+use quorate_core::protocol::{Ballot, Message, NodeId, Replica, StateMachine};
 
 const NO_LEADER_WITHOUT_QUORUM: &str = "a node that reaches no quorum never leads";
 

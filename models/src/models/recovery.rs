@@ -8,7 +8,7 @@ use super::overrides::Overrides;
 use super::replication::reachable;
 use crate::cluster::{Bounds, Budget, Node, Shared, Writes};
 use crate::search::{Search, Size};
-use node::protocol::Message;
+use quorate_core::protocol::Message;
 
 /// Reachability goals of searches with crashes.
 fn crashes() -> Vec<ModelProperty> {

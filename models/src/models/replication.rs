@@ -9,7 +9,7 @@ use super::overrides::Overrides;
 use crate::cluster::Move::{Arrive, Elect, Exchange, Propose};
 use crate::cluster::{Bounds, Budget, Setup};
 use crate::search::{Search, Size};
-use node::protocol::{Index, Message};
+use quorate_core::protocol::{Index, Message};
 
 /// Reachability goals of every search that decides entries.
 pub fn reachable() -> Vec<ModelProperty> {

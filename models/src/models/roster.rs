@@ -2,7 +2,7 @@
 //!
 //! Not covered: lost disks, which the simulator covers.
 
-use node::protocol::{Ballot, NodeId, Roster};
+use quorate_core::protocol::{Ballot, NodeId, Roster};
 
 use super::append::{ModelProperty, search_after};
 

@@ -10,7 +10,7 @@ use super::replication::reachable;
 use crate::cluster::Move::{Arrive, Elect, Exchange, Propose, Tick};
 use crate::cluster::{Bounds, Budget, Node, Setup, Shared, Writes};
 use crate::search::{Search, Size};
-use node::protocol::{Envelope, Message, NodeId};
+use quorate_core::protocol::{Envelope, Message, NodeId};
 
 /// Reachability goals of searches in which a follower installs a snapshot.
 fn installs() -> Vec<ModelProperty> {

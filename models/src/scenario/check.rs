@@ -9,7 +9,7 @@ use super::nodes::ScenarioNode;
 use super::text::{INDENT, Scenario, is_trace, lines_of};
 use crate::cluster::is_heartbeat;
 use crate::guard::guarded;
-use node::protocol::{NodeId, Roster};
+use quorate_core::protocol::{NodeId, Roster};
 use std::mem;
 
 /// A scenario that has run.

@@ -2,9 +2,9 @@
 
 use super::cluster::Failure;
 use super::command::Request;
-use node::kv::{Command, Operation, Reply};
-use node::protocol::{Body, NodeId};
-use node::session::SessionId;
+use quorate_core::kv::{Command, Operation, Reply};
+use quorate_core::protocol::{Body, NodeId};
+use quorate_core::session::SessionId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All clients by number, as in `c1`.

@@ -8,13 +8,13 @@ use super::network::{Flying, Network};
 use super::nodes::ScenarioNode;
 use crate::cluster::ActiveNode;
 use crate::watchdog;
-use node::kv::{Reply, Store};
-use node::protocol::{
+use quorate_core::kv::{Reply, Store};
+use quorate_core::oracle::{self, Host, Oracle, Violation};
+use quorate_core::protocol::{
     self, Answer, Config, Envelope, Index, Input, Members, NodeId, Outcome, Record, Replica,
     Roster, StateMachine, Status,
 };
-use node::session::Limits;
-use quorate_core::oracle::{self, Host, Oracle, Violation};
+use quorate_core::session::Limits;
 use std::collections::BTreeSet;
 use std::{fmt, mem};
 

@@ -1,6 +1,6 @@
 //! The commands of a scenario, as values.
 
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 
 #[derive(Clone, PartialEq, Hash, Debug)]
 pub enum Command {

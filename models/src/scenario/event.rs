@@ -2,7 +2,7 @@
 
 use super::clients::Asked;
 use crate::cluster::is_heartbeat;
-use node::protocol::{Ballot, Envelope, Index, NodeId, Record, Roster, Suspicion};
+use quorate_core::protocol::{Ballot, Envelope, Index, NodeId, Record, Roster, Suspicion};
 
 #[derive(Clone)]
 pub enum Event {

@@ -6,8 +6,8 @@ use super::event::Event;
 use super::network::Flying;
 use crate::cluster::is_heartbeat;
 use crate::guard::guarded;
-use node::kv::{self, Store};
-use node::protocol::{Input, Message, NodeId, Replica, Roster, Status, Timer};
+use quorate_core::kv::{self, Store};
+use quorate_core::protocol::{Input, Message, NodeId, Replica, Roster, Status, Timer};
 use std::mem;
 
 /// The steps of `play` in a tick: in one, heartbeats travel, and in the other, their replies.

@@ -2,7 +2,7 @@
 
 use super::cluster::Failure;
 use super::command::Pattern;
-use node::protocol::{Envelope, NodeId};
+use quorate_core::protocol::{Envelope, NodeId};
 use std::collections::BTreeSet;
 
 #[derive(Clone, Default)]

@@ -4,9 +4,11 @@
 use super::cluster::{Cluster, Failure};
 use super::command::{NodeCommand, Options};
 use crate::cluster::{ActiveNode, Node, WRITES_MAX, Writes, endless_writes};
-use node::kv::Store;
-use node::protocol::{self, Config, DiskId, GroupId, Input, Members, NodeId, Replica, Roster};
+use quorate_core::kv::Store;
 use quorate_core::oracle::Violation;
+use quorate_core::protocol::{
+    self, Config, DiskId, GroupId, Input, Members, NodeId, Replica, Roster,
+};
 use std::collections::VecDeque;
 use std::mem;
 

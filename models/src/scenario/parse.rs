@@ -4,7 +4,7 @@ use super::command::{
     Command, Delivery, NodeCommand, Options, Pattern, Request, Time, UNTIL_TICKS, View,
 };
 use super::language::{self, MESSAGES, OPTIONS};
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use quorate_terminal::printable::printable;
 use std::ops::RangeInclusive;
 use std::str::FromStr;

@@ -1,7 +1,7 @@
 //! Counts what walks have reached before their fair phases. Walks in which nothing happens would pass.
 
 use crate::cluster::{Action, Choice, Machine, World};
-use node::protocol::Message;
+use quorate_core::protocol::Message;
 
 #[derive(Clone, Copy, Default)]
 pub struct Coverage {

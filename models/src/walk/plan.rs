@@ -4,7 +4,7 @@
 use crate::cluster::{Bounds, Budget, Elections, Writes};
 use crate::models::store::Call;
 use fastrand::Rng;
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use std::fmt;
 
 /// Identifies the model of a walk.

@@ -6,7 +6,7 @@
 use super::plan::{one_in, one_of};
 use crate::cluster::{Action, Bounds, Choice, Machine, Shared, WalkedModel, World, is_heartbeat};
 use fastrand::Rng;
-use node::protocol::{Envelope, Message, NodeId};
+use quorate_core::protocol::{Envelope, Message, NodeId};
 
 pub struct Schedule {
     random: Rng,

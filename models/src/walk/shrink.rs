@@ -7,7 +7,7 @@ use super::plan::Plan;
 use super::{Shrunk, WalkId, walk};
 use crate::cluster::{Action, Choice, Shared, WalkedModel};
 use crate::search::counterexample::Counterexample;
-use node::protocol::Envelope;
+use quorate_core::protocol::Envelope;
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 

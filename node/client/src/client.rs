@@ -19,7 +19,8 @@
 //! of the secret: it reads the file of a secret from [`Cluster::load`] again every five seconds, and when a
 //! node refuses the secret.
 
-pub(crate) mod directory;
+#[doc(hidden)]
+pub mod directory;
 pub(crate) mod endpoint;
 mod latency;
 pub(crate) mod link;
@@ -32,13 +33,20 @@ mod search;
 mod secrets;
 mod service_time;
 mod sessions;
-pub(crate) mod transport;
+#[doc(hidden)]
+pub mod transport;
 
+#[doc(hidden)]
+pub use self::{
+    endpoint::Endpoint,
+    link::Link,
+    proposer::{Proposer, Question, Sizes, Unfinished},
+    requests::AtDeadline,
+};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::compat::client::*;
 pub use crate::config::{Cluster, Error as ClusterError, Secret};
 pub use crate::placement::Table;
 pub use crate::socket::Traffic;

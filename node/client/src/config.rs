@@ -32,10 +32,13 @@ mod limits;
 pub(crate) mod secret;
 mod text;
 
-pub use crate::compat::config::*;
+pub use self::{
+    cluster::replication_default,
+    hosts::{AddressError, Host, Refresher, address_argument, is_passing, is_unresolved},
+    secret::Holder,
+};
 pub use cluster::{Cluster, GROUPS_MAX, ID_MAX, NODES_MAX, Node};
 pub use error::Error;
 pub use files::{CLIENT_SECRET_FILE, CLUSTER_FILE, SECRET_FILE};
-pub(crate) use hosts::{Refresher, is_unresolved};
 pub use limits::{Limits, Timing};
 pub use secret::Secret;

@@ -2,27 +2,34 @@
 //!
 //! This crate is a library for users; `docs/tasks/store.md` in the repository has examples.
 //!
-//! 1. [`client`] sends requests to a cluster, one or many at a time, each with a deadline. Start at
-//!    [`client::Client`].
-//! 2. [`config`] reads the cluster file; [`placement`] maps keys to groups and groups to nodes.
-//! 3. [`wire`] defines the datagrams between nodes and clients.
+//! [`client`] sends requests to a cluster, one or many at a time, each with a deadline. Start at
+//! [`client::Client`].
 
 pub mod client;
-mod compat;
-pub mod config;
-mod fields;
+
+// The programs of Quorate share these modules with the client. They may change in any release.
 #[doc(hidden)]
-pub mod internal;
-mod loopback;
+pub mod config;
+#[doc(hidden)]
+pub mod fields;
+#[doc(hidden)]
+pub mod loopback;
+#[doc(hidden)]
 pub mod placement;
+#[doc(hidden)]
+pub mod reserved;
+#[doc(hidden)]
+pub mod socket;
+#[doc(hidden)]
+pub mod status;
+#[doc(hidden)]
+pub mod view;
+#[doc(hidden)]
+pub mod wire;
+
 #[cfg(test)]
 #[path = "../../core/src/random.rs"]
 mod random;
-mod reserved;
-mod socket;
-mod status;
-mod view;
-pub mod wire;
 
 #[cfg(test)]
 use quorate_core::session;

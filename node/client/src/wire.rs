@@ -212,24 +212,34 @@ pub(crate) mod votes;
 mod window;
 
 pub use crate::command::{Command, Operation, Reply, SessionId};
-pub use crate::compat::wire::*;
 pub use crate::protocol::{Envelope, GroupId, Malformed, NodeId};
-pub(crate) use client::members_digest;
+pub use client::members_digest;
 pub use client::{Request, RequestBody, Response, ResponseBody};
+pub use dissector::{Dissection, Dissector, Importance};
 pub use drops::{Dropped, Drops};
-pub(crate) use format::{ClusterId, Format};
+pub use format::{ClusterId, Format};
+pub use frame::OwnedFrames;
 pub use frame::{Frame, Token};
+pub use greeting::{DUPLICATE, Greeting, Probe};
 pub use inbox::Inbox;
+pub use inquiry::{INQUIRY, WriteState, flip_number};
 pub use introduction::{Introduction, Known, Relay, Version};
-pub(crate) use keyring::Keyring;
-pub(crate) use keys::first_word;
+pub use keyring::Keyring;
+pub use keys::first_word;
 pub use keys::{Keys, client_secret};
 pub use notice::Mismatch;
-pub(crate) use notice::Notice;
+pub use notice::Notice;
 pub use packer::{Packer, Run, TooLarge};
 pub use packet::{Packet, PacketKind};
+pub use peer_link::PeerLink;
 pub use reassembly::Reassembly;
+pub use reassembly::Received;
+pub use repair::Missing;
+pub use stream::Stream;
+pub use time_left::TimeLeft;
+pub use token::challenge_in;
 pub use token::{Tokens, challenge};
+pub use votes::votes_in;
 pub use votes::{Vote, votes};
 pub use window::Window;
 
@@ -240,7 +250,6 @@ pub const CLIENT: NodeId = NodeId(0);
 /// size.
 pub const DATAGRAM_BYTES: usize = 1_200;
 /// The largest key or command that fits such a datagram with its headers, rounded down.
-#[doc(hidden)]
 pub const SMALL_REQUEST_BYTES_MAX: usize = 1_000;
 /// The smallest limit for the size of a datagram that can be configured.
 pub const DATAGRAM_BYTES_MIN: usize = 512;

@@ -21,7 +21,6 @@ mod entry;
 mod key;
 mod keys;
 mod leaf;
-#[doc(hidden)]
 pub mod mvcc;
 mod parts;
 mod tree;
@@ -131,7 +130,6 @@ impl Store {
     }
 }
 
-#[doc(hidden)]
 impl Store {
     /// The size of an image of this state. Takes time for each session, but not for each key.
     pub fn image_bytes(&self) -> u64 {

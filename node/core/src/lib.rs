@@ -25,7 +25,6 @@ pub mod command;
 pub mod digest;
 pub mod kv;
 pub mod memory;
-#[doc(hidden)]
 pub mod oracle;
 pub mod protocol;
 #[cfg(test)]

@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use mimalloc::MiMalloc;
-use node::internal::memory;
+use node::server::memory;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 

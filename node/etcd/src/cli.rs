@@ -18,10 +18,11 @@ use clap::builder::{BoolishValueParser, PossibleValuesParser};
 use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
-use node::internal::{Member, REQUEST_BYTES_MAX, Run, Stop};
+use node::backup::REQUEST_BYTES_MAX;
+use node::command_line::{Member, Run};
 use quorate_terminal::duration::{self, Unit};
-use quorate_terminal::generate;
 use quorate_terminal::usage::{self, Guess};
+use quorate_terminal::{Stop, generate};
 use serde::{Deserialize, Serialize};
 use tracing::level_filters::LevelFilter;
 
@@ -95,7 +96,7 @@ pub struct Plan {
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub listen_metrics_urls: Vec<Url>,
     /// The same as --listen-metrics-urls http://HOST:PORT
-    #[arg(long, value_name = "ADDRESS", value_parser = node::internal::address_argument)]
+    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::config::address_argument)]
     metrics: Option<SocketAddr>,
     #[command(flatten)]
     pub tls: Tls,

@@ -17,12 +17,13 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use node::config::{CLIENT_SECRET_FILE, CLUSTER_FILE, Init, SECRET_FILE};
-use node::internal::Member;
-use node::internal::advice::WITHOUT_MAJORITY;
-use node::protocol::NodeId;
+use node::advice::WITHOUT_MAJORITY;
+use node::command_line::Member;
+use node::config::Init;
 use node::server;
 use node::storage::{Disk, Storage};
+use quorate_client::config::{CLIENT_SECRET_FILE, CLUSTER_FILE, SECRET_FILE};
+use quorate_core::protocol::NodeId;
 
 use crate::cli::{Founding, Plan, Url};
 use crate::front::Names;
@@ -249,7 +250,7 @@ fn create_single(dir: &Path, member: &Member, client_port: u16) -> Result<(), Fa
     let (base_port, name) = (is_free.then_some(client_port), "default".to_owned());
     let init =
         Init { nodes: 1, dir: dir.to_owned(), group_count: 1, replication: None, base_port, name };
-    node::internal::init_with(&init, true).map_err(server::Failure::Config)?;
+    node::config::init_with(&init, true).map_err(server::Failure::Config)?;
     Ok(server::format(member, false)?)
 }
 

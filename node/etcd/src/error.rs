@@ -1,7 +1,7 @@
 //! The errors of the API. Clients compare their texts, so those that etcd has are etcd's, with its codes.
 
-use node::internal::Unfinished;
-use node::kv::mvcc::{Invalid, Refusal};
+use quorate_client::client::Unfinished;
+use quorate_core::kv::mvcc::{Invalid, Refusal};
 use tonic::{Code, Status};
 
 /// The result of a call.
@@ -55,8 +55,8 @@ pub enum Error {
 
 impl Error {
     pub const NO_AUTHENTICATION: Error = Error::unmet("authentication is not enabled");
-    pub const RESTORING: Error = Error::Of(Code::Unavailable, node::internal::mark::UNFINISHED);
-    pub const RESERVED_KEY: Error = Error::Of(Code::InvalidArgument, node::internal::mark::REFUSAL);
+    pub const RESTORING: Error = Error::Of(Code::Unavailable, node::backup::mark::UNFINISHED);
+    pub const RESERVED_KEY: Error = Error::Of(Code::InvalidArgument, node::backup::mark::REFUSAL);
     pub const NO_USER: Error = Error::Of(Code::InvalidArgument, "user name is empty");
     pub const UNKNOWN_USER: Error = Error::unmet("user name not found");
     pub const DENIED: Error = Error::Of(Code::PermissionDenied, "permission denied");

@@ -19,12 +19,10 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::backup::Writer;
-use node::internal::Head;
-use node::internal::Stop;
-use node::kv::mvcc::{LeaseId, Refusal, Revision, Stamp};
+use node::backup::{Head, Writer};
+use quorate_core::kv::mvcc::{LeaseId, Refusal, Revision, Stamp};
 use quorate_terminal::duration::{self, Unit};
-use quorate_terminal::usage;
+use quorate_terminal::{Stop, usage};
 use tonic::{Code, Status};
 
 use crate::cli::Url;

@@ -30,13 +30,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use node::client::Done;
-use node::config::{Cluster, Secret};
-use node::internal::ClusterId;
-use node::internal::metrics::Probe;
-use node::internal::{Pressure, Proposer, Question};
-use node::kv::mvcc::{Check, JOINED_BYTES_MAX, Operation, Receipt, Revision};
-use node::protocol::{Index, NodeId};
+use node::metrics::Probe;
+use node::throttle::Pressure;
+use quorate_client::client::{Done, Proposer, Question};
+use quorate_client::config::{Cluster, Secret};
+use quorate_client::wire::ClusterId;
+use quorate_core::kv::mvcc::{Check, JOINED_BYTES_MAX, Operation, Receipt, Revision};
+use quorate_core::protocol::{Index, NodeId};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
 

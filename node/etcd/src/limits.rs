@@ -32,8 +32,7 @@
 //! - While memory is short, the node disconnects a client that, for 5 s, sends its request or reads
 //!   its reply at less than 256 kB per second.
 
-use node::internal::memory;
-use node::kv::mvcc::{HISTORY_BYTES, STEPS_MAX};
+use quorate_core::kv::mvcc::{HISTORY_BYTES, STEPS_MAX};
 
 /// The buffers of a connection with TLS and HTTP/2, or of one that uploads with HTTP/1.
 const CONNECTION_BYTES: u64 = 64 << 10;
@@ -86,7 +85,7 @@ pub struct Limits {
     /// The threads for long reads. Each may copy all small keys.
     pub readers: usize,
     pub history_bytes: u64,
-    /// The size of the store from which writes are refused: see [`Store::memory_bytes`](node::kv::Store::memory_bytes).
+    /// The size of the store from which writes are refused: see [`Store::memory_bytes`](quorate_core::kv::Store::memory_bytes).
     pub quota_bytes: u64,
 }
 
@@ -108,7 +107,7 @@ impl Limits {
             + watches_bytes
             + streams_bytes;
         let taken =
-            BASE_BYTES + of_clients / 2 + history_bytes + memory::log_bytes_max(memory_bytes);
+            BASE_BYTES + of_clients / 2 + history_bytes + node::driver::log_bytes_max(memory_bytes);
         Limits {
             sizes: Sizes::OF_ETCD,
             bcrypt_cost: BCRYPT_COST,

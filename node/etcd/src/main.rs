@@ -49,7 +49,7 @@ fn main() -> ExitCode {
     }
     let plan = match cli::parse(std::env::args_os()) {
         Ok(plan) => plan,
-        Err(stop) => return node::internal::refuse_start(&stop),
+        Err(stop) => return node::command_line::refuse_start(&stop),
     };
     // Dropped last, so that the reason for a failure still reaches the log.
     let _log = node::server::start_logging(&plan.run);

@@ -12,7 +12,7 @@ mod bolt;
 mod read;
 mod write;
 
-use node::kv::mvcc::Revision;
+use quorate_core::kv::mvcc::Revision;
 
 use crate::users::{ROLE, USER};
 

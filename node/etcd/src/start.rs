@@ -5,10 +5,11 @@ use std::time::Duration;
 use std::{io, panic, process, thread};
 
 use futures_util::FutureExt;
-use node::config::Cluster;
-use node::internal::memory;
-use node::internal::{BAD_ARGUMENTS, History, Member, Run};
-use node::server::{self, Server};
+use node::command_line::{Member, Run};
+use node::driver::History;
+use node::server::{self, Server, memory};
+use quorate_client::config::Cluster;
+use quorate_terminal::BAD_ARGUMENTS;
 use rustix::process::{Resource, getrlimit};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -174,7 +175,7 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
         of_clients.chain(plan.listen_metrics_urls.iter().map(|url| (url, Scope::Metrics)))
     {
         let addresses = Listener::resolve(url).map_err(|error| {
-            if node::internal::is_passing(&error) {
+            if quorate_client::config::is_passing(&error) {
                 return Failure::machine(format!("{url}: {error}; start the node again"));
             }
             Failure::arguments(format!(
@@ -205,7 +206,7 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
 }
 
 /// Refuses a cluster that cannot serve etcd's API. Returns the secret of its clients.
-fn check_cluster(member: &Member) -> Result<Option<node::config::Secret>, Failure> {
+fn check_cluster(member: &Member) -> Result<Option<quorate_client::config::Secret>, Failure> {
     let (cluster, secret) =
         Cluster::load_for_node(&member.cluster).map_err(server::Failure::Config)?;
     if cluster.group_count > 1 {

@@ -11,8 +11,8 @@ pub mod passwords;
 mod rights;
 pub mod tokens;
 
-use node::kv::mvcc::{GUARD, Registry};
 use prost::Message;
+use quorate_core::kv::mvcc::{GUARD, Registry};
 
 pub use rights::{Right, Rights};
 

@@ -14,8 +14,8 @@ use crate::kv::mvcc::{Step, Txn};
 use crate::placement::Table;
 use crate::protocol::StateMachine;
 use crate::wire::Reply;
-use quorate_client::internal::reserved::PREFIX;
-pub use quorate_client::internal::reserved::{REFUSAL, forbids, is_key, is_restorer, value};
+use quorate_client::reserved::PREFIX;
+pub use quorate_client::reserved::{REFUSAL, forbids, is_key, is_restorer, value};
 
 /// The key in a cluster with one group.
 pub const KEY: &[u8] = b"\0\xffrestore\0\0";

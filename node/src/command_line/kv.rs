@@ -232,7 +232,7 @@ pub enum MemberCommand {
         #[arg(value_parser = node_name)]
         node: NodeId,
         /// The new address of the member, if it moves to another machine
-        #[arg(long, value_name = "HOST:PORT", value_parser = quorate_client::internal::address_argument)]
+        #[arg(long, value_name = "HOST:PORT", value_parser = quorate_client::config::address_argument)]
         address: Option<SocketAddr>,
     },
     /// Add members, which vote as soon as they have all entries
@@ -242,7 +242,7 @@ pub enum MemberCommand {
     #[command(after_help = manual::MEMBER_CODES)]
     Add {
         /// Their addresses
-        #[arg(required = true, value_name = "HOST:PORT", value_parser = quorate_client::internal::address_argument)]
+        #[arg(required = true, value_name = "HOST:PORT", value_parser = quorate_client::config::address_argument)]
         addresses: Vec<SocketAddr>,
     },
     /// Let learners vote, after `replace` or `add` was interrupted

@@ -7,13 +7,16 @@ mod manual;
 #[path = "../../terminal/tests/shared/typos.rs"]
 mod typos;
 
+pub use kv::{
+    Etcd, KvCommand, KvLine, KvOptions, LeaderCommand, MemberCommand, is_stream, parse as parse_kv,
+};
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use quorate_client::internal::AddressError;
+use quorate_client::config::AddressError;
 use quorate_terminal::{Stop, usage};
 use tracing::level_filters::LevelFilter;
 
@@ -28,7 +31,7 @@ use crate::wal::SyncMode;
 /// directory it continues where it stopped; with the default --sync, acknowledged writes are never
 /// lost. It logs to standard error. To read and write keys, use `kv` or the Rust crate
 /// `quorate-client`.
-#[derive(Parser)]
+#[derive(Debug, Parser)]
 #[command(name = "quorate-node", version, args_conflicts_with_subcommands = true)]
 #[command(subcommand_negates_reqs = true, after_help = manual::NODE_CODES)]
 #[command(after_long_help = [manual::NODE, manual::NODE_CODES].concat())]
@@ -41,11 +44,8 @@ pub struct NodeLine {
     /// Its options.
     pub run: Run,
     /// Serve /metrics for Prometheus at HOST:PORT, by HTTP without authentication [default: off]
-    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::internal::address_argument)]
+    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::config::address_argument)]
     pub metrics: Option<SocketAddr>,
-    /// Has no effect; scripts for release 0.1 pass it.
-    #[arg(long, value_name = "FILE", hide = true)]
-    pub trace: Option<PathBuf>,
     #[command(subcommand)]
     /// The command; without one, the program runs a node.
     pub command: Option<NodeCommand>,
@@ -157,7 +157,7 @@ pub struct Member {
 #[derive(Clone, PartialEq, Eq, Debug, Args)]
 pub struct Run {
     /// The address to bind, HOST:PORT; 0.0.0.0:PORT for all of this machine [default: as in the cluster file]
-    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::internal::address_argument)]
+    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::config::address_argument)]
     pub listen: Option<SocketAddr>,
     /// When a write counts as durable
     #[arg(long, value_name = "WHEN", default_value = "always")]

@@ -8,8 +8,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, value_parser};
-use quorate_client::config::*;
-use quorate_client::internal::{Holder, replication_default};
+use quorate_client::config::{Holder, replication_default, *};
 
 use crate::protocol::Members;
 
@@ -23,7 +22,7 @@ pub struct Init {
     #[arg(long, value_name = "DIR")]
     pub dir: PathBuf,
     /// The number of groups that the keys are divided among
-    #[arg(long = "groups", alias = "partitions", value_name = "N", default_value_t = 1)]
+    #[arg(long = "groups", value_name = "N", default_value_t = 1)]
     #[arg(value_parser = value_parser!(u32).range(1..=GROUPS_MAX.into()))]
     pub group_count: u32,
     /// The number of replicas of each group [default: all nodes for one group, otherwise 3]
@@ -120,7 +119,7 @@ fn ports(init: &Init) -> io::Result<Vec<u32>> {
     if let Some(base) = init.base_port {
         return Ok((0..init.nodes).map(|node| u32::from(base) + u32::from(node)).collect());
     }
-    let free = quorate_client::internal::free_ports(Ipv4Addr::LOCALHOST, init.nodes.into())?;
+    let free = quorate_client::loopback::free_ports(Ipv4Addr::LOCALHOST, init.nodes.into())?;
     Ok(free.iter().map(|address| address.port().into()).collect())
 }
 

@@ -36,7 +36,7 @@ use crate::identity::stored::Stored;
 use crate::identity::{DiskId, Known, Record, Version};
 use crate::protocol::{Member, Members, NodeId};
 use crate::wire::{Introduction, Relay};
-use quorate_client::internal::ClusterId;
+use quorate_client::wire::ClusterId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::time::{Duration, Instant};

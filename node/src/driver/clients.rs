@@ -11,7 +11,7 @@ use crate::wire::{
     Dropped, Drops, Keys, Packer, Packet, Reassembly, Reply, Response, ResponseBody, Run, Token,
     TooLarge, Window,
 };
-use quorate_client::internal::{
+use quorate_client::wire::{
     Format, Missing, OwnedFrames, Stream, WriteState, flip_number, members_digest,
 };
 use std::collections::{HashMap, VecDeque};

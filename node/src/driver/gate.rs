@@ -4,8 +4,8 @@ use super::senders::{Origin, Senders, Unusual};
 use crate::config::{Cluster, Secret};
 use crate::protocol::NodeId;
 use crate::wire::{CLIENT, Keys, Packet, PacketKind, Token};
-use quorate_client::internal::status::Encryption;
-use quorate_client::internal::{DUPLICATE, Format, Keyring};
+use quorate_client::status::Encryption;
+use quorate_client::wire::{DUPLICATE, Format, Keyring};
 use std::net::SocketAddr;
 use std::time::Instant;
 

@@ -5,8 +5,8 @@ use crate::kv::Store;
 use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Health, Index, NodeId, Replica, Roster};
 use crate::throttle::Pressure;
-use quorate_client::internal::ClusterId;
-use quorate_client::internal::status;
+use quorate_client::status;
+use quorate_client::wire::ClusterId;
 use std::net::SocketAddr;
 use std::time::Duration;
 

@@ -8,7 +8,7 @@
 use super::addresses::{Addresses, Echo};
 use super::admission::Admission;
 use crate::protocol::{DiskId, Member, Members, NodeId};
-use quorate_client::internal::{ClusterId, Format, Greeting, Probe};
+use quorate_client::wire::{ClusterId, Format, Greeting, Probe};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};

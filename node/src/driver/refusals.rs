@@ -3,7 +3,7 @@
 
 use crate::protocol::NodeId;
 use crate::wire::Mismatch;
-use quorate_client::internal::Notice;
+use quorate_client::wire::Notice;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};

@@ -15,7 +15,7 @@ use crate::wire::{
     CLIENT, Dropped, Frame, Packer, Packet, Reply, Request, RequestBody, Response, ResponseBody,
     SMALL_REQUEST_BYTES_MAX, Token,
 };
-use quorate_client::internal::{
+use quorate_client::wire::{
     ClusterId, Format, INQUIRY, Received, TimeLeft, WriteState, challenge_in, flip_number,
 };
 use std::net::SocketAddr;

@@ -1,7 +1,7 @@
 //! The nodes and clients that do not use encryption with the first secret, for the status.
 
 use crate::protocol::NodeId;
-use quorate_client::internal::status::{Datagrams, Sender};
+use quorate_client::status::{Datagrams, Sender};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 

@@ -2,7 +2,7 @@
 //! else shows that large entries do not get through, or that the disks of the followers hang.
 
 use crate::protocol::{GroupId, Index, Status};
-use quorate_client::internal::status::STALLED_MS_MIN;
+use quorate_client::status::STALLED_MS_MIN;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 

@@ -4,7 +4,7 @@ use super::{DiskId, FILE, FORMAT, Identity, Known, Record, Refused, Version};
 use crate::protocol::{Config, NodeId};
 use crate::storage::{self, Storage};
 use crate::wal::Position;
-use quorate_client::internal::{ClusterId, first_word};
+use quorate_client::wire::{ClusterId, first_word};
 use std::io;
 use std::path::Path;
 

@@ -12,7 +12,7 @@ use crate::placement::Table;
 use crate::protocol::NodeId;
 use crate::socket::Socket;
 use crate::storage::Disk;
-use quorate_client::internal::status::Status;
+use quorate_client::status::Status;
 use quorate_terminal::counted;
 use std::time::Duration;
 use tracing::warn;

@@ -15,7 +15,7 @@ use crate::storage::{Disk, Storage};
 use crate::wal::batcher::Batch;
 use crate::wal::segments::{Commit, Progress, Segments};
 use crate::wal::{SyncMode, Waker, Writer};
-use quorate_client::internal::Refresher;
+use quorate_client::config::Refresher;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -20,7 +20,7 @@ use crate::protocol::{
 };
 use crate::wal::{self, Options};
 use crate::{formats, migration};
-use quorate_client::internal::ClusterId;
+use quorate_client::wire::ClusterId;
 use quorate_terminal::counted;
 use read_only::ReadOnly;
 use std::collections::{BTreeMap, BTreeSet};

@@ -19,7 +19,7 @@ use crate::wal::Options;
 use crate::wal::batcher::Batcher;
 use crate::wal::segments::Segments;
 use crate::{formats, history, migration};
-use quorate_client::internal::is_unresolved;
+use quorate_client::config::is_unresolved;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;

@@ -72,7 +72,7 @@ mod tests {
         let mut packer = Packer::new(&keys, envelope.to, 1, 0, DATAGRAM_BYTES);
         packer.message(&envelope).expect("it is small");
 
-        let address = crate::internal::free_addresses(1).expect("an address")[0];
+        let address = quorate_client::loopback::free_addresses(1).expect("an address")[0];
         let mut founder = Socket::bind(address).expect("it is free");
         let survivor = UdpSocket::bind("127.0.0.1:0").expect("a port");
         for run in packer.seal(1) {

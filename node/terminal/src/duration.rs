@@ -6,6 +6,7 @@ use std::time::Duration;
 
 /// The unit of a number that is written without one.
 #[derive(Clone, Copy, Debug)]
+#[expect(missing_docs, reason = "the names say all")]
 pub enum Unit {
     Milliseconds,
     Seconds,

@@ -4,20 +4,16 @@
 //! could disturb a terminal.
 
 #[cfg(feature = "clap")]
-#[doc(hidden)]
 pub mod duration;
 #[cfg(feature = "clap")]
-#[doc(hidden)]
 pub mod generate;
 pub mod printable;
 #[cfg(feature = "clap")]
-#[doc(hidden)]
 pub mod spelling;
 pub mod stdio;
 #[cfg(feature = "clap")]
 mod stop;
 #[cfg(feature = "clap")]
-#[doc(hidden)]
 pub mod usage;
 mod words;
 

@@ -49,13 +49,11 @@ pub fn print_error(line: impl fmt::Display) {
 }
 
 /// Passes all later text of [`print()`] and [`print_error`] through `filter`. Only the first call counts.
-#[doc(hidden)]
 pub fn set_filter(filter: fn(&str) -> String) {
     FILTER.get_or_init(|| filter);
 }
 
 /// Returns `written`, but success if its error is a closed pipe.
-#[doc(hidden)]
 pub fn ignore_closed_pipe(written: io::Result<()>) -> io::Result<()> {
     match written {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
@@ -64,7 +62,6 @@ pub fn ignore_closed_pipe(written: io::Result<()>) -> io::Result<()> {
 }
 
 /// Returns a function for `map_err` that puts `path` before the message of an error.
-#[doc(hidden)]
 pub fn located(path: &Path) -> impl Fn(io::Error) -> io::Error {
     let path = path.to_path_buf();
     move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))

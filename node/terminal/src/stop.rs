@@ -19,7 +19,6 @@ impl Stop {
     }
 
     /// Returns the error of the parser that refused a value, if it has the type `E`.
-    #[doc(hidden)]
     pub fn parser_error<E: std::error::Error + 'static>(&self) -> Option<&E> {
         std::error::Error::source(&self.0)?.downcast_ref()
     }

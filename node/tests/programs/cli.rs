@@ -3,11 +3,19 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 
-use node::cli::{BAD_ARGUMENTS, Command, KvOptions, LogFormat, Member, NodePlan, Run, kv, node};
+use node::command_line::{
+    KvCommand as Command, KvOptions, LogFormat, Member, NodeCommand, Run, parse_kv,
+    parse_node as node,
+};
 use node::config;
-use node::protocol::NodeId;
 use node::wal::SyncMode;
+use quorate_core::protocol::NodeId;
+use quorate_terminal::{BAD_ARGUMENTS, Stop};
 use tracing::level_filters::LevelFilter;
+
+fn kv(words: Vec<OsString>) -> Result<node::command_line::KvLine, Stop> {
+    parse_kv(&words)
+}
 
 fn words(line: &str) -> Vec<OsString> {
     line.split(' ').map(OsString::from).collect()
@@ -36,14 +44,14 @@ fn node_runs_with_three_flags() {
     let member = Member { id: NodeId(1), cluster: "c.json".into(), data: "d".into() };
     let (sync, log_format, log) = (SyncMode::Always, LogFormat::Text, LevelFilter::INFO);
     let run = Run { listen: None, sync, log_format, log };
-    assert_eq!(plan, NodePlan::Run(member.clone(), run));
+    assert_eq!((plan.member, plan.run), (Some(member.clone()), run));
     let line =
         "quorate-node --id 65534 --cluster c.json --data d --sync os --log-format json --log debug";
     let plan = node(words(&format!("{line} --listen 10.0.0.4:1"))).expect("valid");
     let listen = "10.0.0.4:1".parse().ok();
     let (sync, log_format, log) = (SyncMode::Os, LogFormat::Json, LevelFilter::DEBUG);
     let last = Member { id: NodeId(65534), ..member };
-    assert_eq!(plan, NodePlan::Run(last, Run { listen, sync, log_format, log }));
+    assert_eq!((plan.member, plan.run), (Some(last), Run { listen, sync, log_format, log }));
 }
 
 #[test]
@@ -57,7 +65,10 @@ fn init_needs_a_number_of_nodes_and_a_directory() {
         replication: None,
         base_port: None,
     };
-    assert_eq!(plan, NodePlan::Init(init.clone()));
+    assert_eq!(
+        plan.command,
+        Some(NodeCommand::Init { init: init.clone(), allow_unencrypted: false })
+    );
     let line =
         "quorate-node init --nodes 5 --dir d --groups 8 --replication 3 --base-port 7001 --name x";
     let init = config::Init {
@@ -68,7 +79,10 @@ fn init_needs_a_number_of_nodes_and_a_directory() {
         name: "x".to_owned(),
         ..init
     };
-    assert_eq!(node(words(line)).expect("valid"), NodePlan::Init(init));
+    assert_eq!(
+        node(words(line)).expect("valid").command,
+        Some(NodeCommand::Init { init, allow_unencrypted: false })
+    );
 }
 
 #[test]
@@ -76,7 +90,8 @@ fn every_command_of_kv_is_parsed() {
     let key = || OsString::from("k");
     assert_eq!(parsed("kv"), None);
     assert_eq!(parsed("kv get k"), Some(Command::Get { key: key() }));
-    let put = |value: &str| Some(Command::Put { key: key(), value: value.into() });
+    let put =
+        |value: &str| Some(Command::Put { key: key(), value: Some(value.into()), file: None });
     assert_eq!(parsed("kv put k v"), put("v"));
     assert_eq!(parsed("kv put k -5"), put("-5"));
     assert_eq!(parsed("kv put k v --json"), put("v"));
@@ -105,7 +120,7 @@ fn keys_and_values_may_be_any_bytes() {
     let (mut line, value) = (words("kv put k"), OsString::from_vec(vec![0xff, 0x00]));
     line.push(value.clone());
     let request = kv(line).expect("valid").command;
-    assert_eq!(request, Some(Command::Put { key: "k".into(), value }));
+    assert_eq!(request, Some(Command::Put { key: "k".into(), value: Some(value), file: None }));
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn free_addresses_can_be_bound_while_another_thread_starts_programs() {
         }
     });
     while !starter.is_finished() {
-        let address = node::internal::free_addresses(1).expect("an address")[0];
+        let address = quorate_client::loopback::free_addresses(1).expect("an address")[0];
         UdpSocket::bind(address).expect("it is free");
     }
     starter.join().expect("all programs ran");

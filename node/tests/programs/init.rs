@@ -6,7 +6,8 @@ use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use node::config::{CLUSTER_FILE, Cluster, Init, SECRET_FILE, Secret, init};
+use node::config::{Init, init};
+use quorate_client::config::{CLUSTER_FILE, Cluster, SECRET_FILE, Secret};
 
 use crate::descriptors::wait_until_free;
 

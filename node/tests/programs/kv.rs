@@ -23,8 +23,8 @@ use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use node::client::{Client, Cluster, Done, Outcome, Request};
-use node::protocol::{DiskId, GroupId, Member, Members, NodeId, Roster};
+use quorate_client::client::{Client, Cluster, Done, Outcome, Request};
+use quorate_core::protocol::{DiskId, GroupId, Member, Members, NodeId, Roster};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -327,7 +327,7 @@ fn node_that_never_replies_is_refused() {
 
 /// Returns an address that no socket has.
 fn free_address() -> String {
-    node::internal::free_addresses(1).expect("an address")[0].to_string()
+    quorate_client::loopback::free_addresses(1).expect("an address")[0].to_string()
 }
 
 /// Returns the cluster file, and the addresses in it.

@@ -5,9 +5,9 @@ mod directories;
 mod level_2;
 pub mod sample;
 
-use node::internal::status::Replica;
-use node::kv::mvcc::{LeaseId, TimerQuery};
-use node::protocol::Index;
+use quorate_client::status::Replica;
+use quorate_core::kv::mvcc::{LeaseId, TimerQuery};
+use quorate_core::protocol::Index;
 use sample::{Sample, pinned, text};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -139,7 +139,7 @@ fn server_runs_under_its_old_name_and_warns_that_it_writes_no_trace() {
     let init = sample.command(&link, "init --nodes 3 --partitions 4 --dir new").output();
     assert!(init.expect("it runs").status.success());
     let (cluster, _) =
-        node::client::Cluster::load(&sample.path("new/cluster.json")).expect("valid");
+        quorate_client::client::Cluster::load(&sample.path("new/cluster.json")).expect("valid");
     assert_eq!(cluster.group_count, 4);
 }
 

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use node::config::Cluster;
+use quorate_client::config::Cluster;
 
 use crate::addresses;
 
@@ -136,7 +136,7 @@ fn node_that_cannot_join_gets_no_data_directory() {
     init.args(["init", "--nodes", "4", "--groups", "4", "--dir"]).arg(dir.path());
     assert!(init.output().expect("it runs").status.success());
     let data = dir.path().join("data");
-    let free = node::internal::free_addresses(1).expect("an address")[0].to_string();
+    let free = quorate_client::loopback::free_addresses(1).expect("an address")[0].to_string();
     for words in [&["--listen", &free][..], &["format", "--join"]] {
         let mut node = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
         node.args(words).args(["--id", "9", "--cluster"]).arg(dir.path().join("cluster.json"));

@@ -3,11 +3,13 @@
 use super::workload::{DIR, LARGE, SMALL};
 use super::{open, position, seed, segment, segments, written};
 use fastrand::Rng;
-use node::internal::disk::TestDisk;
-use node::protocol::{Ballot, Contradiction, Durable, Entries, GroupId, Index, NodeId, Record};
 use node::storage::Storage;
+use node::storage::simulated::TestDisk;
 use node::wal::format::{self, HEADER_BYTES, Header, Item};
 use node::wal::{Damage, Options, Refused, Wal};
+use quorate_core::protocol::{
+    Ballot, Contradiction, Durable, Entries, GroupId, Index, NodeId, Record,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -334,7 +336,7 @@ fn every_record_has_one_encoding() {
             else {
                 panic!("a mark without entries: {record:?}");
             };
-            assert!(node::kv::mvcc::Command::has_level_3(&entries), "{record:?}");
+            assert!(quorate_core::kv::mvcc::Command::has_level_3(&entries), "{record:?}");
         }
         assert_eq!(again, record[..size]);
     }

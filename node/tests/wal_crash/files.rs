@@ -1,10 +1,10 @@
 //! Tests with real files: the background thread, the lock, identities and images.
 
 use node::identity::{self, DataDir, DiskId, Identity, Known, Refused, Version};
-use node::protocol::{Ballot, Entries, GroupId, Index, NodeId, Record};
 use node::snapshot::{Images, Unusable};
 use node::storage::Disk;
 use node::wal::{Opened, Options, Position, Wal, WriteNumber};
+use quorate_core::protocol::{Ballot, Entries, GroupId, Index, NodeId, Record};
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

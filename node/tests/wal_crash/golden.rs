@@ -1,9 +1,9 @@
 //! Golden files of the log, one for each kind of record. To change them is to change the format:
 //! existing logs could not be read any more. `REWRITE=1` rewrites them.
 
-use node::kv::mvcc::Upgrade;
-use node::protocol::{Ballot, Durable, Entries, GroupId, Index, NodeId, Record};
 use node::wal::format::{self, Header, Item};
+use quorate_core::kv::mvcc::Upgrade;
+use quorate_core::protocol::{Ballot, Durable, Entries, GroupId, Index, NodeId, Record};
 use std::fs;
 use std::path::Path;
 

@@ -2,13 +2,13 @@
 
 use node::backup;
 use node::identity::{DataDir, Identity};
-use node::internal::disk::{Crash, Fault, TestDisk};
-use node::internal::migration::migrate;
-use node::kv::Store;
-use node::protocol::{Ballot, Index, NodeId, StateMachine, Summary};
+use node::migration::migrate;
 use node::snapshot::Images;
+use node::storage::simulated::{Crash, Fault, TestDisk};
 use node::storage::{Storage, UNFINISHED};
 use node::wal::{Options, Wal};
+use quorate_core::kv::Store;
+use quorate_core::protocol::{Ballot, Index, NodeId, StateMachine, Summary};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Write;

@@ -3,11 +3,11 @@
 
 use fastrand::Rng;
 use node::identity::{self, DataDir, DiskId, Identity, Refused};
-use node::internal::disk::TestDisk;
-use node::protocol::{Ballot, Durable, Entries, GroupId, Index, NodeId, Record};
 use node::snapshot::Images;
 use node::storage::Storage;
+use node::storage::simulated::TestDisk;
 use node::wal::{Opened, Options, Position, SyncMode, Wal};
+use quorate_core::protocol::{Ballot, Durable, Entries, GroupId, Index, NodeId, Record};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;

@@ -10,7 +10,6 @@
 
 use std::fmt;
 
-pub use crate::compat::explain::*;
 use crate::history::objects::{Data, Done};
 use crate::history::{
     Action, Events, History, KeyHistory, ObjectHistory, Operation, Rank, Seen, Shown, Value,
@@ -27,7 +26,15 @@ pub(crate) mod serial;
 pub(crate) mod timeline;
 pub mod transactions;
 
-pub(crate) use timeline::{prefix, row_ranks};
+#[doc(hidden)]
+pub use self::{
+    cycles::{CycleInWords, EdgeInWords, keys},
+    faults::{faults_around, faults_between},
+    lost::LostCommits,
+    proof_of_data::last_proof,
+    serial::explain_impasse,
+    timeline::{cells, prefix, row_ranks, shown, timeline},
+};
 
 /// Explains the violations of one key.
 #[derive(Clone, Copy)]
@@ -257,7 +264,7 @@ impl<'a> Explainer<'a> {
 pub fn add_failed_insertion(
     history: &History,
     object: &ObjectHistory,
-    found: &crate::internal::Classified,
+    found: &crate::objects::Classified,
 ) -> objects::Violation {
     let mut violation = found.violation.clone();
     let explain = |failed: &Operation<Done>| {

@@ -266,7 +266,9 @@ impl<'a> Datum<'a> {
         bytes.clear();
         bytes.push(NO_STRING);
         match self {
-            Datum::Int(number) => bytes.extend(number.format_into(&mut NumBuffer::new()).as_bytes()),
+            Datum::Int(number) => {
+                bytes.extend(number.format_into(&mut NumBuffer::new()).as_bytes())
+            }
             other => write!(bytes, "{other}").expect("a vector takes any bytes"),
         }
     }

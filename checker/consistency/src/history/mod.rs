@@ -19,7 +19,8 @@ mod failures;
 mod gzip;
 pub(crate) mod intake;
 mod jsonl;
-pub(crate) mod kafka;
+#[doc(hidden)]
+pub mod kafka;
 mod keys;
 mod lines;
 mod log;
@@ -46,20 +47,25 @@ mod text;
 pub(crate) mod time;
 pub mod transactions;
 mod values;
-pub(crate) mod watches;
+#[doc(hidden)]
+pub mod watches;
 mod window;
 
-pub use crate::compat::history::{Format, read};
+#[doc(hidden)]
+pub use self::{
+    calls::{Doubt, RecordedCall},
+    intake::Notes,
+    nemesis::{NemesisEvent, Role},
+    order::ranks,
+    read::{read_any, read_calls},
+    spelled::{Workload, total},
+    time::Skew,
+};
 use clients::{Clients, Who};
 pub use error::ReadError;
-pub(crate) use intake::Notes;
 pub use objects::ObjectHistory;
 pub use options::{FailedCas, Keyed, Nil, Pairing};
-pub(crate) use order::ranks;
-pub use read::value;
-pub(crate) use read::{Syntax, read_any};
-pub(crate) use spelled::Workload;
-pub(crate) use time::Skew;
+pub use read::{Format, read, value};
 pub use transactions::Transactions;
 pub use values::{Shown, Values};
 

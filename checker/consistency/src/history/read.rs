@@ -12,7 +12,7 @@ use super::{History, Pairing, Skew, edn, etcd, gzip, jsonl, log, sessions, table
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 #[non_exhaustive]
-pub enum Syntax {
+pub enum Format {
     /// One collection of maps, or a sequence of maps
     Edn,
     /// JSON objects or arrays of them, in any layout
@@ -29,11 +29,20 @@ pub enum Syntax {
     Etcd,
 }
 
-/// Reads a whole history, which may be compressed with gzip. `format`: detected from the first lines if
-/// `None`. `initial`: the value with which keys start, as [`value`] returns it, if one is given.
+/// Reads a whole history, which may be compressed with gzip.
+/// `format`: detected from the first lines if `None`.
+pub fn read(
+    input: impl Read,
+    format: Option<Format>,
+    pairing: &Pairing,
+) -> Result<History, ReadError> {
+    read_any(input, format, pairing, None, None)
+}
+
+/// As [`read`]. `initial`: the value with which keys start, as [`value`] returns it, if one is given.
 pub fn read_any(
     input: impl Read,
-    format: Option<Syntax>,
+    format: Option<Format>,
     pairing: &Pairing,
     skew: Option<Skew>,
     initial: Option<Option<&[u8]>>,
@@ -51,7 +60,7 @@ pub fn read_any(
 /// As [`read_any`], but keeps the operations as they are recorded, in [`Events::calls`](super::Events::calls).
 pub fn read_calls(
     input: impl Read,
-    format: Option<Syntax>,
+    format: Option<Format>,
     skew: Option<Skew>,
 ) -> Result<History, ReadError> {
     let pairing = Pairing::default();
@@ -64,7 +73,7 @@ pub fn read_calls(
 
 fn read_contents(
     input: &mut dyn Read,
-    format: Option<Syntax>,
+    format: Option<Format>,
     mut intake: Intake<'_>,
 ) -> Result<History, ReadError> {
     let mut window = Window::new(input);
@@ -74,21 +83,21 @@ fn read_contents(
         Some(format) => Some(format),
         None => detect(&mut window, comment)?,
     };
-    intake.order.is_jepsen = format == Some(Syntax::Edn);
+    intake.order.is_jepsen = format == Some(Format::Edn);
     let keeps_calls = intake.keeps_calls();
     let take = |line: u64, event: &Event<'_>| intake.take(line, event);
     let taken = match format {
-        Some(Syntax::Csv) => table::read(&mut window, &mut intake),
-        Some(Syntax::Sessions) if keeps_calls => {
+        Some(Format::Csv) => table::read(&mut window, &mut intake),
+        Some(Format::Sessions) if keeps_calls => {
             let why = "this format has no times, which a model needs; omit --model";
             Err(ReadError::malformed(1, why))
         }
-        Some(Syntax::Etcd) => etcd::read(&mut window, &mut intake),
-        Some(Syntax::Edn) => edn::read(&mut window, take),
-        Some(Syntax::Jsonl) => jsonl::read(&mut window, take),
-        Some(Syntax::Text) => text::read(&mut window, take),
-        Some(Syntax::Log) => log::read(&mut window, take),
-        Some(Syntax::Sessions) => {
+        Some(Format::Etcd) => etcd::read(&mut window, &mut intake),
+        Some(Format::Edn) => edn::read(&mut window, take),
+        Some(Format::Jsonl) => jsonl::read(&mut window, take),
+        Some(Format::Text) => text::read(&mut window, take),
+        Some(Format::Log) => log::read(&mut window, take),
+        Some(Format::Sessions) => {
             let mut history = History::default();
             let transactions = sessions::read(&mut window, &mut history.events)?;
             transactions.count(&mut history.counts);
@@ -172,21 +181,21 @@ const PREAMBLE_BYTES_MAX: usize = 1 << 20;
 fn detect(
     window: &mut Window<impl Read>,
     comment: Option<u64>,
-) -> Result<Option<Syntax>, ReadError> {
+) -> Result<Option<Format>, ReadError> {
     let first = find_line(window, |_| true)?.map(|(line, _)| line).unwrap_or_default();
     if etcd::is_start(window)? {
-        return Ok(Some(Syntax::Etcd));
+        return Ok(Some(Format::Etcd));
     }
     if table::is_header(&first) && !first.starts_with(';') {
-        return Ok(Some(Syntax::Csv));
+        return Ok(Some(Format::Csv));
     }
     if (first.starts_with('[') || first == "{") && has_json_object(window)? {
-        return Ok(Some(Syntax::Jsonl));
+        return Ok(Some(Format::Jsonl));
     }
     let Some((first, number)) = find_line(window, |line| !line.starts_with(';'))? else {
         // Only EDN has so many comments.
         if window.unread().len() > PREAMBLE_BYTES_MAX {
-            return Ok(Some(Syntax::Edn));
+            return Ok(Some(Format::Edn));
         }
         let refused = |line| Err(ReadError::malformed(line, "the file has only comments"));
         return comment.map_or(Ok(None), refused);
@@ -197,15 +206,15 @@ fn detect(
     if find_line(window, |line| !text::is_comment(line))?
         .is_some_and(|(line, _)| text::is_event(&line))
     {
-        return Ok(Some(Syntax::Text));
+        return Ok(Some(Format::Text));
     }
     // Leiningen and the shell print anything before a log.
     if find_line(window, log::is_log_line)?.is_some() {
-        return Ok(Some(Syntax::Log));
+        return Ok(Some(Format::Log));
     }
     // A spreadsheet may have a title above its header.
     if find_line(window, table::is_header)?.is_some() {
-        return Ok(Some(Syntax::Csv));
+        return Ok(Some(Format::Csv));
     }
     let is_table = comment.is_some() && first.starts_with('[');
     if is_table || is_toml(&first) {
@@ -214,7 +223,7 @@ fn detect(
         return Err(ReadError::malformed(comment.unwrap_or(number), why));
     }
     if first.starts_with(['{', '[', '(', '#']) {
-        return Ok(Some(Syntax::Edn));
+        return Ok(Some(Format::Edn));
     }
     let expected = "expected EDN, JSON, CSV, a log of Jepsen, a history.txt or steps of sessions";
     Err(ReadError::malformed(number, format!("{expected}, found {:?}", start(&first))))
@@ -261,17 +270,17 @@ fn has_json_object(window: &mut Window<impl Read>) -> Result<bool, ReadError> {
 
 /// The format that `text` shows, the first line that is neither empty nor a comment. `None` if
 /// later lines must decide.
-fn format_of(text: &str) -> Option<Syntax> {
+fn format_of(text: &str) -> Option<Format> {
     match text.as_bytes() {
         // Tested before logs, because a value may look like part of a log line.
-        _ if text::is_event(text) && !text.starts_with(['{', '[', '(']) => Some(Syntax::Text),
+        _ if text::is_event(text) && !text.starts_with(['{', '[', '(']) => Some(Format::Text),
         [b'{', rest @ ..] if rest.trim_ascii_start().starts_with(b"\"") => {
             let is_log = log::is_log_line(text) && !text.contains("\"process\"");
-            Some(if is_log { Syntax::Log } else { Syntax::Jsonl })
+            Some(if is_log { Format::Log } else { Format::Jsonl })
         }
-        _ if is_edn(text) => Some(Syntax::Edn),
-        [b'r' | b'w', ..] if sessions::is_step(text) => Some(Syntax::Sessions),
-        _ => log::is_log_line(text).then_some(Syntax::Log),
+        _ if is_edn(text) => Some(Format::Edn),
+        [b'r' | b'w', ..] if sessions::is_step(text) => Some(Format::Sessions),
+        _ => log::is_log_line(text).then_some(Format::Log),
     }
 }
 

@@ -41,6 +41,10 @@ pub mod spec;
 pub(crate) mod verdict;
 mod zones;
 
-pub use crate::compat::linearizability::*;
+#[doc(hidden)]
+pub use self::{
+    check::check_all_until, eventual::check_eventual, missed_write::narrow_to_missed_writes,
+    verdict::observed,
+};
 pub use check::{check, check_all};
 pub use verdict::{Bounds, Cause, Evidence, Limit, Undecided, Unproven, Verdict, Violation};

@@ -29,7 +29,6 @@ pub enum Verdict<W = Vec<u32>, V = Violation> {
 
 /// A contradiction in the history of a key, with its counterexample.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[repr(C)] // For the names that its fields had: see `deprecated.rs`.
 pub struct Violation {
     /// The kind of violation.
     pub cause: Cause,

@@ -247,7 +247,9 @@ impl Account {
         }
         let name = values.map_key(name);
         match name.parse::<i64>() {
-            Ok(number) if number.format_into(&mut NumBuffer::new()) == name => Account::Number(number),
+            Ok(number) if number.format_into(&mut NumBuffer::new()) == name => {
+                Account::Number(number)
+            }
             _ => Account::Name(name.into_bytes().into()),
         }
     }

@@ -21,4 +21,11 @@ mod search;
 mod set;
 pub(crate) mod weak;
 
+#[doc(hidden)]
+pub use self::{
+    bank::{Opening, Settlement, check_opened},
+    causes::{Cause, Causes},
+    check::{Classified, ClassifiedVerdict, check_with_causes},
+    weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads},
+};
 pub use check::{Kind, Row, Verdict, Violation, check};

@@ -62,6 +62,8 @@ mod timeline;
 mod weak;
 
 pub use self::counterexample::Counterexample;
+#[doc(hidden)]
+pub use self::levels::check_with_impasse;
 pub use anomaly::{Anomaly, Observation};
 pub use checked::{Checked, Status, Violation};
 pub use cycle::{Cycle, Link};

@@ -3,10 +3,10 @@
 use fastrand::Rng;
 use quorate_consistency::Bounds;
 use quorate_consistency::history::{self, Pairing};
-use quorate_consistency::internal::{
+use quorate_consistency::linearizability::Limit;
+use quorate_consistency::objects::{
     Causes, ClassifiedVerdict, FinalPhase, Opening, check_opened, final_reads,
 };
-use quorate_consistency::linearizability::Limit;
 
 use crate::random;
 

@@ -6,8 +6,7 @@ use std::collections::BTreeSet;
 use fastrand::Rng;
 use quorate_consistency::explain::transactions::Explainer;
 use quorate_consistency::history::{self, History, Keyed, Pairing, Transactions, Value};
-use quorate_consistency::internal::check_eventual;
-use quorate_consistency::linearizability::{Bounds, Verdict};
+use quorate_consistency::linearizability::{Bounds, Verdict, check_eventual};
 use quorate_consistency::transactions::{self, Level, Status};
 use serde_json::{Value as Json, json};
 

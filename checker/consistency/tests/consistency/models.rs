@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fastrand::Rng;
 use quorate_consistency::history::{self, Pairing};
-use quorate_consistency::internal::{ClassifiedVerdict, Tallied, Weak};
 use quorate_consistency::linearizability::Bounds;
-use quorate_consistency::objects::{Kind, Verdict};
+use quorate_consistency::objects::{ClassifiedVerdict, Kind, Tallied, Verdict, Weak};
 
 use crate::objects::verdict;
 use crate::random;

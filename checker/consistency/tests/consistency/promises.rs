@@ -3,9 +3,8 @@
 use fastrand::Rng;
 use quorate_consistency::history::transactions::Objects;
 use quorate_consistency::history::{self, History, Pairing, Transactions, Value};
-use quorate_consistency::internal::{Finals, Weak};
 use quorate_consistency::linearizability::{Bounds, Verdict, check_all};
-use quorate_consistency::objects::{self, Kind};
+use quorate_consistency::objects::{self, Finals, Kind, Weak};
 use quorate_consistency::transactions::{self, Level, Status};
 use serde_json::{Value as Json, json};
 

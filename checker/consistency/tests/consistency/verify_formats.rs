@@ -132,7 +132,7 @@ fn render(events: &[Event], format: Format, random: &mut Rng) -> String {
                 text.push_str("INFO  jepsen.util - ");
                 text_line(&mut text, event);
             }
-            Format::Sessions => unreachable!("it has transactions only"),
+            _ => unreachable!("not among FORMATS"),
         }
     }
     text.push_str(if is_collection { "]" } else { "" });

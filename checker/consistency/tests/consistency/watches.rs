@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use fastrand::Rng;
-use quorate_consistency::internal::Weak;
 use quorate_consistency::linearizability::Verdict;
+use quorate_consistency::objects::Weak;
 use quorate_consistency::{Bounds, history};
 use serde_json::{Value as Json, json};
 

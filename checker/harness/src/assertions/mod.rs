@@ -23,8 +23,8 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant, SystemTime};
 use std::{fs, io};
 
-use quorate_lab::internal::SDK_FILE_VARIABLE;
-use quorate_lab::internal::budget::{Excess, Meter, Size};
+use quorate_lab::budget::{Excess, Meter, Size};
+use quorate_lab::sandbox::SDK_FILE_VARIABLE;
 use quorate_scheduler::guest;
 
 use crate::lock::lock;
@@ -336,7 +336,7 @@ impl Reported {
 
 #[cfg(test)]
 mod tests {
-    use quorate_lab::internal::budget::Budgets;
+    use quorate_lab::budget::Budgets;
 
     use super::*;
 

@@ -81,7 +81,6 @@ impl FaultRecord {
     }
 
     /// Whether the fault was active at some moment of this time.
-    #[doc(hidden)]
     pub fn overlaps(&self, time_ns: &Range<u64>) -> bool {
         self.started < time_ns.end && self.healed.is_none_or(|healed| healed > time_ns.start)
     }
@@ -105,7 +104,6 @@ impl FaultRecord {
     }
 
     /// Whether no other fault can have caused its write outage. `all`: each fault of the run, this one too.
-    #[doc(hidden)]
     pub fn caused_outage_alone(&self, all: &[FaultRecord]) -> bool {
         if let Some(is_shared) = self.is_outage_shared {
             return !is_shared;

@@ -60,7 +60,6 @@ pub struct Process<'a> {
     recorder: &'a Recorder,
 }
 
-#[doc(hidden)]
 impl<'a> Process<'a> {
     /// Creates a process that has done nothing yet.
     pub fn of(number: u64, client: Box<dyn Client>, recorder: &'a Recorder) -> Process<'a> {

@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::masking;
+use quorate_lab::masking;
 use serde_json::{Value as Json, json};
 
 use super::LastWrites;
@@ -271,7 +271,6 @@ impl Recorder {
     }
 }
 
-#[doc(hidden)]
 impl Recorder {
     /// Waits for the next successful write, at most for `timeout`. Returns whether there was one.
     /// `is_after_fault`: whether only a write of the load counts that was invoked after the latest fault started.

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::disk::{DiskState, Watch};
+use quorate_lab::disk::{DiskState, Watch};
 
 use quorate_scheduler::guest;
 
@@ -39,7 +39,6 @@ pub(super) struct PendingCrash {
     has_process_ended: bool,
 }
 
-#[doc(hidden)]
 impl Nodes {
     /// Sets the watch of each disk.
     pub fn watch_disks(&self, watch_of: impl Fn(NodeId) -> Option<Watch>) {

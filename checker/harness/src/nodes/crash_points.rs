@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fastrand::Rng;
-use quorate_lab::internal::disk::{Seen, Wanted};
+use quorate_lab::disk::{Seen, Wanted};
 use serde::{Deserialize, Serialize};
 
 use crate::faults::Kind;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::disk::{Caught, Effect, Image, Undone, Wanted, catch};
+use quorate_lab::disk::{Caught, Effect, Image, Undone, Wanted, catch};
 use serde::{Deserialize, Serialize};
 
 use super::Nodes;
@@ -91,7 +91,6 @@ impl Default for Crashes {
 }
 
 /// The checker's own part of the interface.
-#[doc(hidden)]
 impl Nodes {
     /// Sets how crash points are selected. `call_timeout`: how long a fault may wait for a rare call.
     pub fn select_crash_points(

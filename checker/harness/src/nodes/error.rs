@@ -33,7 +33,7 @@ pub enum Error {
         /// The exit status of the node.
         status: ExitStatus,
         /// The last lines of the node's log.
-        log: String,
+        log: LogExcerpt,
     },
     /// This machine offers no sandbox.
     Sandbox(sandbox::Error),
@@ -46,8 +46,19 @@ pub enum Error {
         /// The reason why the node is not ready.
         why: String,
         /// The last lines of the node's log.
-        log: String,
+        log: LogExcerpt,
     },
+}
+
+/// The end of a node's log, as an error quotes it.
+#[derive(Debug)]
+pub struct LogExcerpt {
+    /// The last lines; may be empty.
+    pub tail: String,
+    /// What the system advises after this failure.
+    pub advice: Option<String>,
+    /// The whole log, if it outlasts the error.
+    pub file: Option<PathBuf>,
 }
 
 impl Error {
@@ -63,7 +74,6 @@ impl Error {
     }
 
     /// Returns a function for `map_err` that adds `path`, a file or program, to an error.
-    #[doc(hidden)]
     pub fn io(path: &Path) -> impl Fn(io::Error) -> Error {
         let path = path.to_path_buf();
         move |error| Error::Io { path: path.clone(), error }
@@ -79,11 +89,23 @@ impl fmt::Display for Error {
             Error::Socket(error) => write!(f, "no socket for the cluster: {error}"),
             Error::Cancelled => write!(f, "interrupted before all nodes replied"),
             Error::Ended { log, .. } | Error::NotReady { log, .. } => {
-                let log = if log.is_empty() { "none" } else { log };
                 write!(f, "{}its last log lines:\n{log}", self.headline())
             }
             Error::Sandbox(error) => write!(f, "{error}"),
         }
+    }
+}
+
+impl fmt::Display for LogExcerpt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.tail.is_empty() { "none" } else { &self.tail })?;
+        if let Some(advice) = &self.advice {
+            write!(f, "\n  {advice}")?;
+        }
+        if let Some(file) = &self.file {
+            write!(f, "\n  whole log: {}", file.display())?;
+        }
+        Ok(())
     }
 }
 

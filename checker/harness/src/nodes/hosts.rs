@@ -9,7 +9,7 @@ use super::{Error, files};
 use crate::disk::Disk;
 use crate::proxy::{Device, Endpoint, Proxy};
 use crate::sandbox::{self, Host};
-use quorate_lab::internal::Secrets;
+use quorate_lab::proxy::Secrets;
 
 /// Creates a host for each node, in the order of `nodes`, and the network of all hosts. Call it only
 /// from the main thread; see [`sandbox::enter`].

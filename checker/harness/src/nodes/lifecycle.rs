@@ -12,7 +12,7 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::is_crash;
+use quorate_lab::sandbox::is_crash;
 use rustix::process::Signal;
 use serde::Deserialize;
 
@@ -69,7 +69,6 @@ impl RestartPolicy {
     }
 }
 
-#[doc(hidden)]
 impl Nodes {
     /// Stops these nodes in order, and waits for their ends.
     pub fn stop_in_order(&self, ids: &[NodeId]) {

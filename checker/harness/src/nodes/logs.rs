@@ -9,12 +9,12 @@ use std::path::Path;
 use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::ENDED_PROCESS;
+use quorate_lab::sandbox::ENDED_PROCESS;
 use quorate_terminal::printable::is_unprintable;
 
 use super::crash_report::{self, TAIL_LINES};
 use super::log_entries::Line;
-use super::{Error, FailedStart, Nodes, files};
+use super::{Error, FailedStart, LogExcerpt, Nodes, files};
 use crate::lock::lock;
 
 const LINE_CHARS_MAX: usize = 2_000;
@@ -26,21 +26,15 @@ const SEARCHED_BYTES: u64 = 1 << 20;
 /// The line between a crash report, which may be empty, and the last lines of its log.
 const GAP: &str = "...";
 
-/// Separates the lines of a log from its path, in the one field that the released [`Error`] has for both.
-const WHOLE_LOG: &str = "\n  whole log: ";
-
 impl Error {
     /// The message that most likely says why a node did not start.
-    #[doc(hidden)]
     pub fn fatal_message(&self) -> Option<String> {
         let (log, has_exit_code) = match self {
             Error::Ended { status, log, .. } => (log, status.code().is_some()),
             Error::NotReady { log, .. } => (log, false),
             _ => return error_in_tail(&self.to_string(), false),
         };
-        let tail = log.rsplit_once(WHOLE_LOG).map_or(&log[..], |(tail, _)| tail);
-        error_in_tail(tail, has_exit_code && tail != "none")
-            .or_else(|| error_in_tail(&self.headline(), false))
+        error_in_tail(&log.tail, has_exit_code).or_else(|| error_in_tail(&self.headline(), false))
     }
 }
 
@@ -51,7 +45,6 @@ impl Nodes {
     }
 
     /// As [`Nodes::log_tail`]. `status`: that of the node, if it has ended.
-    #[doc(hidden)]
     pub fn log_end(&self, id: NodeId, status: Option<ExitStatus>) -> String {
         let has_exit_code = status.is_some_and(|status| status.code().is_some());
         tail_of_log(&self.log_of_process(id), has_exit_code)
@@ -68,7 +61,6 @@ impl Nodes {
     }
 
     /// The error for a node that has ended during its start.
-    #[doc(hidden)]
     pub fn ended_error(&self, id: NodeId, status: ExitStatus) -> Error {
         let advice = self.system.advice(FailedStart::Ended(status));
         Error::Ended { id, status, log: self.log_excerpt(id, Some(status), advice) }
@@ -83,7 +75,7 @@ impl Nodes {
         let Some(advice) = self.system.advice(FailedStart::NotReady) else {
             return Error::NotReady { id, why, log };
         };
-        let log = if self.log_tail(id).is_empty() {
+        let log = if log.tail.is_empty() {
             format!("its log is empty: {}", files::log(&self.dir, id).display())
         } else {
             format!("its last log lines:\n{log}")
@@ -94,18 +86,13 @@ impl Nodes {
         ))
     }
 
-    /// The last lines of a node's log, followed by indented lines with `advice` and the path of the
-    /// log.
     fn log_excerpt(
         &self,
         id: NodeId,
         status: Option<ExitStatus>,
         advice: Option<String>,
-    ) -> String {
-        let tail = self.log_end(id, status);
-        let tail = if tail.is_empty() { "none" } else { &tail };
-        let advice = advice.map_or(String::new(), |advice| format!("\n  {advice}"));
-        format!("{tail}{advice}{WHOLE_LOG}{}", files::log(&self.dir, id).display())
+    ) -> LogExcerpt {
+        LogExcerpt { tail: self.log_end(id, status), advice, file: Some(files::log(&self.dir, id)) }
     }
 }
 

@@ -22,8 +22,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::PowerSwitch;
-use quorate_lab::internal::masking;
+use quorate_lab::masking;
+use quorate_lab::proxy::PowerSwitch;
 use quorate_scheduler::guest;
 use rustix::process::{Pid, Signal, kill_process_group};
 
@@ -36,7 +36,6 @@ use crate::sandbox;
 
 mod ballot;
 mod change;
-mod controls;
 mod copies;
 mod crash_points;
 mod crash_report;
@@ -69,13 +68,12 @@ use clocks::{Clock, Library};
 pub use copies::LoneStart;
 pub use crash_points::{CrashPoint, CrashPoints};
 pub use crashes::{CrashHit, CrashSelection, PowerLoss};
-pub use error::Error;
+pub use error::{Error, LogExcerpt};
 pub use event::{Listener, NodeEvent};
 pub use exit::Exit;
 pub use files::{data, log};
 pub use hosts::create_hosts;
 pub use lifecycle::RestartPolicy;
-#[doc(hidden)]
 pub use log_words::is_date_word;
 pub use logs::{error_in_tail, tail_of_log};
 pub use quorate_lab::clocks;
@@ -194,13 +192,11 @@ impl Nodes {
     }
 
     /// Collects the assertions of all further starts.
-    #[doc(hidden)]
     pub fn collect_assertions(&mut self, assertions: Assertions) {
         self.assertions = assertions;
     }
 
     /// Sets the receiver of all further events.
-    #[doc(hidden)]
     pub fn set_listener(&self, listener: Listener) {
         *lock(&self.listener) = Some(listener);
     }
@@ -211,13 +207,11 @@ impl Nodes {
     }
 
     /// The mistakes of client programs so far, the gravest kind first.
-    #[doc(hidden)]
     pub fn client_mistakes(&self) -> Vec<Mistake> {
         self.system.features().mistakes.map(ClientMistakes::all).unwrap_or_default()
     }
 
     /// Number of operations so far that are indeterminate because of these mistakes.
-    #[doc(hidden)]
     pub fn operations_lost_by_clients(&self) -> u64 {
         self.system.features().mistakes.map_or(0, ClientMistakes::lost_operations)
     }
@@ -384,7 +378,6 @@ impl Nodes {
     }
 
     /// The reason why a node does not serve clients; `None` if it does. May take some seconds.
-    #[doc(hidden)]
     pub fn why_not_ready(&self, id: NodeId) -> Option<String> {
         let (NotReady::Yet(why) | NotReady::Ever(why)) = self.check_ready(id).err()?;
         Some(why)
@@ -546,7 +539,6 @@ impl Nodes {
     }
 
     /// Starts one of the nodes that have [ended](Nodes::ended) again.
-    #[doc(hidden)]
     pub fn restart_ended(&self, id: NodeId) -> Result<(), Error> {
         self.with_node(id, Node::stop);
         self.start(id)

@@ -14,7 +14,6 @@ const SLOW_START: Duration = Duration::from_secs(1);
 
 impl Nodes {
     /// Checks which starts are over. Call it often.
-    #[doc(hidden)]
     pub fn watch_starts(&self) {
         for id in self.ids() {
             let Some(start) = self.state(id).latest_start() else { continue };
@@ -39,7 +38,6 @@ impl Nodes {
     }
 
     /// Number of the starts of all nodes so far.
-    #[doc(hidden)]
     pub fn start_count(&self) -> u64 {
         self.ids().into_iter().map(|id| self.with_node(id, |node| node.starts)).sum()
     }

@@ -7,10 +7,9 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use std::{fmt, io};
 
-use quorate_client::internal::Dissection;
-use quorate_client::wire::NodeId;
-use quorate_lab::internal::Packet;
-use quorate_lab::internal::budget::Meter;
+use quorate_client::wire::{Dissection, NodeId};
+use quorate_lab::budget::Meter;
+use quorate_lab::proxy::Packet;
 
 use super::System;
 use crate::assertions::Assertions;

@@ -28,7 +28,6 @@ pub struct Health {
 }
 
 /// The checker's own part of the interface.
-#[doc(hidden)]
 impl Nodes {
     /// Restarts the nodes that have exited on purpose or after a failure of their disk, and with `health` also
     /// those that do not serve. Call it often, from the main thread.

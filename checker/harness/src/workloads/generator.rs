@@ -52,14 +52,12 @@ impl SeenValues {
     }
 
     /// Returns the same table for workloads of Maelstrom with these limits.
-    #[doc(hidden)]
     pub fn shaped(self, shape: Shape) -> SeenValues {
         lock(&self.numbers).shape = shape;
         self
     }
 
     /// Returns the same table, with clients that keep their lists and sets for this long.
-    #[doc(hidden)]
     pub fn with_rounds_of_at_least(self, round: Duration) -> SeenValues {
         SeenValues { round: round.max(ROUND), ..self }
     }
@@ -135,7 +133,6 @@ pub(super) struct Draws {
     pub(super) count: u64,
 }
 
-#[doc(hidden)]
 impl Generator {
     /// Creates the generator for the client with the number `client`. `keys`: the number of keys in
     /// use at a time.

@@ -55,7 +55,6 @@ impl RateLimit {
     /// Creates a limit that reaches its mean `rate` in bursts. Evenly spaced operations would never
     /// overlap at a low rate. In the largest bursts, each client also sends a second operation just
     /// after its first, which finds replicas that lag by a moment.
-    #[doc(hidden)]
     pub fn in_bursts(rate: u32, clients: usize, seed: u64) -> RateLimit {
         // A longer pause could span a whole fault.
         let per_half_second = rate as usize / 2;
@@ -63,13 +62,11 @@ impl RateLimit {
     }
 
     /// Creates a limit with random pauses, as in Maelstrom. A rate of zero allows no operation.
-    #[doc(hidden)]
     pub fn staggered(per_second: f64, seed: u64) -> RateLimit {
         RateLimit::of(Spacing::Random(per_second), STAGGERED_BURST_MAX, seed)
     }
 
     /// Returns the limit for a load with these phases, which began at `started`.
-    #[doc(hidden)]
     pub fn in_phases(self, phases: &Phases, started: Instant) -> RateLimit {
         RateLimit { phases: phases.clone(), started, ..self }
     }

@@ -2,8 +2,8 @@
 
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::written::{Vocabulary, WrittenSchedule};
-use quorate_harness::internal::faults::{
+use quorate_harness::faults::written::{Vocabulary, WrittenSchedule};
+use quorate_harness::faults::{
     Clock, Effect, Event, EventKind, HealLines, Options, Run, RunClock, Schedule, Script, execute,
     kinds,
 };

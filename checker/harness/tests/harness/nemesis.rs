@@ -8,19 +8,25 @@ use std::net::{SocketAddr, UdpSocket};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
-use clap::ValueEnum;
 use fastrand::Rng;
 use quorate_client::wire::NodeId;
-use quorate_harness::nemesis::{
-    Cluster, Event, EventKind, Fault, Kind, Options, Plan, RunClock, Shape, Step, Target, draw,
-    execute,
+use quorate_harness::faults::{
+    Clock, Clocks, Command, CommandEffect, CrashRequest, Disks, Effect, Event, EventKind,
+    HealLines, Kind, Membership, Options, OwnCommands, Processes, Run, RunClock, Schedule, Step,
+    draw, execute, kinds,
 };
 use quorate_lab::disk::DiskFault;
 use quorate_lab::proxy::{Endpoint, Link, LinkFaults, Proxy};
+use serde_json::{Value as Json, json};
 
 use crate::seeds::{assert_golden, digest};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The kinds that the golden files have.
+pub fn pinned_kinds() -> &'static [Kind] {
+    &kinds::ALL[..17]
+}
 
 pub fn options(count: u16, kinds: &[Kind]) -> Options {
     let nodes = (1..=count).map(NodeId).collect();
@@ -31,7 +37,7 @@ pub fn options(count: u16, kinds: &[Kind]) -> Options {
         nodes,
         sees_votes: true,
         finds_leader: true,
-        is_sandboxed: false,
+        clock: Clock::Monotonic,
     }
 }
 
@@ -64,7 +70,8 @@ impl Network {
         let address = |socket: &UdpSocket| socket.local_addr().expect("it is bound");
         let nodes: Vec<(NodeId, SocketAddr)> =
             sockets.iter().map(|(id, socket)| (*id, address(socket))).collect();
-        let proxy = Proxy::start(&nodes, 1, seed).expect("sockets on loopback");
+        let proxy =
+            Proxy::of_sockets(&nodes, 1, seed, Default::default()).expect("sockets on loopback");
         Network { proxy, sockets, quiet_ms: u64::MAX }
     }
 
@@ -97,6 +104,13 @@ struct VirtualClock<'a> {
     network: &'a Network,
     now_ms: u64,
     until_ms: u64,
+    report: &'a mut dyn FnMut(Event),
+}
+
+impl Run for VirtualClock<'_> {
+    fn record(&mut self, event: Event, _: Effect) {
+        (self.report)(event);
+    }
 }
 
 impl RunClock for VirtualClock<'_> {
@@ -180,12 +194,7 @@ impl Nodes<'_> {
     }
 }
 
-impl Cluster for Nodes<'_> {
-    fn lose_power(&mut self, nodes: &[NodeId]) -> io::Result<usize> {
-        nodes.iter().try_for_each(|node| self.kill(*node))?;
-        Ok(nodes.len())
-    }
-
+impl Processes for Nodes<'_> {
     fn kill(&mut self, node: NodeId) -> io::Result<()> {
         self.act("kill", node)?;
         let was_up = self.down.insert(node);
@@ -194,43 +203,25 @@ impl Cluster for Nodes<'_> {
         Ok(())
     }
 
-    fn start_disk_fault(&mut self, node: NodeId, fault: DiskFault) -> io::Result<()> {
-        self.full.extend((fault == DiskFault::Full).then_some(node));
-        self.act("start disk fault", node)
+    fn exhaust_memory(&mut self, node: NodeId) -> io::Result<()> {
+        self.kill(node).map(|()| _ = self.exhausted.insert(node))
     }
 
-    fn disk_affected(&mut self, _: NodeId, _: DiskFault) -> u64 {
-        1
+    fn terminate(&self, _: NodeId) -> bool {
+        false
     }
 
-    fn heal_disk_fault(&mut self, node: NodeId, fault: DiskFault) {
-        // Some nodes end on a full disk, and others run on.
-        if fault == DiskFault::Full && self.full.remove(&node) && node.0.is_multiple_of(2) {
-            self.down.insert(node);
-            self.paused.remove(&node);
-        }
+    fn have_terminated(&self, _: &[NodeId]) -> bool {
+        true
     }
+
+    fn await_termination(&self, _: &[NodeId]) {}
 
     fn restart(&mut self, node: NodeId) -> io::Result<()> {
         self.down.remove(&node);
         self.exhausted.remove(&node);
         self.act("restart", node)
     }
-
-    fn exhaust_memory(&mut self, node: NodeId) -> io::Result<()> {
-        self.kill(node).map(|()| _ = self.exhausted.insert(node))
-    }
-
-    fn start_change(&mut self, node: NodeId, _removes: bool) -> io::Result<bool> {
-        assert!(!self.down.contains(&node), "{node:?} is down");
-        self.act("change", node).map(|()| true)
-    }
-
-    fn changing(&self) -> Option<NodeId> {
-        self.stuck_change
-    }
-
-    fn discard_disk(&mut self) {}
 
     fn pause(&mut self, node: NodeId) -> io::Result<()> {
         self.act("pause", node)?;
@@ -250,6 +241,67 @@ impl Cluster for Nodes<'_> {
         self.act("resume", node)
     }
 
+    fn is_starting(&self) -> bool {
+        false
+    }
+
+    fn serves(&self, _: NodeId) -> bool {
+        true
+    }
+
+    fn leader(&mut self, _: usize) -> Option<NodeId> {
+        let (leader, every) = self.leader;
+        (self.random.u8(0..every) == 0).then_some(leader)
+    }
+}
+
+impl Disks for Nodes<'_> {
+    fn stop_at_call(&self, _: &[NodeId], _: CrashRequest) {}
+
+    fn stall_syncs(&self, _: &[NodeId], _: Duration, _: Duration) {}
+
+    fn stop_in_recovery(&self, _: &[NodeId], _: CrashRequest) -> io::Result<bool> {
+        Ok(false)
+    }
+
+    fn lose_power(&mut self, nodes: &[NodeId]) -> io::Result<usize> {
+        nodes.iter().try_for_each(|node| self.kill(*node))?;
+        Ok(nodes.len())
+    }
+
+    fn start_disk_fault(&mut self, node: NodeId, fault: DiskFault) -> io::Result<()> {
+        self.full.extend((fault == DiskFault::Full).then_some(node));
+        self.act("start disk fault", node)
+    }
+
+    fn set_sync_time(&self, _: NodeId, _: Duration) {}
+
+    fn disk_affected(&mut self, _: NodeId, _: DiskFault) -> u64 {
+        1
+    }
+
+    fn heal_disk_fault(&mut self, node: NodeId, fault: DiskFault) {
+        // Some nodes end on a full disk, and others run on.
+        if fault == DiskFault::Full && self.full.remove(&node) && node.0.is_multiple_of(2) {
+            self.down.insert(node);
+            self.paused.remove(&node);
+        }
+    }
+
+    fn fail_call(&self, _: &[NodeId], _: CrashRequest) -> u64 {
+        0
+    }
+
+    fn may_damage(&self, _: NodeId) -> bool {
+        true
+    }
+
+    fn damage(&self, _: NodeId) -> io::Result<bool> {
+        Ok(false)
+    }
+}
+
+impl Clocks for Nodes<'_> {
     fn set_clock(&mut self, node: NodeId, percent: u32, _: u32) -> io::Result<()> {
         self.clocks.insert(node, percent);
         self.act("set clock", node)
@@ -264,10 +316,34 @@ impl Cluster for Nodes<'_> {
         assert!(replies, "{node:?} cannot reply");
         self.clocks.contains_key(&node) && self.true_clock != Some(node)
     }
+}
 
-    fn leader(&mut self, _: usize) -> Option<NodeId> {
-        let (leader, every) = self.leader;
-        (self.random.u8(0..every) == 0).then_some(leader)
+impl Membership for Nodes<'_> {
+    fn start_change(&mut self, node: NodeId, _removes: bool) -> io::Result<bool> {
+        assert!(!self.down.contains(&node), "{node:?} is down");
+        self.act("change", node).map(|()| true)
+    }
+
+    fn changing(&self) -> Option<NodeId> {
+        self.stuck_change
+    }
+
+    fn discard_disk(&mut self) {}
+}
+
+impl OwnCommands for Nodes<'_> {
+    fn needs_restart(&self, _: Kind) -> bool {
+        false
+    }
+
+    fn set_exclusive(&self, _: bool) {}
+
+    fn run_command(&self, _: Kind, _: Command, _: NodeId) -> io::Result<bool> {
+        Ok(false)
+    }
+
+    fn command_effect(&self, _: Kind, _: NodeId) -> CommandEffect {
+        CommandEffect::Absent
     }
 }
 
@@ -291,8 +367,10 @@ fn run_with(
     mut report: impl FnMut(Event),
 ) -> io::Result<()> {
     let network = nodes.network;
-    let mut clock = VirtualClock { network, now_ms: 0, until_ms };
-    execute(&Plan { steps: steps.to_vec() }, nodes, &network.proxy, &mut clock, &mut report)
+    let mut clock = VirtualClock { network, now_ms: 0, until_ms, report: &mut report };
+    let schedule = Schedule { steps: steps.to_vec() };
+    let actions = schedule.round(0..steps.len(), &HealLines::new(), &[]);
+    execute(&schedule, &actions, nodes, &network.proxy, &mut clock).map(drop)
 }
 
 /// Asserts that each fault took effect at most once and was healed, in this order.
@@ -315,12 +393,13 @@ fn assert_lives(events: &[Event]) {
 }
 
 /// A step that prefers n1, then n2, then n3.
-fn step(at_ms: u64, heal_ms: u64, fault: Fault) -> Step {
+fn step(at_ms: u64, heal_ms: u64, fault: Json) -> Step {
     step_in(&[1, 2, 3], at_ms, heal_ms, fault)
 }
 
-fn step_in(order: &[u16], at_ms: u64, heal_ms: u64, fault: Fault) -> Step {
-    Step { at_ms, heal_ms, fault, order: order.iter().map(|id| NodeId(*id)).collect() }
+fn step_in(order: &[u16], at_ms: u64, heal_ms: u64, fault: Json) -> Step {
+    let step = json!({"at_ms": at_ms, "heal_ms": heal_ms, "fault": fault, "order": order});
+    serde_json::from_value(step).expect("a stored step")
 }
 
 #[test]
@@ -333,7 +412,7 @@ fn everything_is_healed_after_success_interrupt_and_failure() {
     for round in 0..60 {
         let count = [2, 3, 4, 5, 7][round % 5];
         let network = Network::of(count, random.u64(..));
-        let mut options = options(count, Kind::value_variants());
+        let mut options = options(count, pinned_kinds());
         options.time_limit_ms = 40_000;
         let plan = draw(random.u64(..), &options);
         let mut nodes = Nodes::of(&network, random.u64(..));
@@ -342,7 +421,7 @@ fn everything_is_healed_after_success_interrupt_and_failure() {
         let until_ms = if round % 3 == 1 { random.u64(0..40_000) } else { u64::MAX };
         nodes.until_failure = (round % 3 == 2).then(|| random.u32(0..12));
         let (result, events) = run_until(until_ms, &mut nodes, &plan.steps);
-        assert!(nodes.is_well() && network.is_clear(), "round {round} of {plan}");
+        assert!(nodes.is_well() && network.is_clear(), "round {round} of {plan:?}");
         assert_eq!(result.is_err(), round % 3 == 2 && nodes.until_failure.is_none(), "{result:?}");
         assert_lives(&events);
         let began =
@@ -357,7 +436,7 @@ fn everything_is_healed_after_success_interrupt_and_failure() {
 #[ignore = "slow"]
 fn node_without_a_process_never_stops_a_plan() {
     let mut random = Rng::with_seed(3);
-    let kinds = Kind::value_variants().iter().copied().filter(|kind| *kind != Kind::PowerLoss);
+    let kinds = pinned_kinds().iter().copied().filter(|kind| *kind != kinds::kill::POWER_LOSS);
     let mut options = options(3, &kinds.collect::<Vec<Kind>>());
     options.time_limit_ms = 200_000;
     for absent in 1..=3 {
@@ -376,10 +455,10 @@ fn panic_in_the_event_handler_leaves_no_fault_behind() {
     let network = Network::of(3, 1);
     let mut nodes = Nodes::of(&network, 1);
     let faults = [
-        Fault::Partition(Shape::One),
-        Fault::Pause(Target::One),
-        Fault::Kill(Target::One),
-        Fault::RestartAll,
+        json!({"partition": "one"}),
+        json!({"pause": "one"}),
+        json!({"kill": "one"}),
+        json!("restart-all"),
     ];
     let steps = Vec::from_iter((0..).zip(faults).map(|(at, fault)| step(at, 1_000, fault)));
     // The handler would also panic at an event of healing, and a panic during a panic aborts the
@@ -402,16 +481,17 @@ fn time_ms(events: &[Event], step: usize, is_wanted: fn(&EventKind) -> bool) -> 
 #[test]
 fn disk_fault_waits_for_the_end_of_another_of_its_kind() {
     let network = Network::of(3, 1);
-    let slow = Fault::Disk { fault: DiskFault::Slow, target: Target::One };
-    let events = run(&mut Nodes::of(&network, 1), &[step(0, 1_000, slow), step(500, 900, slow)]);
+    let slow = json!({"disk": {"fault": "slow", "target": "one"}});
+    let events =
+        run(&mut Nodes::of(&network, 1), &[step(0, 1_000, slow.clone()), step(500, 900, slow)]);
     assert_eq!(time_ms(&events, 1, |kind| matches!(kind, EventKind::Started { .. })), 1_000);
 }
 
 #[test]
 fn unfinished_change_stays_active_for_five_seconds_after_the_other_faults() {
     let network = Network::of(3, 1);
-    let remove = step(0, 1_000, Fault::Remove(Target::One));
-    let steps = [remove, step_in(&[2, 1, 3], 500, 8_000, Fault::Pause(Target::One))];
+    let remove = step(0, 1_000, json!({"remove": "one"}));
+    let steps = [remove, step_in(&[2, 1, 3], 500, 8_000, json!({"pause": "one"}))];
     for (stuck_change, healed_ms) in [(None, 1_000), (Some(NodeId(1)), 13_000)] {
         let mut nodes = Nodes { stuck_change, ..Nodes::of(&network, 1) };
         let events = run(&mut nodes, &steps);
@@ -424,12 +504,10 @@ fn unfinished_change_stays_active_for_five_seconds_after_the_other_faults() {
 #[test]
 fn node_that_may_still_run_is_ended_to_get_its_new_disk_and_a_killed_node_is_not() {
     let network = Network::of(3, 1);
-    let full = Fault::Disk { fault: DiskFault::Full, target: Target::One };
+    let full = json!({"disk": {"fault": "full", "target": "one"}});
     // The lack of memory counts as a kill, too.
-    for (other, count) in
-        [(full, 1), (Fault::Kill(Target::One), 1), (Fault::Memory(Target::One), 2)]
-    {
-        let remove = step(500, 1_000, Fault::Remove(Target::One));
+    for (other, count) in [(full, 1), (json!({"kill": "one"}), 1), (json!({"memory": "one"}), 2)] {
+        let remove = step(500, 1_000, json!({"remove": "one"}));
         let mut nodes = Nodes::of(&network, 1);
         // A full disk spares a removed node, but one that started earlier can still be full.
         run(&mut nodes, &[remove, step(600, 2_000, other)]);
@@ -441,9 +519,9 @@ fn node_that_may_still_run_is_ended_to_get_its_new_disk_and_a_killed_node_is_not
 #[test]
 fn pause_that_ends_during_a_full_disk_resumes_its_node() {
     let network = Network::of(3, 1);
-    let full = step(500, 2_000, Fault::Disk { fault: DiskFault::Full, target: Target::One });
+    let full = step(500, 2_000, json!({"disk": {"fault": "full", "target": "one"}}));
     let mut nodes = Nodes::of(&network, 1);
-    run(&mut nodes, &[step(0, 1_000, Fault::Pause(Target::One)), full]);
+    run(&mut nodes, &[step(0, 1_000, json!({"pause": "one"})), full]);
     assert!(nodes.is_well(), "{:?}", nodes.actions);
 }
 
@@ -453,10 +531,10 @@ fn fault_affects_the_current_leader() {
     let mut nodes = Nodes::of(&network, 1);
     nodes.leader = (NodeId(3), 1);
     let steps = [
-        step(0, 1_000, Fault::Partition(Shape::OneWayIn)),
-        step(2_000, 3_000, Fault::Kill(Target::Leader)),
+        step(0, 1_000, json!({"partition": "one-way-in"})),
+        step(2_000, 3_000, json!({"kill": "leader"})),
         // The leader is down at that time, so the fault waits until it is back.
-        step_in(&[3, 1, 2], 2_500, 9_000, Fault::Pause(Target::Leader)),
+        step_in(&[3, 1, 2], 2_500, 9_000, json!({"pause": "leader"})),
     ];
     let began = run(&mut nodes, &steps).into_iter().filter_map(|event| match event.kind {
         EventKind::Started { nodes, links, leader } => Some((event.at_ms, nodes, links, leader)),
@@ -473,7 +551,7 @@ fn fault_affects_the_current_leader() {
 }
 
 /// Actions on the nodes of a cluster, which is led by the last of them, during this fault.
-fn actions(count: u16, fault: Fault) -> Vec<(&'static str, NodeId, String)> {
+fn actions(count: u16, fault: Json) -> Vec<(&'static str, NodeId, String)> {
     let network = Network::of(count, 1);
     let mut nodes = Nodes::of(&network, 1);
     nodes.leader = (NodeId(count), 1);
@@ -488,13 +566,13 @@ fn suspended_leader_is_cut_off_before_it_stops_and_after_it_resumes() {
     let (leader, cut) = (NodeId(3), String::from("n1>n3 n2>n3 n3>n1 n3>n2"));
     let last = ("resume", leader, String::new());
     let wanted = [("pause", leader, cut.clone()), ("resume", leader, cut), last];
-    assert_eq!(actions(3, Fault::Suspend(Target::Leader)), wanted);
+    assert_eq!(actions(3, json!({"suspend": "leader"})), wanted);
 }
 
 #[test]
 fn voters_are_killed_after_their_promise_and_restarted_beside_the_old_leader() {
     for count in [3, 4, 5] {
-        let actions = actions(count, Fault::KillVoters);
+        let actions = actions(count, json!("kill-voters"));
         // Together with the old leader, which is the last node, they are a quorum.
         let voters = usize::from(count / 2);
         let (killed, restarted) = actions.split_at(voters);
@@ -523,13 +601,13 @@ fn overlapping_faults_heal_one_by_one() {
     let network = Network::of(3, 1);
     let mut nodes = Nodes::of(&network, 1);
     let link_faults = LinkFaults { duplicate: 500, ..LinkFaults::NONE };
-    let fault = Fault::LinkFaults { kind: Kind::Duplicate, target: Target::All, link_faults };
+    let fault = json!({"weather": {"kind": "duplicate", "target": "all", "weather": link_faults}});
     let steps = [
-        step(0, 2_000, Fault::Partition(Shape::One)),
-        step(500, 1_000, Fault::Partition(Shape::Halves)),
+        step(0, 2_000, json!({"partition": "one"})),
+        step(500, 1_000, json!({"partition": "halves"})),
         step(500, 3_000, fault),
-        step(500, 4_000, Fault::RestartAll),
-        step(600, 1_500, Fault::Kill(Target::Minority)),
+        step(500, 4_000, json!("restart-all")),
+        step(600, 1_500, json!({"kill": "minority"})),
     ];
     let link = Link::between(NodeId(1), NodeId(2));
     let mut seen = Vec::new();
@@ -559,13 +637,13 @@ fn clock_fault_counts_only_if_a_change_was_seen() {
     let network = Network::of(3, 1);
     let mut nodes = Nodes::of(&network, 1);
     nodes.true_clock = Some(NodeId(3));
-    let clock = |target| Fault::Clock { target, percent: 400, jump_ms: 0 };
-    let slow = Fault::Clock { target: Target::All, percent: 50, jump_ms: 9 };
+    let clock = |target: &str| json!({"clock": {"target": target, "percent": 400, "jump_ms": 0}});
+    let slow = json!({"clock": {"target": "all", "percent": 50, "jump_ms": 9}});
     let steps = [
-        step(0, 1_000, clock(Target::All)),
-        step_in(&[3, 1, 2], 2_000, 3_000, clock(Target::One)),
+        step(0, 1_000, clock("all")),
+        step_in(&[3, 1, 2], 2_000, 3_000, clock("one")),
         // A paused node cannot show its clock until it resumes.
-        step(4_000, 4_500, Fault::Pause(Target::One)),
+        step(4_000, 4_500, json!({"pause": "one"})),
         step_in(&[2, 3, 1], 4_100, 5_000, slow),
     ];
     let seen = run(&mut nodes, &steps).into_iter().filter_map(|event| match event.kind {
@@ -595,8 +673,8 @@ fn fault_without_datagrams_has_no_effect() {
     for link_faults in [LinkFaults::CUT, LinkFaults { loss: 1_000, ..LinkFaults::NONE }, late, odd]
     {
         let network = Network { quiet_ms: 1_500, ..Network::of(3, 1) };
-        let fault = Fault::LinkFaults { kind: Kind::Loss, target: Target::All, link_faults };
-        let steps = [0, 2_000].map(|at_ms| step(at_ms, at_ms + 1_000, fault));
+        let fault = json!({"weather": {"kind": "loss", "target": "all", "weather": link_faults}});
+        let steps = [0, 2_000].map(|at_ms| step(at_ms, at_ms + 1_000, fault.clone()));
         let events = run(&mut Nodes::of(&network, 1), &steps);
         assert_lives(&events);
         assert!(matches!(affected(&events)[..], [(0, 1..), (1, 0)]), "{link_faults}: {events:?}");
@@ -606,8 +684,8 @@ fn fault_without_datagrams_has_no_effect() {
 #[test]
 fn paused_node_is_not_affected_by_another_pause() {
     let network = Network::of(3, 1);
-    let one = step(0, 3_000, Fault::Pause(Target::One));
-    let steps = [one, step(1_000, 2_000, Fault::Pause(Target::All))];
+    let one = step(0, 3_000, json!({"pause": "one"}));
+    let steps = [one, step(1_000, 2_000, json!({"pause": "all"}))];
     let events = run(&mut Nodes::of(&network, 1), &steps);
     assert_eq!(affected(&events), [(1, 2), (0, 1)]);
 }
@@ -621,9 +699,9 @@ fn overlapping_faults_of_all_kinds_act_in_the_same_order() {
     for seed in 0..50 {
         let count = [2, 3, 5][seed as usize % 3];
         let network = Network { quiet_ms: 0, ..Network::of(count, seed) };
-        let mut options = options(count, Kind::value_variants());
+        let mut options = options(count, pinned_kinds());
         (options.interval_ms, options.time_limit_ms) = (600, 15_000);
-        options.is_sandboxed = seed % 4 == 0;
+        options.clock = if seed % 4 == 0 { Clock::TimeOfDay } else { Clock::Monotonic };
         let mut plan = draw(seed, &options);
         // Longer faults overlap more often.
         plan.steps.iter_mut().for_each(|step| step.heal_ms += seed % 5 * 400);

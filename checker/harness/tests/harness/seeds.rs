@@ -6,11 +6,11 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use clap::ValueEnum;
-use quorate_harness::internal::workloads::{Generator, SeenValues, Workload};
-use quorate_harness::nemesis::{Kind, Options, draw};
+use quorate_harness::faults::{Clock, Kind, Options, draw};
+use quorate_harness::workloads::{Generator, SeenValues, Workload};
+use serde_json::{Value as Json, json};
 
-use crate::nemesis::options;
+use crate::nemesis::{options, pinned_kinds};
 
 /// Asserts that `found` is the text of the golden file `name`.
 pub fn assert_golden(name: &str, found: &str) {
@@ -31,23 +31,43 @@ pub fn digest(text: &str) -> String {
     format!("{:08x}", text.bytes().fold(0x811c_9dc5, add))
 }
 
+/// Compact JSON with the keys in a fixed order, which the digests depend on.
+fn in_pinned_order(value: &Json) -> String {
+    const KEYS: &str = "at_ms heal_ms fault order kind target weather percent jump_ms offset_ms \
+        cut loss burst_max duplicate replay reorder corrupt reset delay_ms jitter_ms";
+    match value {
+        Json::Array(items) => {
+            format!("[{}]", Vec::from_iter(items.iter().map(in_pinned_order)).join(","))
+        }
+        Json::Object(fields) => {
+            let mut fields = Vec::from_iter(fields);
+            fields.sort_by_key(|(key, _)| KEYS.split(' ').position(|known| known == *key));
+            let fields =
+                fields.iter().map(|(key, value)| format!("{key:?}:{}", in_pinned_order(value)));
+            format!("{{{}}}", Vec::from_iter(fields).join(","))
+        }
+        plain => plain.to_string(),
+    }
+}
+
 #[test]
 #[ignore = "slow"]
 fn seeds_draw_the_same_schedules() -> std::fmt::Result {
-    let all = Kind::value_variants();
+    let all = pinned_kinds();
     let mut sets: Vec<&[Kind]> = all.chunks(1).collect();
-    sets.extend([&[Kind::Kill, Kind::Pause, Kind::Partition], all]);
-    let mut text = draw(0, &options(5, all)).to_string();
+    sets.extend([&all[..3], all]);
+    let mut text =
+        String::from_iter(draw(0, &options(5, all)).steps.iter().map(|step| format!("{step}\n")));
     for kinds in sets {
         let names: Vec<String> = kinds.iter().map(Kind::to_string).collect();
         write!(text, "{}:", names.join(","))?;
         for count in [1, 2, 3, 5, 7] {
             let own = options(count, kinds);
-            let described = Options { sees_votes: false, is_sandboxed: true, ..own.clone() };
+            let described = Options { sees_votes: false, clock: Clock::TimeOfDay, ..own.clone() };
             let leaderless = Options { finds_leader: false, ..described.clone() };
             for options in [own, described, leaderless] {
                 let plans: Vec<_> = (0..50).map(|seed| draw(seed, &options)).collect();
-                write!(text, " {}", digest(&serde_json::to_string(&plans).expect("JSON")))?;
+                write!(text, " {}", digest(&in_pinned_order(&json!(plans))))?;
             }
         }
         writeln!(text)?;

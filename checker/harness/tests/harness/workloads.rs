@@ -1,8 +1,6 @@
 //! Properties that every workload has.
 
-use quorate_harness::internal::workloads::{
-    ALL, Completion, Generator, SeenValues, Workload, lock, watch,
-};
+use quorate_harness::workloads::{ALL, Completion, Generator, SeenValues, Workload, lock, watch};
 use serde_json::json;
 
 #[test]

@@ -112,7 +112,6 @@ impl DiskState {
     }
 }
 
-#[doc(hidden)]
 impl Disk {
     /// Starts to watch the calls, or ends that.
     pub fn set_watch(&self, watch: Option<Watch>) {

@@ -48,12 +48,16 @@ mod quota;
 pub(crate) mod ranges;
 mod server;
 
-use calls::{Classes, Seen};
+use calls::Classes;
+pub use calls::Seen;
+pub use copies::{CallId, DiskCopy, DiskState, Watch};
 use damage::Damage;
-use failpoint::{Caught, Effect, Failpoint, Wanted};
+use failpoint::Failpoint;
+pub use failpoint::{Caught, Effect, Wanted, catch, stall_syncs};
 use files::Files;
-use loss::{Image, Rules, Undone};
+pub use loss::{Image, Rules, Undone};
 use quota::Quota;
+pub use ranges::Ranges;
 pub(crate) use server::Mount;
 
 const DEVICE: &str = "/dev/fuse";
@@ -190,7 +194,6 @@ impl Disk {
     }
 
     /// Ends a fault, and returns the number of requests that it has affected.
-    #[doc(hidden)]
     pub fn heal_counted(&self, fault: DiskFault) -> u64 {
         self.state().faults.remove(&fault).unwrap_or(0)
     }
@@ -231,7 +234,6 @@ impl Disk {
 }
 
 /// What the checker's own faults need.
-#[doc(hidden)]
 impl Disk {
     /// Limits the memory of the disk of `node` to its budget.
     pub fn set_meter(&self, meter: Meter, node: NodeId) {

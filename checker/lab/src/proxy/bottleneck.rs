@@ -94,7 +94,6 @@ impl Queues {
 }
 
 /// What the checker's own faults need. [`Proxy::heal`] undoes all of it.
-#[doc(hidden)]
 impl Proxy {
     /// Limits each of these links, and no other.
     pub fn limit_links(&self, limited: &[Link], bottleneck: Bottleneck) {

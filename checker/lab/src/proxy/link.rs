@@ -34,7 +34,6 @@ impl Link {
     }
 
     /// The sender and the receiver, if both are nodes.
-    #[doc(hidden)]
     pub fn nodes(self) -> Option<(NodeId, NodeId)> {
         match (self.from, self.to) {
             (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),

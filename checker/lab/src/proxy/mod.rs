@@ -39,17 +39,23 @@ pub(crate) mod traffic;
 pub(crate) mod transport;
 mod vote_trigger;
 
+pub use bottleneck::Bottleneck;
+pub use late::{Late, Lateness};
+pub use observer::Secrets;
+pub use packet::Packet;
+pub use power::PowerSwitch;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::{self, JoinHandle};
+pub use traffic::MessageEvent;
+pub use transport::Transport;
 
 use mio::{Poll, Registry, Waker};
 use quorate_client::wire::NodeId;
 
 use crate::budget::Meter;
-pub use crate::compat::proxy::*;
 pub use devices::Device;
 use devices::Devices;
 use diverted::Diverted;
@@ -57,11 +63,10 @@ pub use link::{Endpoint, Link};
 use link_faults::Edits;
 pub use link_faults::{Counts, LinkFaults, OVERTAKEN_MAX};
 use links::Links;
-pub(crate) use observer::Secrets;
 use quorate_scheduler::guest;
 use sockets::Sockets;
 use switch::{Adapter, WAKER};
-use transport::{Transport, TransportAdapter};
+use transport::TransportAdapter;
 pub use vote_trigger::Triggered;
 use vote_trigger::VoteTrigger;
 
@@ -73,7 +78,6 @@ pub struct Proxy {
     thread: Option<JoinHandle<()>>,
 }
 
-#[doc(hidden)]
 impl Proxy {
     /// Starts a proxy between UDP sockets, for `nodes` and `client_count` sets of clients.
     pub fn of_sockets(

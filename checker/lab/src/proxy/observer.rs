@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 
-use quorate_client::internal::{Keyring, votes_in};
-use quorate_client::wire::{NodeId, Vote, votes};
+use quorate_client::wire::{Keyring, NodeId, Vote, votes, votes_in};
 
 use super::link::{Endpoint, Link};
 use crate::lock::lock;

@@ -106,7 +106,6 @@ impl Peers {
 }
 
 /// What the checker's own faults need. [`Proxy::heal`] undoes all of it.
-#[doc(hidden)]
 impl Proxy {
     /// Starts to watch the messages between nodes. A link without a message for `silence` is silent.
     pub fn watch_messages(&self, silence: Duration) {

@@ -13,7 +13,6 @@ use crate::lock::lock;
 /// Decides which hosts send and receive packets.
 pub struct PowerSwitch(Arc<Mutex<Links>>);
 
-#[doc(hidden)]
 impl Proxy {
     /// Starts to follow the connections of the hosts. Call it before they open one.
     pub fn power_switch(&self) -> PowerSwitch {

@@ -23,7 +23,6 @@ pub(super) struct Jobs {
     is_node_down: bool,
 }
 
-#[doc(hidden)]
 impl Host {
     /// Starts a command that [`Host::command`] returned, and returns it with its output. `None` while the
     /// node is down.

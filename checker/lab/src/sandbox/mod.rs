@@ -53,11 +53,18 @@ mod seccomp;
 pub(crate) mod supervisor;
 pub(crate) mod tcp_timers;
 
+pub use buffering::LINE_BUFFERED;
+pub use clock::check_time;
 pub use error::Error;
+pub use init::{ENDED_PROCESS, SDK_FILE_VARIABLE, is_crash};
 pub use init::{SUBCOMMAND, become_init};
+pub use jobs::Job;
 use jobs::Jobs;
-use root::Root;
+pub use obstacles::{obstacle_to_disks, obstacles_to_hosts};
+pub use root::Root;
 use supervisor::Supervisor;
+pub use supervisor::check_seccomp;
+pub use tcp_timers::dropped_packets;
 
 const NODES_MAX: u8 = 32;
 
@@ -141,7 +148,6 @@ fn name_hosts() -> io::Result<()> {
 }
 
 /// Gives the first nodes further names, beside n1, n2 and so on. Call [`enter`] first.
-#[doc(hidden)]
 pub fn name_nodes(names: &[String]) -> Result<(), Error> {
     // It is the copy that `enter` has mounted.
     fs::write("/etc/hosts", hosts_file(names)).map_err(Error::Names)
@@ -267,7 +273,6 @@ impl Host {
     }
 }
 
-#[doc(hidden)]
 impl Host {
     /// Creates a host that shares the network and the processes of this machine. Its processes can
     /// still be paused and killed, and they still end with the checker.
@@ -357,7 +362,6 @@ impl Host {
     }
 
     /// As [`Host::run_within`], but an error also has the exit code of the command, if it has exited.
-    #[doc(hidden)]
     pub fn run_with_code(
         &self,
         text: &str,

@@ -5,9 +5,9 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
-use quorate_harness::internal::load::COLD_KEYS;
-use quorate_harness::internal::nodes::subject::Subject;
-use quorate_harness::internal::workloads::key_number;
+use quorate_harness::load::COLD_KEYS;
+use quorate_harness::nodes::subject::Subject;
+use quorate_harness::workloads::key_number;
 use quorate_terminal::stdio;
 use serde_json::Value as Json;
 

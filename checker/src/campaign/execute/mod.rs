@@ -5,8 +5,8 @@
 
 use std::time::SystemTime;
 
-use quorate_harness::internal::nodes;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes;
+use quorate_lab::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use quorate_harness::internal::nodes::CrashPoints;
+use quorate_harness::nodes::CrashPoints;
 
 use super::{FinishedRun, execute};
 use crate::error::Error;

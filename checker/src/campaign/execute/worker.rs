@@ -10,8 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::CrashPoints;
+use quorate_harness::nodes::{self, CrashPoints};
 use quorate_lab::guard;
 use quorate_terminal::stdio;
 use rustix::process::{Pid, Signal, kill_process};

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, Once};
 use std::time::{Duration, Instant};
 
-use quorate_lab::internal::lock::lock;
+use quorate_lab::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 

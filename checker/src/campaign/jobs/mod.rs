@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use copies::Copies;
 use queue::Queue;
-use quorate_harness::internal::nodes::CrashPoints;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes::CrashPoints;
+use quorate_lab::lock::lock;
 use quorate_terminal::printable::printable;
 use quorate_terminal::{counted, quoted, stdio};
 pub(super) use setup::Setup;

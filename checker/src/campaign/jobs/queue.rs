@@ -86,7 +86,7 @@ impl Queue {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::Pace;
+    use quorate_harness::faults::Pace;
 
     use super::*;
 

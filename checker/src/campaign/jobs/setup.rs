@@ -5,8 +5,8 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
-use quorate_harness::internal::nodes::CrashPoints;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes::CrashPoints;
+use quorate_lab::lock::lock;
 use quorate_terminal::stdio;
 
 use super::{Copies, Jobs, Queue, Shared, Strategy, resume};

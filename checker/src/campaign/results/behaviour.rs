@@ -6,8 +6,7 @@ use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{BufRead, BufReader, Read};
 
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::CrashPoints;
+use quorate_harness::nodes::{self, CrashPoints};
 
 use crate::plan::Plan;
 use crate::storage::RunDir;

@@ -12,9 +12,9 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use indicatif::HumanBytes;
-use quorate_harness::internal::assertions::Assertion;
-use quorate_harness::internal::faults::Kind;
-use quorate_lab::internal::MessageEvent;
+use quorate_harness::assertions::Assertion;
+use quorate_harness::faults::Kind;
+use quorate_lab::proxy::MessageEvent;
 use quorate_systems::described::Source;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;

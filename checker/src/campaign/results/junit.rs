@@ -12,8 +12,8 @@ use std::{fs, io};
 
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, context};
-use quorate_harness::internal::faults::Kind;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::faults::Kind;
+use quorate_lab::lock::lock;
 use quorate_terminal::stdio::located;
 use serde::Serialize;
 

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use quorate_harness::internal::load::FaultRecord;
+use quorate_harness::load::FaultRecord;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::journal::build::{Base, Build, Comparison};
@@ -130,7 +130,7 @@ impl Cache {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::kinds::partition::PARTITION;
+    use quorate_harness::faults::kinds::partition::PARTITION;
 
     use super::*;
 

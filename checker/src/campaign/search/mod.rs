@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use quorate_lab::internal::lock::lock;
+use quorate_lab::lock::lock;
 use quorate_terminal::stdio;
 
 use super::jobs::{Jobs, Review, Setup, Strategy, Taken};

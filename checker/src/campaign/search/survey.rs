@@ -16,8 +16,8 @@ use std::path::Path;
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use quorate_harness::internal::nodes::most_frequent_trace;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes::most_frequent_trace;
+use quorate_lab::lock::lock;
 use quorate_terminal::stdio;
 
 use super::failover::{Cache, Measurement};

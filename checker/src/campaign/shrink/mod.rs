@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_consistency::internal::smallest::smallest;
+use quorate_consistency::smallest::smallest;
 use quorate_terminal::stdio;
 
 use super::execute::{FinishedRun, execute};

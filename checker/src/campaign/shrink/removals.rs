@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_harness::internal::faults::Step;
+use quorate_harness::faults::Step;
 
 use crate::plan::smaller::is_background;
 use crate::plan::{Plan, smaller};

@@ -378,8 +378,8 @@ impl fmt::Display for Summary {
 mod tests {
     use std::fs;
 
-    use quorate_harness::internal::faults::kinds::kill::KILL;
-    use quorate_harness::internal::load::{FaultRecord, Totals};
+    use quorate_harness::faults::kinds::kill::KILL;
+    use quorate_harness::load::{FaultRecord, Totals};
     use serde_json::json;
 
     use super::*;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::workloads::Workload;
+use quorate_harness::faults::Kind;
+use quorate_harness::workloads::Workload;
 use quorate_terminal::counted;
 
 use super::Run;

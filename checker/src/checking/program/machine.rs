@@ -3,9 +3,8 @@
 use std::rc::Rc;
 
 use hashbrown::HashMap;
-use quorate_consistency::history::{History, Operation, Value};
-use quorate_consistency::internal::RecordedCall;
-use quorate_consistency::internal::engine::{ActionId, Describe, Failure, Machine, Reader, Stop};
+use quorate_consistency::engine::{ActionId, Describe, Failure, Machine, Reader, Stop};
+use quorate_consistency::history::{History, Operation, RecordedCall, Value};
 use quorate_consistency::linearizability::Limit;
 
 use super::canonical::{Numbers, canonical};

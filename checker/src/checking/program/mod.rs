@@ -12,10 +12,10 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use quorate_consistency::engine::{self, Budget, Decision, Failure};
 use quorate_consistency::history::{History, ObjectHistory, Operation, ReadError, Value};
-use quorate_consistency::internal::engine::{self, Budget, Decision, Failure};
-use quorate_consistency::internal::{Classified, ClassifiedVerdict};
 use quorate_consistency::linearizability::{Bounds, Limit};
+use quorate_consistency::objects::{Classified, ClassifiedVerdict};
 
 use self::dialogue::{Dialogue, MEMORY_PARTS, ModelError};
 use self::machine::{Calls, Remote};

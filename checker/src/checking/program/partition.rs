@@ -8,8 +8,7 @@
 use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
-use quorate_consistency::history::{History, Operation, Rank, Value};
-use quorate_consistency::internal::{Doubt, RecordedCall};
+use quorate_consistency::history::{Doubt, History, Operation, Rank, RecordedCall, Value};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 

@@ -2,8 +2,8 @@
 //! guess from their JSON: a number or a string that only one call has, and that another one returns.
 
 use hashbrown::{HashMap, HashSet};
+use quorate_consistency::engine::Reader;
 use quorate_consistency::history::Operation;
-use quorate_consistency::internal::engine::Reader;
 
 /// For each call, the first other one to complete with one of its unique values. A call without a reader has
 /// [`Reader::NEVER`] if it differs only in such values from a call with one.

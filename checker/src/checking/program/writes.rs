@@ -4,9 +4,8 @@
 use std::rc::Rc;
 
 use hashbrown::HashSet;
-use quorate_consistency::history::{History, Operation};
-use quorate_consistency::internal::RecordedCall;
-use quorate_consistency::internal::engine::{Failure, Machine, Stop};
+use quorate_consistency::engine::{Failure, Machine, Stop};
+use quorate_consistency::history::{History, Operation, RecordedCall};
 
 use super::dialogue::{Dialogue, ModelError};
 use super::machine::{Calls, Remote};

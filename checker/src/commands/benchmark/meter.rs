@@ -5,7 +5,7 @@ use std::ops::Sub;
 use std::time::{Duration, Instant};
 
 use quorate_client::client::{Client, Outcome};
-use quorate_client::internal::status::Status;
+use quorate_client::status::Status;
 use quorate_client::wire::NodeId;
 use rustix::param::clock_ticks_per_second;
 use serde::Serialize;

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use quorate_client::client::{Failure, Outcome, Pipeline, Request, Traffic};
-use quorate_harness::internal::nodes;
+use quorate_harness::nodes;
 use quorate_systems::running::Prefix;
 use rustix::thread::set_current_timer_slack;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use quorate_client::client::Traffic;
-use quorate_harness::internal::nodes;
+use quorate_harness::nodes;
 use quorate_terminal::{counted, stdio};
 use serde_json::{Value as Json, json};
 

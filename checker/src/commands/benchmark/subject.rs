@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 
 use quorate_client::client::{Cluster, Secret};
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::Nodes;
-use quorate_lab::internal::scratch::Scratch;
+use quorate_harness::nodes::{self, Nodes};
+use quorate_lab::scratch::Scratch;
 use quorate_systems::quorate::{LocalCluster, program};
 use rustix::fs::statfs;
 use serde_json::{Value as Json, json};
@@ -67,7 +66,8 @@ impl MeasuredCluster {
     pub fn ended(&self) -> Option<nodes::Error> {
         let nodes = self.nodes.as_ref()?;
         let (id, status) = nodes.ended().into_iter().next()?;
-        Some(nodes::Error::Ended { id, status, log: nodes.log_tail(id) })
+        let log = nodes::LogExcerpt { tail: nodes.log_tail(id), advice: None, file: None };
+        Some(nodes::Error::Ended { id, status, log })
     }
 
     /// Stops the nodes that were started for the measurement.

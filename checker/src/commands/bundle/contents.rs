@@ -114,10 +114,7 @@ impl Contents {
         // These have the files of the description, perhaps with all of an earlier bundle.
         let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED), self.run.description()];
         unwanted.extend(
-            plan.target
-                .ids()
-                .into_iter()
-                .map(|id| quorate_harness::internal::nodes::data(&nodes, id)),
+            plan.target.ids().into_iter().map(|id| quorate_harness::nodes::data(&nodes, id)),
         );
         // The calls of a replay show the data of all files that it has read or written.
         if !included.contains(&&*Path::new(RUN).join(TRACE)) {

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use quorate_lab::internal::scratch::Scratch;
+use quorate_lab::scratch::Scratch;
 use quorate_terminal::stdio;
 
 use crate::campaign::{plan_replay, shrink};
@@ -142,7 +142,7 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
     let kinds = if plan.faults.kinds.is_empty() {
         String::from("without faults")
     } else {
-        format!("after {}", quorate_harness::internal::faults::Kind::join(&plan.faults.kinds, ", "))
+        format!("after {}", quorate_harness::faults::Kind::join(&plan.faults.kinds, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let mut faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));

@@ -1,6 +1,6 @@
 //! Checks the causes that a description names. Only this crate knows the rules.
 
-use quorate_consistency::internal::violation_kinds;
+use quorate_consistency::violation_kinds;
 use quorate_systems::described::Source;
 
 use crate::output::{KINDS_OF_LOSS, LOST_DATA};

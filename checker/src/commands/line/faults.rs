@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::{Aim, FaultRequest, Kind, Roles, Shape, Target, kinds};
+use quorate_harness::faults::{Aim, FaultRequest, Kind, Roles, Shape, Target, kinds};
 
 /// The faults that a user has selected.
 #[derive(Clone)]
@@ -118,7 +118,7 @@ pub(super) fn check_aim_of_own_kind(request: FaultRequest, own: &[Kind]) -> Resu
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::kinds::{ALL, clock, kill, own, pause};
+    use quorate_harness::faults::kinds::{ALL, clock, kill, own, pause};
 
     use super::*;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use quorate_harness::internal::workloads::{self, Values, Workload};
-use quorate_lab::internal::disk::Rules;
+use quorate_harness::workloads::{self, Values, Workload};
+use quorate_lab::disk::Rules;
 use quorate_systems::described::{Source, VALUE_BYTES_MAX};
 use quorate_terminal::duration::seconds;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
-use quorate_harness::internal::faults::kinds::ALL;
-use quorate_harness::internal::workloads::maelstrom;
+use quorate_harness::faults::kinds::ALL;
+use quorate_harness::workloads::maelstrom;
 use quorate_terminal::duration::seconds;
 use quorate_terminal::{quoted, stdio};
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_harness::internal::faults::FaultRequest;
+use quorate_harness::faults::FaultRequest;
 
 use super::faults::check_aim;
 use super::stop::unusable;

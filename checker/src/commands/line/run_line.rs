@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use quorate_harness::internal::faults::{Kind, kinds};
-use quorate_lab::internal::disk::Rules;
+use quorate_harness::faults::{Kind, kinds};
+use quorate_lab::disk::Rules;
 use quorate_systems::described::Source;
 use quorate_terminal::duration::seconds;
 
@@ -289,7 +289,7 @@ impl RunLine {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::Kind;
+    use quorate_harness::faults::Kind;
 
     use crate::campaign::Request;
     use crate::commands::line::tests::{campaign, plan_of, requested};

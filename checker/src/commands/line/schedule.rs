@@ -5,10 +5,8 @@ use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
-use quorate_harness::internal::faults::written::{LineError, Vocabulary, WrittenSchedule};
-use quorate_harness::internal::faults::{
-    Aim, Clock, Condition, DirectiveKind, Kind, Needs, Target, kinds, written,
-};
+use quorate_harness::faults::written::{self, LineError, Vocabulary, WrittenSchedule};
+use quorate_harness::faults::{Aim, Clock, Condition, DirectiveKind, Kind, Needs, Target, kinds};
 use quorate_systems::described::decode;
 use quorate_systems::running::FaultFile;
 use quorate_terminal::{counted, stdio};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_lab::internal::disk::Rules;
+use quorate_lab::disk::Rules;
 use quorate_systems::described::Source;
 use quorate_terminal::duration::seconds;
 

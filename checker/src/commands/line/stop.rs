@@ -7,7 +7,6 @@ use clap::error::ErrorKind;
 use quorate_terminal::printable::printable;
 
 /// Text that is printed instead of running a command: a usage error, help, or the version.
-// Not a re-export: a program may implement one trait for this type and for `node::cli::Stop`.
 #[derive(Debug)]
 pub struct Stop(quorate_terminal::Stop);
 
@@ -56,14 +55,4 @@ pub fn usage(why: &str) -> clap::Error {
 /// An error in a description of a system. Help does not explain it.
 pub(super) fn unusable(why: String) -> clap::Error {
     clap::Error::raw(ErrorKind::Io, format!("checker: {why}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::any::TypeId;
-
-    #[test]
-    fn stop_differs_from_that_of_the_node() {
-        assert_ne!(TypeId::of::<super::Stop>(), TypeId::of::<node::cli::Stop>());
-    }
 }

@@ -4,9 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_harness::internal::faults::kinds::kill::KILL;
-use quorate_harness::internal::faults::{Clock, Kind, written};
-use quorate_lab::internal::disk::Rules;
+use quorate_harness::faults::kinds::kill::KILL;
+use quorate_harness::faults::{Clock, Kind, written};
+use quorate_lab::disk::Rules;
 use quorate_systems::described::Source;
 
 use super::faults::Selected;

@@ -7,9 +7,7 @@ use std::time::Duration;
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args, ValueEnum};
-use quorate_consistency::history;
-use quorate_consistency::history::{FailedCas, Keyed, Nil, Pairing};
-use quorate_consistency::internal::{Skew, Syntax};
+use quorate_consistency::history::{self, FailedCas, Format, Keyed, Nil, Pairing, Skew};
 use quorate_consistency::linearizability::Bounds;
 use quorate_consistency::transactions::Level;
 use quorate_terminal::duration::{self, Unit};
@@ -34,7 +32,7 @@ pub struct VerifyLine {
 
     /// The format of the files [default: detected from the first lines]
     #[arg(long, value_name = "FORMAT")]
-    format: Option<Syntax>,
+    format: Option<Format>,
 
     /// The operations of the histories: a built-in model, or the file or the command of your own, such
     /// as ./model.py [default: detected from their names and results]
@@ -203,7 +201,7 @@ impl VerifyLine {
             file_time,
             deadline: None,
             opening: None,
-            final_phase: quorate_consistency::internal::FinalPhase::Unknown,
+            final_phase: quorate_consistency::objects::FinalPhase::Unknown,
             notes: Vec::new(),
             clock_skew: self.clock_skew,
             report: self.report,

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use quorate_consistency::history::ReadError;
-use quorate_consistency::internal::FinalPhase;
+use quorate_consistency::objects::FinalPhase;
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::client::Mistake;
+use quorate_harness::client::Mistake;
 use serde::Deserialize;
 
 use crate::checking::{Model, Settings};

@@ -1,7 +1,7 @@
 //! Checks the values of a stored plan before it runs again.
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::{Clock, FaultRequest, Needs, Step};
+use quorate_harness::faults::{Clock, FaultRequest, Needs, Step};
 
 use crate::plan::faults::roles::NODES_MAX;
 use crate::plan::{LoadKind, Plan};

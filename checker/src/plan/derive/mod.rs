@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use quorate_harness::internal::nodes::{CrashHit, CrashPoints};
+use quorate_harness::nodes::{CrashHit, CrashPoints};
 use quorate_systems::described::Source;
 use quorate_systems::running::Risk;
 

@@ -1,7 +1,7 @@
 //! Makes smaller plans from that of a run. The faults of a plan are numbered from 0, without the steps that
 //! only wait.
 
-use quorate_harness::internal::faults::{GAP_MS, Schedule, Step, Trigger};
+use quorate_harness::faults::{GAP_MS, Schedule, Step, Trigger};
 
 use crate::plan::{ClaimTests, FaultSource, Plan};
 

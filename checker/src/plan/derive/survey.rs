@@ -1,6 +1,6 @@
 //! The plan of the short run that shows which programs a campaign uses.
 
-use quorate_harness::internal::faults::{FaultRequest, Needs, Schedule};
+use quorate_harness::faults::{FaultRequest, Needs, Schedule};
 
 use crate::plan::{
     Deployment, Derived, Determinism, Drawn, Endings, FaultSource, Machine, Plan, Test, Time,

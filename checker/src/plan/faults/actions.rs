@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use quorate_harness::internal::faults::Action::{self, At, Await, SetClock};
-use quorate_harness::internal::faults::{Directive, FaultRequest, Schedule, Step, Wait};
+use quorate_harness::faults::Action::{self, At, Await, SetClock};
+use quorate_harness::faults::{Directive, FaultRequest, Schedule, Step, Wait};
 use quorate_systems::described::Source;
 
 use super::{Drawn, FaultSource, Faults, SearchSeed};

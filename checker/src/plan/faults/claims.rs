@@ -2,9 +2,9 @@
 
 use std::fmt::{self, Display};
 
-use quorate_harness::internal::faults::kinds::disk::FULL;
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
-use quorate_harness::internal::faults::{FaultRequest, Roles, Script, Step, Target};
+use quorate_harness::faults::kinds::disk::FULL;
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::faults::{FaultRequest, Roles, Script, Step, Target};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;

@@ -1,9 +1,9 @@
 //! The crashes that a seed tests on copies of its disks, and the real crash that confirms one.
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use quorate_harness::internal::faults::{Aim, Kind, NodeName};
-use quorate_lab::internal::disk::CallId;
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::faults::{Aim, Kind, NodeName};
+use quorate_lab::disk::CallId;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;

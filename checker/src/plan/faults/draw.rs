@@ -2,13 +2,12 @@
 
 use std::ops::Range;
 
-use quorate_harness::internal::faults;
-use quorate_harness::internal::faults::kinds::partition::PARTITION;
-use quorate_harness::internal::faults::written::LineError;
-use quorate_harness::internal::faults::{
-    Aim, Condition, Directive, FaultRequest, GAP_MS, Schedule, Script, Shape, aim,
+use quorate_harness::faults::kinds::partition::PARTITION;
+use quorate_harness::faults::written::LineError;
+use quorate_harness::faults::{
+    self, Aim, Condition, Directive, FaultRequest, GAP_MS, Schedule, Script, Shape, aim,
 };
-use quorate_harness::internal::service::Function;
+use quorate_harness::service::Function;
 
 use super::{Drawn, FaultSource, Selection};
 use crate::error::Error;
@@ -158,9 +157,9 @@ pub(crate) fn check_expectations(plan: &Plan) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
 
-    use quorate_harness::internal::faults::Step;
-    use quorate_harness::internal::faults::kinds::clock::CLOCK;
-    use quorate_harness::internal::faults::kinds::pause::PAUSE;
+    use quorate_harness::faults::Step;
+    use quorate_harness::faults::kinds::clock::CLOCK;
+    use quorate_harness::faults::kinds::pause::PAUSE;
 
     use super::*;
     use crate::commands::line::tests::{plan_of, requested};

@@ -6,10 +6,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use quorate_harness::internal::faults::{
-    Directive, Fault, FaultRequest, HealLines, Kind, Schedule,
-};
-use quorate_harness::internal::nodes::CrashSelection;
+use quorate_harness::faults::{Directive, Fault, FaultRequest, HealLines, Kind, Schedule};
+use quorate_harness::nodes::CrashSelection;
 use serde::{Deserialize, Serialize};
 
 use super::{ClaimTests, Crash, FinalCrash};
@@ -180,7 +178,7 @@ impl Faults {
         written.map(|step| latency_of_operation(&step.fault)).max().unwrap_or_default()
     }
 
-    /// Whether the faults are those of a [`Storm`](quorate_harness::internal::faults::Storm).
+    /// Whether the faults are those of a [`Storm`](quorate_harness::faults::Storm).
     pub fn has_storm(&self) -> bool {
         self.schedule.steps.iter().any(|step| step.trigger.is_some())
     }

@@ -13,10 +13,10 @@
 //!
 //! If a role has the name of a node or of a target, such as `leader`, the word keeps that meaning.
 
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use quorate_harness::internal::faults::kinds::partition::PARTITION;
-use quorate_harness::internal::faults::kinds::pause::PAUSE;
-use quorate_harness::internal::faults::{FaultRequest, Kind, Step};
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::faults::kinds::partition::PARTITION;
+use quorate_harness::faults::kinds::pause::PAUSE;
+use quorate_harness::faults::{FaultRequest, Kind, Step};
 
 use crate::plan::{Deployment, Plan, Selection};
 

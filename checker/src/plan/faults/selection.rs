@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use quorate_harness::internal::faults::written::LineError;
-use quorate_harness::internal::faults::{Clock, Kind, Needs, Options};
-use quorate_harness::internal::workloads::Values;
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::faults::written::LineError;
+use quorate_harness::faults::{Clock, Kind, Needs, Options};
+use quorate_harness::workloads::Values;
 
 use crate::error::Error;
 use crate::exit_code::BAD_ARGUMENTS;
@@ -267,14 +267,12 @@ impl Plan {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::draw;
-    use quorate_harness::internal::faults::kinds::{
-        ALL, bandwidth, clock, disk, links, member, own,
-    };
+    use quorate_harness::faults::draw;
+    use quorate_harness::faults::kinds::{ALL, bandwidth, clock, disk, links, member, own};
     use quorate_systems::described::Source;
     use serde_json::json;
 
-    use quorate_harness::internal::faults::kinds::partition::PARTITION;
+    use quorate_harness::faults::kinds::partition::PARTITION;
 
     use super::*;
     use crate::commands::line::tests::campaign_of;

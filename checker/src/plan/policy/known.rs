@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::load::FaultRecord;
+use quorate_harness::faults::Kind;
+use quorate_harness::load::FaultRecord;
 use quorate_systems::described::{Documented, Source};
 
 use crate::plan::Plan;

@@ -5,13 +5,13 @@
 use std::time::Duration;
 
 use pace::Pace;
-use quorate_consistency::internal::Weak;
-use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
-use quorate_harness::internal::faults::{Aim, FaultRequest, Kind, Roles, WORKING_MS};
-use quorate_harness::internal::load::Availability;
-use quorate_harness::internal::nodes::subject::{Profile, Serving};
-use quorate_harness::internal::service::{Function, Proof};
-use quorate_harness::internal::workloads::register::REGISTER;
+use quorate_consistency::objects::Weak;
+use quorate_harness::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::faults::{Aim, FaultRequest, Kind, Roles, WORKING_MS};
+use quorate_harness::load::Availability;
+use quorate_harness::nodes::subject::{Profile, Serving};
+use quorate_harness::service::{Function, Proof};
+use quorate_harness::workloads::register::REGISTER;
 use quorate_systems::described::Source;
 
 use crate::plan::{FaultSource, Plan, ProgressClaim, Selection};

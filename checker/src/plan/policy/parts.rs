@@ -9,13 +9,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::kinds::ALL;
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
-use quorate_harness::internal::faults::{
+use quorate_harness::faults::kinds::ALL;
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::faults::{
     Action, Aim, Clock, FaultRequest, Kind, Needs, NodeName, Script, Target,
 };
-use quorate_harness::internal::load::Chase;
-use quorate_harness::internal::workloads::{Generator, RateLimit, SeenValues};
+use quorate_harness::load::Chase;
+use quorate_harness::workloads::{Generator, RateLimit, SeenValues};
 
 use crate::checking;
 use crate::plan::search::position;

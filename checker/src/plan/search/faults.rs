@@ -7,14 +7,14 @@
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
-use quorate_harness::internal::faults;
-use quorate_harness::internal::faults::kinds::bandwidth::BANDWIDTH;
-use quorate_harness::internal::faults::kinds::disk::{ERROR, FULL};
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
-use quorate_harness::internal::faults::kinds::links::DELAY;
-use quorate_harness::internal::faults::kinds::partition::PARTITION;
-use quorate_harness::internal::faults::{
-    CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm, draw_weighted,
+use quorate_harness::faults::kinds::bandwidth::BANDWIDTH;
+use quorate_harness::faults::kinds::disk::{ERROR, FULL};
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::faults::kinds::links::DELAY;
+use quorate_harness::faults::kinds::partition::PARTITION;
+use quorate_harness::faults::{
+    self, CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm,
+    draw_weighted,
 };
 
 use super::{SearchPlanner, Style, Technique, failover_of, search_of};

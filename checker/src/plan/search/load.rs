@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
-use quorate_harness::internal::faults::{Pace, choose_weighted, draw_logarithmic, draw_weighted};
-use quorate_harness::internal::workloads::register::REGISTER;
-use quorate_harness::internal::workloads::{Values, Workload};
+use quorate_harness::faults::{Pace, choose_weighted, draw_logarithmic, draw_weighted};
+use quorate_harness::workloads::register::REGISTER;
+use quorate_harness::workloads::{Values, Workload};
 use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Style, Technique, failover_of, position, search_of};

@@ -10,7 +10,7 @@
 //! history has later times.
 
 use fastrand::Rng;
-use quorate_harness::internal::faults::{Needs, Pace, Schedule};
+use quorate_harness::faults::{Needs, Pace, Schedule};
 use quorate_systems::described::Source;
 use serde::Serialize;
 

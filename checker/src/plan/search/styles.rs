@@ -35,10 +35,10 @@
 use std::ops::RangeInclusive;
 
 use quorate_consistency::transactions::Level;
-use quorate_harness::internal::faults::{Kind, Pace};
-use quorate_harness::internal::workloads::Workload;
-use quorate_harness::internal::workloads::bank::BANK;
-use quorate_harness::internal::workloads::transactions::APPEND;
+use quorate_harness::faults::{Kind, Pace};
+use quorate_harness::workloads::Workload;
+use quorate_harness::workloads::bank::BANK;
+use quorate_harness::workloads::transactions::APPEND;
 use quorate_systems::described::Source;
 
 use super::{SearchPlanner, Technique};

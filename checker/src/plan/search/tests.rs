@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::internal::faults::kinds::disk::{ERROR, FULL};
-use quorate_harness::internal::faults::kinds::kill::KILL;
-use quorate_harness::internal::faults::kinds::partition::PARTITION;
-use quorate_harness::internal::faults::{Aim, Cause, Step, Target, Trigger};
-use quorate_lab::internal::MessageEvent;
+use quorate_harness::faults::kinds::disk::{ERROR, FULL};
+use quorate_harness::faults::kinds::kill::KILL;
+use quorate_harness::faults::kinds::partition::PARTITION;
+use quorate_harness::faults::{Aim, Cause, Step, Target, Trigger};
+use quorate_lab::proxy::MessageEvent;
 use tempfile::TempPath;
 
 use super::*;

@@ -8,13 +8,10 @@
 //! the kind that it would replace.
 
 use fastrand::Rng;
-use quorate_harness::internal::faults::kinds::disk::{SLOW, stalling};
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
-use quorate_harness::internal::faults::kinds::terminate;
-use quorate_harness::internal::faults::kinds::terminate::TERMINATE;
-use quorate_harness::internal::faults::{
-    FaultRequest, Kind, Pace, Schedule, Step, Target, WORKING_MS,
-};
+use quorate_harness::faults::kinds::disk::{SLOW, stalling};
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use quorate_harness::faults::kinds::terminate::{self, TERMINATE};
+use quorate_harness::faults::{FaultRequest, Kind, Pace, Schedule, Step, Target, WORKING_MS};
 
 use super::{SearchPlanner, Style, failover_of, search_of};
 use crate::plan::Plan;

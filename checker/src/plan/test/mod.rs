@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::internal::faults::written::WrittenSchedule;
-use quorate_harness::internal::faults::{FaultRequest, Kind};
-use quorate_harness::internal::workloads::Phases;
+use quorate_harness::faults::written::WrittenSchedule;
+use quorate_harness::faults::{FaultRequest, Kind};
+use quorate_harness::workloads::Phases;
 use quorate_systems::described::Source;
 
 use super::{

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use quorate_client::internal::Dissection;
-use quorate_lab::internal::Packet;
+use quorate_client::wire::Dissection;
+use quorate_lab::proxy::Packet;
 use quorate_lab::sandbox;
 
 use super::{CLIENTS, Kind, Row, Timeline};

@@ -10,7 +10,7 @@
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use quorate_client::internal::Importance;
+use quorate_client::wire::Importance;
 
 use super::contents::Contents;
 use crate::capture::{self, Fate};

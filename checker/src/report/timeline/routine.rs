@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use quorate_client::internal::Importance;
+use quorate_client::wire::Importance;
 
 use super::{Kind, Row, payload};
 use crate::capture::Fate;

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_client::internal::Importance;
-use quorate_consistency::internal::page::cut;
+use quorate_client::wire::Importance;
+use quorate_consistency::page::cut;
 use serde::Serialize;
 
 use super::last_trace::TRACE_CHARS_MAX;

@@ -3,9 +3,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use quorate_harness::internal::load::Recorder;
-use quorate_harness::internal::nodes::{Exit, NodeEvent, error_in_tail};
-use quorate_lab::internal::lock::lock;
+use quorate_harness::load::Recorder;
+use quorate_harness::nodes::{Exit, NodeEvent, error_in_tail};
+use quorate_lab::lock::lock;
 
 use crate::verdict::record::{Event, Fact};
 

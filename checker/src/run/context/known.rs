@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes;
+use quorate_lab::lock::lock;
 
 use super::RunContext;
 use crate::output::cause_so_far;

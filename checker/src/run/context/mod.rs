@@ -13,10 +13,10 @@ use std::time::Duration;
 use facts::Facts;
 use known::AcceptedExits;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::{Access, Client};
-use quorate_harness::internal::load::{Padded, Recorder, Sizes};
-use quorate_harness::internal::nodes::{Nodes, error_in_tail};
-use quorate_lab::internal::budget::Meter;
+use quorate_harness::client::{Access, Client};
+use quorate_harness::load::{Padded, Recorder, Sizes};
+use quorate_harness::nodes::{Nodes, error_in_tail};
+use quorate_lab::budget::Meter;
 use quorate_lab::proxy::Proxy;
 
 use super::replicas::digests::Digests;

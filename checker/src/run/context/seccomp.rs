@@ -3,9 +3,9 @@
 //!
 //! Without the calls `sync` and `syncfs`, a power loss could undo synced data.
 
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::faults::kinds::clock::CLOCK;
-use quorate_harness::internal::nodes::Nodes;
+use quorate_harness::faults::Kind;
+use quorate_harness::faults::kinds::clock::CLOCK;
+use quorate_harness::nodes::Nodes;
 use quorate_terminal::stdio;
 
 use crate::plan::Faults;
@@ -61,6 +61,6 @@ fn limits(kinds: &[Kind], is_used: impl Fn(Kind) -> bool) -> Option<String> {
     if limits.is_empty() {
         return None;
     }
-    let why = quorate_lab::internal::check_seccomp().err()?;
+    let why = quorate_lab::sandbox::check_seccomp().err()?;
     Some(format!("{}: {why}", limits.join(", and ")))
 }

@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use quorate_lab::internal::lock::lock;
+use quorate_lab::lock::lock;
 use quorate_scheduler::isolation::DIR;
 use quorate_terminal::printable::printable;
 

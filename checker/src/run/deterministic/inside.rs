@@ -129,7 +129,7 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     options.trace = line.trace.as_ref().map(File::create).transpose()?;
     options.stop_at_ns = line.stop_at_ns;
     options.line_buffered_dir =
-        Some(RunDir::at(inside).nodes().join(quorate_harness::internal::assertions::DIR));
+        Some(RunDir::at(inside).nodes().join(quorate_harness::assertions::DIR));
     options.heartbeat = Some(|| print_byte(HEARTBEAT));
     let plan = line.dir.is_some().then(read_plan).transpose()?;
     isolation::prepare().map_err(|error| {

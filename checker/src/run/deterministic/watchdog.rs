@@ -8,8 +8,8 @@ use std::process::{Child, ChildStdout};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 
-use quorate_harness::internal::nodes;
-use quorate_lab::internal::masking;
+use quorate_harness::nodes;
+use quorate_lab::masking;
 use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 

@@ -13,8 +13,8 @@ use std::io;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
-use quorate_harness::internal::workloads::Completion;
+use quorate_harness::load::FINAL_VALUE_PREFIX;
+use quorate_harness::workloads::Completion;
 use quorate_scheduler::guest;
 
 use super::final_files::{DiskStates, FinalFiles, restore_disks, save_disks};

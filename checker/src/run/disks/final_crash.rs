@@ -6,8 +6,8 @@
 use std::io;
 use std::sync::{Arc, OnceLock};
 
-use quorate_harness::internal::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
-use quorate_lab::internal::disk::Watch;
+use quorate_harness::faults::{Effect, FaultRequest, FaultyState, Phase, Struck, Target};
+use quorate_lab::disk::Watch;
 
 use crate::plan::{DiskPlan, FinalCrash};
 use crate::run::context::RunContext;

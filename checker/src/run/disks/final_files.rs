@@ -5,9 +5,8 @@ use std::fs::File;
 use std::io;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::Nodes;
-use quorate_lab::internal::disk::DiskState;
+use quorate_harness::nodes::{self, Nodes};
+use quorate_lab::disk::DiskState;
 
 use crate::storage::RunDir;
 

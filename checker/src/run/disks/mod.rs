@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes;
+use quorate_harness::nodes;
 use quorate_terminal::stdio;
 
 use super::context::RunContext;

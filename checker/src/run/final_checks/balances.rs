@@ -13,10 +13,10 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 use quorate_consistency::Bounds;
 use quorate_consistency::history::{self, History};
-use quorate_consistency::internal::{Opening, Settlement};
-use quorate_harness::internal::client::Client;
-use quorate_harness::internal::workloads::bank::{ACCOUNTS, BANK, OPENING_BALANCE};
-use quorate_harness::internal::workloads::{Completion, Operation, key_name};
+use quorate_consistency::objects::{Opening, Settlement};
+use quorate_harness::client::Client;
+use quorate_harness::workloads::bank::{ACCOUNTS, BANK, OPENING_BALANCE};
+use quorate_harness::workloads::{Completion, Operation, key_name};
 use serde_json::Value as Json;
 
 use super::{FinalChecks, client, operations};

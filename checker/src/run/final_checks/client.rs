@@ -4,9 +4,9 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::{Retried, Retries};
-use quorate_harness::internal::load::{FINAL_READERS, Process};
-use quorate_harness::internal::workloads::{Completion, Operation};
+use quorate_harness::client::{Retried, Retries};
+use quorate_harness::load::{FINAL_READERS, Process};
+use quorate_harness::workloads::{Completion, Operation};
 
 use super::{FinalChecks, TIMEOUT};
 use crate::error::Error;

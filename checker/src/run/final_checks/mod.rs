@@ -7,10 +7,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::service::Part;
-use quorate_harness::internal::workloads::bank::BANK;
-use quorate_harness::internal::workloads::counter::COUNTER;
+use quorate_harness::nodes;
+use quorate_harness::service::Part;
+use quorate_harness::workloads::bank::BANK;
+use quorate_harness::workloads::counter::COUNTER;
 use quorate_terminal::stdio;
 use serde_json::Value as Json;
 

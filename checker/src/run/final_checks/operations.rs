@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Retried;
-use quorate_harness::internal::load::{COLD_KEYS, FINAL_VALUE_PREFIX};
-use quorate_harness::internal::workloads::{Completion, Operation, Origin, register};
+use quorate_harness::client::Retried;
+use quorate_harness::load::{COLD_KEYS, FINAL_VALUE_PREFIX};
+use quorate_harness::workloads::{Completion, Operation, Origin, register};
 
 use super::client::FinalClient;
 use super::{FinalChecks, WRITTEN_KEYS_MAX};

@@ -13,7 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::lock::lock;
+use quorate_lab::lock::lock;
 
 use super::{FinalChecks, INTERRUPTED_WAIT, TIMEOUT};
 use crate::error::Error;

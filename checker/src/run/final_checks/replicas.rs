@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Instant;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::Replica;
+use quorate_harness::nodes::Replica;
 
 use super::{FinalChecks, POLL_INTERVAL, TIMEOUT};
 use crate::run::replicas::digests::Digests;

@@ -5,7 +5,7 @@
 //! without a target, hit all nodes at once. A written schedule that kills nodes gets this restart,
 //! too.
 
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS};
 
 use super::FinalChecks;
 use crate::error::Error;

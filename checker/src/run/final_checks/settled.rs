@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_harness::internal::workloads::maelstrom::{FinalPolls, Progress};
-use quorate_harness::internal::workloads::{Completion, Operation, Settling};
+use quorate_harness::workloads::maelstrom::{FinalPolls, Progress};
+use quorate_harness::workloads::{Completion, Operation, Settling};
 
 use super::FinalChecks;
 use super::client::FinalClient;

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use quorate_harness::internal::assertions::{Evaluations, Reported};
+use quorate_harness::assertions::{Evaluations, Reported};
 
 use crate::verdict::record::{AssertionRecord, Event, Fact, RunRecord};
 

@@ -5,10 +5,9 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{io, thread};
 
-use quorate_harness::internal::assertions::Assertions;
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::Nodes;
-use quorate_lab::internal::budget::{FILE_BYTES, Meter, Watched};
+use quorate_harness::assertions::Assertions;
+use quorate_harness::nodes::{self, Nodes};
+use quorate_lab::budget::{FILE_BYTES, Meter, Watched};
 use quorate_scheduler::isolation;
 
 use crate::error::Error;

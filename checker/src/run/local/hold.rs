@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{process, thread};
 
-use quorate_harness::internal::nodes::Nodes;
+use quorate_harness::nodes::Nodes;
 use quorate_terminal::quoted;
 
 use super::Cluster;

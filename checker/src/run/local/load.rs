@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use std::{io, thread};
 
-use quorate_harness::internal::load::Shared;
+use quorate_harness::load::Shared;
 use quorate_terminal::stdio;
 
 use crate::error::Error;

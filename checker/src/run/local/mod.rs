@@ -9,13 +9,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use assertions::add_to_record;
-use quorate_harness::internal::assertions::Assertions;
-use quorate_harness::internal::load::{ColdKeys, Recorder};
-use quorate_harness::internal::nodes;
-use quorate_harness::internal::nodes::Nodes;
-use quorate_harness::internal::nodes::clocks::Library;
-use quorate_harness::internal::nodes::subject::{Serving, Site};
-use quorate_lab::internal::budget::Meter;
+use quorate_harness::assertions::Assertions;
+use quorate_harness::load::{ColdKeys, Recorder};
+use quorate_harness::nodes::clocks::Library;
+use quorate_harness::nodes::subject::{Serving, Site};
+use quorate_harness::nodes::{self, Nodes};
+use quorate_lab::budget::Meter;
 use quorate_lab::proxy::Proxy;
 use quorate_systems::described::COMMANDS_LOG;
 use quorate_terminal::stdio;
@@ -307,7 +306,7 @@ fn complete_record(context: &RunContext<'_>, plan: &Plan, record: &mut RunRecord
         facts.add_at(0, Fact::ClientUnreliable);
     }
 
-    if let Some(what) = quorate_lab::internal::dropped_packets() {
+    if let Some(what) = quorate_lab::sandbox::dropped_packets() {
         // The time of the loss is unknown.
         facts.add_at(0, Fact::PacketsDropped { what });
     }

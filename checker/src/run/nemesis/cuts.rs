@@ -1,6 +1,6 @@
 //! Names the targets of a fault: its nodes, and which nodes it cuts off from which.
 
-use quorate_harness::internal::faults::{Aim, Roles, Sides, node_names};
+use quorate_harness::faults::{Aim, Roles, Sides, node_names};
 
 use crate::verdict::record::InjectedFault;
 
@@ -57,7 +57,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use quorate_client::wire::NodeId;
-    use quorate_harness::internal::faults::Shape;
+    use quorate_harness::faults::Shape;
     use quorate_lab::proxy::Link;
 
     use super::*;

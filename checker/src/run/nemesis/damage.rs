@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::{Blocked, Effect};
+use quorate_harness::faults::{Blocked, Effect};
 
 /// The nodes that do not work, and the cut links by their senders and receivers.
 #[derive(Default)]
@@ -68,7 +68,7 @@ impl Damage {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::Fault;
+    use quorate_harness::faults::Fault;
     use quorate_lab::proxy::Link;
 
     use super::*;

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::kinds::partition::PARTITION;
-use quorate_harness::internal::faults::{
+use quorate_harness::faults::kinds::partition::PARTITION;
+use quorate_harness::faults::{
     Blocked, Effect, Event, EventKind, Fault, FaultyState, Idle, Phase, Step, Struck, node_names,
 };
-use quorate_harness::internal::load::{FaultRecord, Recorder, Tally};
-use quorate_harness::internal::service;
-use quorate_harness::internal::service::{CountId, Function};
+use quorate_harness::load::{FaultRecord, Recorder, Tally};
+use quorate_harness::service::{self, CountId, Function};
 use quorate_lab::proxy::Triggered;
 
 use super::cuts;
@@ -531,8 +530,8 @@ impl<'a> FaultLog<'a> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::faults::kinds::pause::PAUSE;
-    use quorate_harness::internal::workloads::{Completion, register};
+    use quorate_harness::faults::kinds::pause::PAUSE;
+    use quorate_harness::workloads::{Completion, register};
 
     use super::*;
 

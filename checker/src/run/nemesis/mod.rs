@@ -11,13 +11,12 @@ use std::time::{Duration, Instant};
 
 use fault_log::FaultLog;
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults;
-use quorate_harness::internal::faults::{
-    Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle, LineState,
-    Run, RunClock, Schedule, Step, Wait,
+use quorate_harness::faults::{
+    self, Action, Cluster, Condition, Effect, Event, EventKind, FaultRequest, GAP_MS, Idle,
+    LineState, Run, RunClock, Schedule, Step, Wait,
 };
-use quorate_harness::internal::load::{ProbeControl, Tally};
-use quorate_harness::internal::service::Demand;
+use quorate_harness::load::{ProbeControl, Tally};
+use quorate_harness::service::Demand;
 use recovery::{POLL_INTERVAL, Recovery};
 pub(super) use schedule_lines::ScheduleLines;
 

@@ -9,12 +9,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::StaleWatches;
-use quorate_harness::internal::nodes::Health;
-use quorate_harness::internal::service::{Event, Function, Outage, Part};
-use quorate_harness::internal::workloads::Values;
-use quorate_harness::internal::{load, nodes};
-use quorate_lab::internal::Bottleneck;
+use quorate_harness::load::{self, StaleWatches};
+use quorate_harness::nodes::{self, Health};
+use quorate_harness::service::{Event, Function, Outage, Part};
+use quorate_harness::workloads::Values;
+use quorate_lab::proxy::Bottleneck;
 
 use super::fault_log::FaultLog;
 use super::floods::{COPIES_PER_LINK_MAX, Floods};

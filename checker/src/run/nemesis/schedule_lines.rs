@@ -24,9 +24,9 @@
 use std::ops::Range;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::{Condition, LineState};
-use quorate_harness::internal::service::{Demand, Service};
-use quorate_harness::internal::workloads::SeenValues;
+use quorate_harness::faults::{Condition, LineState};
+use quorate_harness::service::{Demand, Service};
+use quorate_harness::workloads::SeenValues;
 
 use crate::run::context::{RunContext, starvation};
 use crate::run::progress::{ActiveFaults, Lines, View};

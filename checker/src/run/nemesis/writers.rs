@@ -8,8 +8,8 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::{COLD_KEYS, Process, WRITER_PROCESSES};
-use quorate_harness::internal::workloads::{Completion, Workload};
+use quorate_harness::load::{COLD_KEYS, Process, WRITER_PROCESSES};
+use quorate_harness::workloads::{Completion, Workload};
 
 use crate::run::context::RunContext;
 

@@ -1,6 +1,6 @@
 //! Decides when a run needs probes, and how recent their evidence must be.
 
-use quorate_harness::internal::service::Demand;
+use quorate_harness::service::Demand;
 
 use crate::plan::{Coverage, Policy};
 

@@ -6,10 +6,10 @@
 use std::ops::Range;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::Condition;
-use quorate_harness::internal::faults::written::LEADER_TIMEOUT_MS;
-use quorate_harness::internal::nodes::Ballot;
-use quorate_harness::internal::service::{
+use quorate_harness::faults::Condition;
+use quorate_harness::faults::written::LEADER_TIMEOUT_MS;
+use quorate_harness::nodes::Ballot;
+use quorate_harness::service::{
     Count, CountId, Demand, Function, IN_FLIGHT_NS, ListedOutage, OUTAGE_NS_MIN, Outage, Part,
     Service,
 };

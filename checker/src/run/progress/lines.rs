@@ -9,8 +9,8 @@
 
 use std::ops::Range;
 
-use quorate_harness::internal::faults::Condition;
-use quorate_harness::internal::service::{Demand, Service};
+use quorate_harness::faults::Condition;
+use quorate_harness::service::{Demand, Service};
 
 use super::line::{Leader, Line, View};
 use crate::verdict::observation::{LineResult, Observation};

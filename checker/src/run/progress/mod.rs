@@ -1,7 +1,7 @@
 //! The decisions of a run about its progress: the results of the lines of a schedule, the demand for probes, and the
 //! ends of its waits.
 //!
-//! Each takes the time and the [`Service`](quorate_harness::internal::service::Service) as arguments. No code here reads a clock, sleeps or
+//! Each takes the time and the [`Service`](quorate_harness::service::Service) as arguments. No code here reads a clock, sleeps or
 //! reaches a node; `nemesis/recovery.rs` has the one loop that does.
 
 mod demand;

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use quorate_harness::internal::load::Availability;
-use quorate_harness::internal::service::{
+use quorate_harness::load::Availability;
+use quorate_harness::service::{
     ClaimedOutage, Count, Function, IN_FLIGHT_NS, Outage, Part, Service,
 };
 

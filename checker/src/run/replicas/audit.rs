@@ -9,10 +9,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Client;
-use quorate_harness::internal::load::{AUDIT_PROCESSES, ColdKeys, Process};
-use quorate_harness::internal::nodes::subject::Serving;
-use quorate_harness::internal::workloads::{Completion, Operation};
+use quorate_harness::client::Client;
+use quorate_harness::load::{AUDIT_PROCESSES, ColdKeys, Process};
+use quorate_harness::nodes::subject::Serving;
+use quorate_harness::workloads::{Completion, Operation};
 
 use super::digests;
 use crate::plan::AuditPlan;

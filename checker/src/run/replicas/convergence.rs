@@ -9,10 +9,10 @@
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Client;
-use quorate_harness::internal::load::LastWrite;
-use quorate_harness::internal::nodes::subject::Serving;
-use quorate_harness::internal::workloads::{Completion, key_name, transactions};
+use quorate_harness::client::Client;
+use quorate_harness::load::LastWrite;
+use quorate_harness::nodes::subject::Serving;
+use quorate_harness::workloads::{Completion, key_name, transactions};
 use serde_json::Value as Json;
 
 use super::settling::Pause;

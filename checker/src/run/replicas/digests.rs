@@ -6,8 +6,8 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::{Digest, Replica};
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes::{Digest, Replica};
+use quorate_lab::lock::lock;
 
 use crate::plan::DigestSource;
 use crate::run::context::RunContext;

@@ -7,8 +7,8 @@
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::Addition;
-use quorate_harness::internal::workloads::{Completion, key_name};
+use quorate_harness::load::Addition;
+use quorate_harness::workloads::{Completion, key_name};
 
 use crate::run::context::RunContext;
 use crate::verdict::record::Fact;

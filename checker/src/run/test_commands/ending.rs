@@ -9,7 +9,7 @@
 //! `command_timeout` and the directory has an `eventually_` command, the checker runs that as the
 //! final command, and does not report the timeout.
 
-use quorate_harness::internal::nodes::CommandKind::{Eventually, Finally};
+use quorate_harness::nodes::CommandKind::{Eventually, Finally};
 
 use super::CommandRunner;
 use crate::plan::Ending;

@@ -15,11 +15,11 @@ use std::thread::{self, Scope};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use quorate_harness::internal::assertions::Assertions;
-use quorate_harness::internal::load::Recorder;
-use quorate_harness::internal::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
-use quorate_lab::internal::Job;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::assertions::Assertions;
+use quorate_harness::load::Recorder;
+use quorate_harness::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
+use quorate_lab::lock::lock;
+use quorate_lab::sandbox::Job;
 
 use super::context::facts::Facts;
 use crate::error::Error;

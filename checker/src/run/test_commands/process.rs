@@ -8,10 +8,10 @@ use std::os::unix::process::CommandExt;
 use std::process::{ChildStderr, ExitStatus};
 use std::sync::Arc;
 
-use quorate_harness::internal::assertions::AssertionFiles;
-use quorate_harness::internal::load::COMMAND_PROCESSES;
-use quorate_harness::internal::workloads::{Completion, commands};
-use quorate_lab::internal::Job;
+use quorate_harness::assertions::AssertionFiles;
+use quorate_harness::load::COMMAND_PROCESSES;
+use quorate_harness::workloads::{Completion, commands};
+use quorate_lab::sandbox::Job;
 use quorate_scheduler::guest;
 
 use super::{CommandRunner, State};

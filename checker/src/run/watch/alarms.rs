@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
-use quorate_harness::internal::nodes::Nodes;
+use quorate_harness::nodes::Nodes;
 
 use crate::run::context::RunContext;
 use crate::storage::passwords;

@@ -11,8 +11,8 @@ use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_consistency::internal::last_proof;
-use quorate_harness::internal::load::Recorder;
+use quorate_consistency::explain::last_proof;
+use quorate_harness::load::Recorder;
 
 use crate::checking;
 
@@ -99,7 +99,7 @@ fn check(
 ) -> Option<checking::CheckedFile<'static>> {
     let recorded = File::open(file).ok()?.take(size_bytes);
     // The final check reports a history that cannot be read.
-    let history = quorate_consistency::internal::read_any(
+    let history = quorate_consistency::history::read_any(
         recorded,
         settings.format,
         &settings.pairing,
@@ -112,7 +112,7 @@ fn check(
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::workloads::{Completion, register};
+    use quorate_harness::workloads::{Completion, register};
 
     use super::*;
 
@@ -146,13 +146,12 @@ mod tests {
         let recorder = Recorder::create(&file).expect("a file");
         for function in ["dequeue", "enqueue"] {
             let element = (function == "enqueue").then_some("1.1");
-            let operation =
-                quorate_harness::internal::workloads::queue::QUEUE.call(function, 0, element);
+            let operation = quorate_harness::workloads::queue::QUEUE.call(function, 0, element);
             recorder.invoke(1, &operation);
             recorder.complete(1, &operation, &Completion::DONE);
         }
         let size_bytes = recorder.flush().expect("a file");
-        let model = Some(checking::Model::Weak(quorate_consistency::internal::Weak::TotalQueue));
+        let model = Some(checking::Model::Weak(quorate_consistency::objects::Weak::TotalQueue));
         let settings = checking::Settings { model, ..checking::Settings::of_own(None) };
         assert_eq!(first_violation(&settings, &file, size_bytes), None);
         assert!(failure_ns(&settings, &file).is_some());

@@ -12,7 +12,7 @@ use alarms::Alarms;
 use early::EarlyCheck;
 use narrator::Narrator;
 use observer::Leaders;
-use quorate_harness::internal::assertions::Assertions;
+use quorate_harness::assertions::Assertions;
 use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 

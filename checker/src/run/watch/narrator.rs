@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::Recorder;
-use quorate_harness::internal::nodes::Ballot;
-use quorate_harness::internal::service::{End, Function, Outage, Part, Service};
-use quorate_lab::internal::lock::lock;
+use quorate_harness::load::Recorder;
+use quorate_harness::nodes::Ballot;
+use quorate_harness::service::{End, Function, Outage, Part, Service};
+use quorate_lab::lock::lock;
 use quorate_terminal::printable::printable;
 
 use crate::terminal::folded_narration;

@@ -18,8 +18,8 @@ use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::nodes::{Ballot, Nodes, Replica, StatusReader};
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes::{Ballot, Nodes, Replica, StatusReader};
+use quorate_lab::lock::lock;
 use serde_json::json;
 
 use super::narrator::Narrator;
@@ -209,7 +209,7 @@ impl Known {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::internal::load::Recorder;
+    use quorate_harness::load::Recorder;
 
     use super::*;
 

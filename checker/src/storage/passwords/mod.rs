@@ -16,10 +16,10 @@ use std::sync::Mutex;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::workloads::Workload;
-use quorate_lab::internal::lock::lock;
-use quorate_lab::internal::masking::{self, Masker};
+use quorate_harness::faults::Kind;
+use quorate_harness::workloads::Workload;
+use quorate_lab::lock::lock;
+use quorate_lab::masking::{self, Masker};
 use quorate_systems::described::Source;
 use serde_json::Value as Json;
 

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-use quorate_harness::internal::nodes;
-use quorate_lab::internal::lock::lock;
+use quorate_harness::nodes;
+use quorate_lab::lock::lock;
 use quorate_systems::described::{Omission, Source};
 use quorate_systems::running::FaultFile;
 use quorate_terminal::stdio::located;

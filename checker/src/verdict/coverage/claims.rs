@@ -1,8 +1,8 @@
 //! The one list of claims: what the user has named, or the defaults promise. A run, a campaign and a search differ only
 //! in the claims that they make, and in whether one run or the sum of all seeds supplies the evidence.
 
-use quorate_harness::internal::faults::{Kind, Needs};
-use quorate_harness::internal::nodes::CommandKind;
+use quorate_harness::faults::{Kind, Needs};
+use quorate_harness::nodes::CommandKind;
 use quorate_terminal::counted;
 
 use super::{Covered, Extension, Gap};

@@ -1,6 +1,6 @@
 //! What the user's own commands must cover in each run. A command may last as long as its run, so one success counts.
 
-use quorate_harness::internal::nodes::CommandKind;
+use quorate_harness::nodes::CommandKind;
 
 use super::{Extension, Gap};
 use crate::plan::Policy;

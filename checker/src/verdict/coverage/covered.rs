@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Not;
 
-use quorate_harness::internal::faults::{Idle, Kind};
+use quorate_harness::faults::{Idle, Kind};
 use serde::{Deserialize, Serialize};
 
 use super::progress::proven_claims;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::internal::faults::{FaultRequest, Idle, Kind, Needs};
-use quorate_harness::internal::load::Tally;
+use quorate_harness::faults::{FaultRequest, Idle, Kind, Needs};
+use quorate_harness::load::Tally;
 use quorate_terminal::counted;
 
 use super::{Extension, Gap, OK_MIN, QUORUM_NS_MIN, has_successes};

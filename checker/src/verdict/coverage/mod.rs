@@ -4,8 +4,8 @@
 //! `claims.rs` has the list, and `covered.rs` the evidence. A run that must test its faults alone knows more about them
 //! than a sum of seeds does: `kinds.rs`, `progress.rs` and `written.rs` find the fault that it needs next.
 
-use quorate_harness::internal::faults::{Fault, FaultRequest};
-use quorate_harness::internal::workloads::key_name;
+use quorate_harness::faults::{Fault, FaultRequest};
+use quorate_harness::workloads::key_name;
 use quorate_terminal::counted;
 
 use super::record::{Fact, LoadRecord, RunRecord};

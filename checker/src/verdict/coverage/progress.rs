@@ -1,8 +1,8 @@
 //! The one rule for progress: while the active faults are among those that the system claims to survive, each function
 //! needs a success within each limit, on each key. Each claim also needs a fault that has lasted long enough to show that.
 
-use quorate_harness::internal::faults::FaultRequest;
-use quorate_harness::internal::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
+use quorate_harness::faults::FaultRequest;
+use quorate_harness::service::{ClaimedOutage, Function, IN_FLIGHT_NS};
 
 use super::{Extension, Gap, QUORUM_NS_MIN, Remedy, left_out};
 use crate::plan::{Coverage, Policy, ProgressClaim};

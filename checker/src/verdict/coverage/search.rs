@@ -1,6 +1,6 @@
 //! The claims of a whole search, as its journal stores them.
 
-use quorate_harness::internal::faults::Kind;
+use quorate_harness::faults::Kind;
 use quorate_systems::described::Source;
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! What a run with a written schedule must cover. Its author has chosen the faults and their durations, so no
 //! fault is repeated.
 
-use quorate_harness::internal::faults::Condition;
+use quorate_harness::faults::Condition;
 
 use super::kinds::{explain_idle_fault, has_misfired, misses_the_data};
 use super::{Extension, Gap, absent_function, has_successes, left_out};

@@ -1,8 +1,8 @@
 //! Writes during each aim of a fault, and the nodes that must serve.
 
-use quorate_harness::internal::load::Availability;
-use quorate_harness::internal::nodes::subject::Serving;
-use quorate_harness::internal::service::ClaimedOutage;
+use quorate_harness::load::Availability;
+use quorate_harness::nodes::subject::Serving;
+use quorate_harness::service::ClaimedOutage;
 
 use super::*;
 use crate::plan::ProgressClaim;

@@ -1,7 +1,7 @@
 //! Records with known verdicts.
 
 use Verdict::{Crashed, Invalid, Unknown, Unproven, Vacuous, Valid};
-use quorate_harness::internal::load::Failures;
+use quorate_harness::load::Failures;
 
 use super::*;
 use crate::verdict::record::CheckerPart;
@@ -9,7 +9,7 @@ use crate::verdict::record::CheckerPart;
 /// Facts about a node, each with the verdict of a run that is otherwise valid.
 pub(crate) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
     let text = String::new;
-    let bottleneck = quorate_lab::internal::Bottleneck { rate_kbit: 1, queue_bytes: 1 };
+    let bottleneck = quorate_lab::proxy::Bottleneck { rate_kbit: 1, queue_bytes: 1 };
     let error = text();
     let congested =
         Fact::LinksCongested { since_ns: 0, waited_ns: 9, bottleneck, moved_bytes: 1, error };

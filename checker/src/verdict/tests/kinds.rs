@@ -1,7 +1,7 @@
 //! The coverage of each kind of fault.
 
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::faults::kinds::disk;
+use quorate_harness::faults::Kind;
+use quorate_harness::faults::kinds::disk;
 
 use super::*;
 use crate::verdict::coverage::{Extension, load_gaps};

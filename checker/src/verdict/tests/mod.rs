@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_harness::internal::faults::kinds::kill::POWER_LOSS;
-use quorate_harness::internal::faults::{Fault, FaultRequest};
-use quorate_harness::internal::load::{FaultRecord, Tally};
+use quorate_harness::faults::kinds::kill::POWER_LOSS;
+use quorate_harness::faults::{Fault, FaultRequest};
+use quorate_harness::load::{FaultRecord, Tally};
 
 use super::record::{Event, Fact, FinalFailure, InjectedFault, LoadRecord, RunRecord};
 use super::{HistoryVerdict, Outcome, decide};
@@ -126,7 +126,7 @@ pub(crate) fn exited(node: u16) -> Fact {
 }
 
 pub(crate) fn disk_failed(node: u16) -> Fact {
-    Fact::DiskFailed { node, cause: quorate_harness::internal::faults::kinds::disk::ERROR }
+    Fact::DiskFailed { node, cause: quorate_harness::faults::kinds::disk::ERROR }
 }
 
 fn failure(function: &str) -> FinalFailure {

@@ -18,7 +18,7 @@ mod redis;
 mod timed;
 
 pub(crate) use etcd::Rejoin;
-pub(crate) use quorate_harness::internal::client::{Access, Client, Connect, Connection, Roaming};
+pub(crate) use quorate_harness::client::{Access, Client, Connect, Connection, Roaming};
 
 /// The clients that the field `client` of a description can name.
 pub(crate) const BUILT_IN: &[BuiltIn] = &[etcd::CLIENT, redis::CLIENT, postgres::CLIENT];

@@ -18,7 +18,6 @@ pub struct Namesakes {
     pub settings: BTreeMap<String, PathBuf>,
 }
 
-#[doc(hidden)]
 impl Source {
     /// `run`: the directory of the stored run, which may lie in a checkout.
     pub fn namesakes(&self, run: &Path) -> Namesakes {

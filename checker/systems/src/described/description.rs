@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use std::{fmt, fs, io};
 
-use quorate_lab::internal::disk::Rules;
+use quorate_lab::disk::Rules;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use toml::Spanned;
 
@@ -287,7 +287,6 @@ impl Source {
     }
 
     /// Whether the description comes with the checker.
-    #[doc(hidden)]
     pub fn is_built_in(&self) -> bool {
         catalogue::find(&self.name).is_some()
     }
@@ -308,7 +307,6 @@ impl Source {
     }
 
     /// Whether the description has the field `failover`.
-    #[doc(hidden)]
     pub fn states_failover(&self) -> bool {
         self.description().failover.is_some()
     }
@@ -407,7 +405,6 @@ impl Source {
     }
 }
 
-#[doc(hidden)]
 impl Source {
     /// The names of the built-in descriptions, separated by commas.
     pub fn built_in_names() -> String {
@@ -617,7 +614,6 @@ impl Description {
 }
 
 /// Returns the text of a file as editors save it: in UTF-8 or UTF-16, with any line ends.
-#[doc(hidden)]
 pub fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();

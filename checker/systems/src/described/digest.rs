@@ -22,7 +22,6 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The most characters of a command's output.
 const OUTPUT_MAX: usize = 200;
 
-#[doc(hidden)]
 impl Source {
     /// Whether the description names a digest.
     pub fn has_digest(&self) -> bool {

@@ -47,7 +47,6 @@ const KNOWN: [&str; 3] = ["workload", "faults", "nodes"];
 
 impl Source {
     /// Returns the entries that apply to a run with this workload, these faults and this number of nodes.
-    #[doc(hidden)]
     pub fn documented(&self, workload: &str, faults: &[Kind], nodes: u16) -> Vec<Documented> {
         let faults = faults.iter().map(Kind::to_string).collect();
         let run = Circumstances { workload: workload.to_string(), faults, nodes };
@@ -58,13 +57,11 @@ impl Source {
     }
 
     /// The causes of all entries.
-    #[doc(hidden)]
     pub fn documented_causes(&self) -> Vec<String> {
         self.description().documented.iter().flat_map(|entry| entry.causes.clone()).collect()
     }
 
     /// The causes that some entry accepts.
-    #[doc(hidden)]
     pub fn accepted_causes(&self) -> Vec<String> {
         self.description()
             .documented

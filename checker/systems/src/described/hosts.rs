@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_lab::internal::Root;
+use quorate_lab::sandbox::Root;
 
 use super::Config;
 use super::description::Description;

@@ -12,7 +12,6 @@ const STEP_DOWN_TIME: Duration = Duration::from_secs(3);
 
 impl Source {
     /// Fails with the cause and the remedy if several nodes keep claiming to lead. Call it before any fault.
-    #[doc(hidden)]
     pub fn check_single_leader(&self, nodes: &Nodes) -> Result<(), String> {
         let mut claimants = nodes.ids();
         if self.description().leader.is_none() || claimants.len() < 2 {

@@ -11,7 +11,6 @@ use crate::faults::kinds;
 
 impl Source {
     /// Whether the system does not claim to survive faults of this kind.
-    #[doc(hidden)]
     pub fn is_unfair(&self, kind: Kind) -> bool {
         let description = self.description();
         description.unfair_kinds.contains(&kind) || description.refusal_for_commands(kind).is_some()

@@ -54,35 +54,25 @@ mod variants;
 mod without_sandbox;
 mod workloads;
 
-#[doc(hidden)]
 pub use catalogue::UNPACKED;
-#[doc(hidden)]
 pub use checkouts::Namesakes;
 pub(crate) use clients::PROBED_KEY;
 use commands::{Failure, Hook, NOT_EXECUTABLE, NOT_FOUND};
 pub use description::Source;
-#[doc(hidden)]
 pub use description::VALUE_BYTES_MAX;
-#[doc(hidden)]
 pub use description::decode;
 use description::{ClientName, Description};
-#[doc(hidden)]
 pub use documented::Documented;
 pub(crate) use file_errors::parse_toml;
 pub use new::write_new;
-#[doc(hidden)]
 pub use portable::{Omission, READABLE_BY_ALL, Selection};
-#[doc(hidden)]
 pub use readiness::EARLIER_DATA_ADVICE;
 use readiness::Readiness;
 pub(crate) use running::RunningDescribed;
 use template::Names;
-#[doc(hidden)]
 pub use test_commands::COMMANDS_LOG;
 pub use trial::try_system;
-#[doc(hidden)]
 pub use trial::{TrialError, try_description};
-#[doc(hidden)]
 pub use workloads::LOCAL_READS_ADVICE;
 
 /// How long a node may take to report whether it leads.
@@ -303,7 +293,7 @@ impl System for Described {
         }
         let commands = commands.iter().map(|(name, run)| (*name, run.as_str()));
         let mut command = self.config.host(id).command(commands)?;
-        command.current_dir(self.config.data(id)).env(quorate_lab::internal::LINE_BUFFERED, "1");
+        command.current_dir(self.config.data(id)).env(quorate_lab::sandbox::LINE_BUFFERED, "1");
         Ok(command)
     }
 

@@ -57,7 +57,6 @@ impl Need {
 impl Source {
     /// Checks that this machine has all that the description needs. Fails with one line that names
     /// everything that is missing, and how to get it.
-    #[doc(hidden)]
     pub fn check_needs(&self) -> Result<(), String> {
         let description = self.description();
         if let Some(options) = self.maelstrom() {

@@ -58,19 +58,16 @@ impl Description {
 
 impl Source {
     /// The kinds of faults that the description defines.
-    #[doc(hidden)]
     pub fn own_kinds(&self) -> Vec<Kind> {
         self.description().own_kinds.clone()
     }
 
     /// Whether a fault of the description restarts its node. No other fault may then be active.
-    #[doc(hidden)]
     pub fn fault_restarts(&self, kind: Kind) -> bool {
         self.description().faults.get(kind.name).is_some_and(|fault| fault.restart)
     }
 
     /// Whether a fault of the description has its effect at its start: it restarts its node, or has nothing to heal.
-    #[doc(hidden)]
     pub fn is_fault_instant(&self, kind: Kind) -> bool {
         let description = self.description();
         description.faults.get(kind.name).is_some_and(|fault| fault.restart || fault.heal.is_none())
@@ -101,7 +98,6 @@ impl Source {
     }
 
     /// What this machine lacks for a fault of the description, with the remedy.
-    #[doc(hidden)]
     pub fn unmet_needs(&self, kind: Kind) -> Option<String> {
         self.meets(&self.description().faults.get(kind.name)?.needs).err()
     }

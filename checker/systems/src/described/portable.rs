@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use quorate_lab::internal::masking;
+use quorate_lab::masking;
 
 use super::{Source, catalogue};
 use crate::nodes::Error;
@@ -32,7 +32,6 @@ pub struct Selection {
     pub omitted: BTreeMap<String, Omission>,
 }
 
-#[doc(hidden)]
 impl Source {
     /// Selects the description, the files that it names, and the source files that these import, except
     /// for private ones. `included`: further files, which may be private. Fails with one that is not a small

@@ -13,7 +13,7 @@ use super::{Config, Described};
 use crate::clients::Rejoin;
 use crate::nodes::{Error, MemberCalls, MemberCommands, Members, System, files};
 use crate::quorate::{Operator, kv_beside, program};
-use quorate_lab::internal::Secrets;
+use quorate_lab::proxy::Secrets;
 
 /// The table, as in the file. The nodes have the cluster file `cluster.json` in their directories.
 #[derive(Clone, Debug, Deserialize)]

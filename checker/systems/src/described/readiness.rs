@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::{is_value_of_checker, without_padding};
+use quorate_harness::load::{is_value_of_checker, without_padding};
 
 use super::commands::{Failure, Hook};
 use super::description::ClientName;

@@ -49,7 +49,6 @@ impl Source {
     }
 
     /// The roles of this number of nodes.
-    #[doc(hidden)]
     pub fn roles(&self, nodes: u16) -> Roles {
         let description = self.description();
         if description.maelstrom {

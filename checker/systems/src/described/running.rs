@@ -32,7 +32,6 @@ pub(crate) struct RunningDescribed {
 
 impl Source {
     /// As [`Source::read`], but the description needs only a client.
-    #[doc(hidden)]
     pub fn read_client(name: &str, set: &[String]) -> Result<Source, String> {
         let source = Source::read_unchecked(name, set)?;
         source.check_client().map(|()| source)

@@ -29,9 +29,9 @@ const HELPER: &str = "helper_";
 /// The default of `command_timeout` for these commands.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The working directory of commands that run on the host of the clients, and the log of all commands.
+/// The working directory of commands that run on the host of the clients.
 const WORKING_DIR: &str = "commands";
-#[doc(hidden)]
+/// The log of all commands.
 pub const COMMANDS_LOG: &str = "commands.log";
 
 /// The most files of the directory that a run stores.
@@ -45,7 +45,6 @@ struct Listing {
     misspelt: Vec<(String, &'static str)>,
 }
 
-#[doc(hidden)]
 impl Source {
     /// Whether the description has the field `commands`.
     pub fn has_commands(&self) -> bool {

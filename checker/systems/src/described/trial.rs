@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use std::{fmt, io, thread};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::FINAL_VALUE_PREFIX;
+use quorate_harness::load::FINAL_VALUE_PREFIX;
 use serde_json::Value as Json;
 
 use super::{Config, Described, EARLIER_DATA_ADVICE, Source};

@@ -4,7 +4,6 @@ use serde_json::{Value as Json, json};
 
 use super::{Source, parse_toml};
 
-#[doc(hidden)]
 impl Source {
     /// Its fields and all its settings, without comments, order, or its own path.
     pub fn values(&self) -> Json {

@@ -13,7 +13,6 @@ use super::{Source, thresholds};
 /// In one of this many seeds, the numeric settings rotate. Some bugs need the default.
 const SEEDS_PER_ROTATION: u64 = 4;
 
-#[doc(hidden)]
 impl Source {
     /// Sets each setting of the field `vary` that the user has not set. Most seeds take the smallest values of all
     /// numeric settings, and so does any seed that `needs_smallest`. All other values are taken in rotation.

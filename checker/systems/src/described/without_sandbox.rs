@@ -4,7 +4,7 @@
 use std::fs;
 use std::net::{IpAddr, TcpStream};
 
-use quorate_client::internal::private_ip;
+use quorate_client::loopback::private_ip;
 use quorate_client::wire::NodeId;
 
 use super::{Config, STATUS_TIMEOUT, Source, catalogue};
@@ -16,7 +16,6 @@ const NODE: NodeId = NodeId(1);
 
 impl Source {
     /// Whether one node of this system may run without a sandbox.
-    #[doc(hidden)]
     pub fn can_run_without_sandbox(&self) -> bool {
         // Without a port, the checker cannot know that its client reaches no other server.
         let has_port = self.port().is_some() || self.built_in_client().is_some();

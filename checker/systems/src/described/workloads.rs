@@ -1,6 +1,6 @@
 //! The workloads that the client of a description supports, and what the system promises in each.
 
-use quorate_consistency::internal::Weak;
+use quorate_consistency::objects::Weak;
 use serde::{Deserialize, Deserializer, de};
 use toml::Spanned;
 
@@ -71,7 +71,6 @@ pub(super) fn functions<'de, D: Deserializer<'de>>(
 
 impl Source {
     /// Checks that the client supports a workload. A compare-and-set is not necessary.
-    #[doc(hidden)]
     pub fn check_support(&self, workload: &Workload) -> Result<(), String> {
         if let Some(why) = self.description().refusal(workload) {
             return Err(format!("{}: {why}", self.name));
@@ -104,13 +103,11 @@ impl Source {
     }
 
     /// What it promises in a workload of sets, queues or counters, if that is less than linearizability.
-    #[doc(hidden)]
     pub fn promised_model(&self, workload: &Workload) -> Option<Weak> {
         self.description().promised_model(workload.name).expect("it was checked when it was read")
     }
 
     /// Whether its registers need only converge.
-    #[doc(hidden)]
     pub fn has_eventual_registers(&self) -> bool {
         let description = self.description();
         let Some(promise) = &description.promises.register else { return false };

@@ -6,7 +6,7 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::FINAL_READERS;
+use quorate_harness::load::FINAL_READERS;
 use serde_json::{Value as Json, json};
 
 use super::message::{excerpt, node_name};

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant, SystemTime};
 use fastrand::Rng;
 use mio::{Registry, Token};
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::Transport;
-use quorate_lab::internal::masking;
+use quorate_lab::masking;
+use quorate_lab::proxy::Transport;
 use quorate_terminal::printable::printable;
 use serde_json::Value as Json;
 

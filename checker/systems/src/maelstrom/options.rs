@@ -15,6 +15,7 @@ use crate::workloads::maelstrom::Shape;
 /// The settings, which `maelstrom.toml` explains.
 #[derive(Clone, Debug)]
 pub struct Options {
+    /// The program of a node.
     pub program: PathBuf,
     pub(super) arguments: String,
     pub(crate) first_id: u16,

@@ -15,7 +15,7 @@ use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox;
 use crate::subject::{Error, PacketReader, Profile, Serving, Site, Subject};
 use crate::workloads::{Workload, counter::COUNTER, register::REGISTER};
-use quorate_lab::internal::Secrets;
+use quorate_lab::proxy::Secrets;
 
 /// The port of nodes in a sandbox.
 const PORT: u16 = 7001;
@@ -152,7 +152,7 @@ pub fn program(node_bin: Option<&Path>) -> Result<PathBuf, Error> {
 
 /// Returns `count` nodes with free addresses.
 fn on_loopback(count: u16) -> Result<Vec<(NodeId, SocketAddr)>, Error> {
-    let addresses = quorate_client::internal::free_addresses(count.into());
+    let addresses = quorate_client::loopback::free_addresses(count.into());
     let addresses = addresses.map_err(|error| Error::Io("addresses", error))?;
     Ok((1..=count).map(NodeId).zip(addresses).collect())
 }

@@ -18,7 +18,7 @@ use crate::guard;
 use crate::nodes::{Error, Features, MemberCommands, Members, Status, StatusReader, System};
 use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox::Host;
-use quorate_lab::internal::Secrets;
+use quorate_lab::proxy::Secrets;
 use quorate_terminal::quoted;
 
 mod client;

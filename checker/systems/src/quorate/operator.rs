@@ -12,7 +12,7 @@ use super::StatusClient;
 use crate::guard;
 use crate::lock::lock;
 use crate::nodes::{Error, MemberCommands, Status, StatusReader};
-use quorate_lab::internal::Secrets;
+use quorate_lab::proxy::Secrets;
 
 pub(crate) struct Operator {
     pub cluster: Cluster,

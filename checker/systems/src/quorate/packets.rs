@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use quorate_client::config::Cluster;
-use quorate_client::internal::{Dissection, Dissector, MESSAGE_WORDS};
-use quorate_lab::internal::Packet;
+use quorate_client::wire::{Dissection, Dissector};
+use quorate_core::oracle::MESSAGE_WORDS;
+use quorate_lab::proxy::Packet;
 
 use super::files;
 use crate::subject::PacketReader;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use quorate_client::client::{
     self, Cause, Cluster, Done, Outcome, Pipeline, Request, Secret, Table,
 };
-use quorate_client::internal::status::Status;
-use quorate_client::internal::view::View;
+use quorate_client::status::Status;
+use quorate_client::view::View;
 use quorate_client::wire::{GroupId, NodeId};
 
 use super::{QuorateClient, StatusClient};
@@ -68,9 +68,7 @@ fn latest_view(
     while pipeline.in_flight() > 0 {
         match pipeline.poll(MEMBERS_TIMEOUT).map(|completion| completion.outcome) {
             Some(Outcome::Ok(Done::Status(json))) => views.extend(serde_json::from_str(&json).ok()),
-            Some(Outcome::Indeterminate(cause)) if cause.mismatch().is_some() => {
-                failure = not_ready(cause)
-            }
+            Some(Outcome::Indeterminate(cause @ Cause::Refused(_))) => failure = not_ready(cause),
             _ => {}
         }
     }
@@ -78,9 +76,9 @@ fn latest_view(
 }
 
 fn not_ready(cause: Cause) -> NotReady {
-    match cause.mismatch() {
-        Some(mismatch) => NotReady::Ever(mismatch.to_string()),
-        None => NotReady::Yet(cause.to_string()),
+    match cause {
+        Cause::Refused(mismatch) => NotReady::Ever(mismatch.to_string()),
+        _ => NotReady::Yet(cause.to_string()),
     }
 }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use quorate_client::client::{Client, Cluster, Outcome, Secret};
-use quorate_client::internal::status;
+use quorate_client::status;
 use quorate_client::wire::NodeId;
 
 use crate::nodes::{Replica, Status, StatusReader};

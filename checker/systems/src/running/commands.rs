@@ -13,7 +13,7 @@ use std::sync::Mutex;
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::masking;
+use quorate_lab::masking;
 
 use super::RunningCluster;
 use crate::faults::Kind;

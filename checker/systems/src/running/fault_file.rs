@@ -101,7 +101,6 @@ impl FaultFile {
     }
 
     /// Takes the aliases that an earlier release has not stored from its file, for the commands that are unchanged.
-    #[doc(hidden)]
     pub fn restore_aliases(&mut self) {
         let Some(mut present) = self.read_again() else { return };
         for (name, commands) in &mut self.faults {
@@ -132,7 +131,6 @@ impl FaultFile {
     }
 
     /// The built-in kind that one of its faults stands for.
-    #[doc(hidden)]
     pub fn alias_of(&self, kind: Kind) -> Option<Kind> {
         self.faults.get(kind.name)?.alias.as_ref()?.parse().ok()
     }

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use quorate_client::internal::{Host, address_argument};
+use quorate_client::config::{Host, address_argument};
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 

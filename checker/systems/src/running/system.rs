@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::Prefixed;
+use quorate_harness::client::Prefixed;
 
 use super::commands::{self, ActiveFault};
 use super::silence::SilenceWatch;

@@ -10,8 +10,8 @@ mod servers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
 
-use quorate_harness::internal::nodes::subject::Subject;
-use quorate_harness::internal::workloads::{self, Workload};
+use quorate_harness::nodes::subject::Subject;
+use quorate_harness::workloads::{self, Workload};
 use quorate_systems::described::Source;
 use quorate_systems::running::{FaultFile, RunningCluster, RunningSubject};
 

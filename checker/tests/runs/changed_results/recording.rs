@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_harness::internal::client::{Access, Client};
-use quorate_harness::internal::load::{FINAL_READERS, Recorder};
-use quorate_harness::internal::nodes::Nodes;
-use quorate_harness::internal::nodes::subject::{Site, Subject};
-use quorate_harness::internal::workloads::{Completion, Workload};
+use quorate_harness::client::{Access, Client};
+use quorate_harness::load::{FINAL_READERS, Recorder};
+use quorate_harness::nodes::Nodes;
+use quorate_harness::nodes::subject::{Site, Subject};
+use quorate_harness::workloads::{Completion, Workload};
 use quorate_lab::proxy::Proxy;
 use serde_json::Value as Json;
 use tempfile::TempDir;

@@ -1,6 +1,6 @@
 //! Spells the calls and outcomes of the reference as the manual does, for client programs and for Maelstrom.
 
-use quorate_harness::internal::workloads::{Operation, Workload};
+use quorate_harness::workloads::{Operation, Workload};
 use serde_json::{Value as Json, json};
 
 use super::cases::Change;

@@ -6,8 +6,8 @@ use super::view::short_entry_text;
 use crate::cluster::is_heartbeat;
 use crate::scenario::{Cluster, Event, Fate, HOPS_PER_TICK, Step};
 use crate::search::views::diagram::{self, Layout};
-use node::kv::Reply;
-use node::protocol::{Envelope, Index, Message, NodeId, Record, Suspicion};
+use quorate_core::kv::Reply;
+use quorate_core::protocol::{Envelope, Index, Message, NodeId, Record, Suspicion};
 use serde::Serialize;
 use std::collections::VecDeque;
 

@@ -1,8 +1,8 @@
 //! Says what has become of a client's request, or what it still waits for.
 
 use crate::scenario::{Asked, Cluster, Fate};
-use node::kv::{Reply, Store};
-use node::protocol::{Ballot, Body, Index, NodeId, Replica};
+use quorate_core::kv::{Reply, Store};
+use quorate_core::protocol::{Ballot, Body, Index, NodeId, Replica};
 
 /// What has become of a request, and why.
 pub fn fate_text(asked: &Asked, cluster: &Cluster) -> String {

@@ -5,9 +5,9 @@ use super::journal::{Journal, Note};
 use super::requests::{fate_text, voters};
 use crate::cluster::{Role, entry_name, is_heartbeat};
 use crate::scenario::{Asked, Cluster, Fate, Flying, HOPS_PER_TICK, ScenarioNode};
-use node::kv::{Command, Reply, Store};
-use node::protocol::{Ballot, Envelope, Index, Log, NodeId, Replica, Roster};
+use quorate_core::kv::{Command, Reply, Store};
 use quorate_core::oracle::entry_text;
+use quorate_core::protocol::{Ballot, Envelope, Index, Log, NodeId, Replica, Roster};
 use quorate_terminal::counted;
 use serde::Serialize;
 

@@ -4,13 +4,13 @@
 use super::register::{Call, Register, Response};
 use super::{KEY, State, StoreModel, open_entry, session_of};
 use crate::cluster::World;
-use node::internal;
-use node::kv::mvcc::{
+use node::driver;
+use quorate_client::wire::ResponseBody;
+use quorate_core::kv::mvcc::{
     Command, HISTORY_BYTES, LeaseId, Operation, Put, Receipt, Step, Txn, Upgrade,
 };
-use node::kv::{Reply, Store};
-use node::protocol::{Index, NodeId};
-use node::wire::ResponseBody;
+use quorate_core::kv::{Reply, Store};
+use quorate_core::protocol::{Index, NodeId};
 
 const LEASE: LeaseId = LeaseId(1);
 const GRANT: Operation<'static> = Operation::Grant { lease: LEASE, ttl_s: 1 };
@@ -96,7 +96,7 @@ fn granted_at(world: &World<Store>) -> Index {
 
 /// The reply of a leader that has just confirmed a barrier.
 pub fn barrier(world: &World<Store>, leader: NodeId) -> Reply {
-    match internal::barrier(world.node(leader).replica.as_ref().expect("it has answered")) {
+    match driver::barrier(world.node(leader).replica.as_ref().expect("it has answered")) {
         ResponseBody::Reply(receipt) => receipt,
         other => unreachable!("a barrier has a receipt, not {other:?}"),
     }

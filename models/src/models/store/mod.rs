@@ -24,10 +24,10 @@ use crate::search::model::{
     ActionKind, CheckedModel, Control, INVARIANTS, Legend, NodeRow, Selection,
 };
 use crate::search::views::diagram::{Event, draw};
-use node::kv::{Command, Operation, Reply, Store, mvcc};
-use node::protocol::{Answer, NodeId, Outcome};
-use node::session::SessionId;
+use quorate_core::kv::{Command, Operation, Reply, Store, mvcc};
 use quorate_core::oracle::Violation;
+use quorate_core::protocol::{Answer, NodeId, Outcome};
+use quorate_core::session::SessionId;
 use register::{Register, Response};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
 use stateright::{Model, Path, Property};

@@ -1,6 +1,6 @@
 //! The sequential specification of one key, against which linearizability is checked.
 
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use stateright::semantics::SequentialSpec;
 use std::fmt;
 

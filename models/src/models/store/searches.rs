@@ -6,8 +6,8 @@ use crate::cluster::Move::{Change, Exchange, Settle, Tick};
 use crate::cluster::{Bounds, Budget, NO_SETUP, Setup, World};
 use crate::models::overrides::Overrides;
 use crate::search::{Search, Size};
-use node::kv::{Command, Operation, Reply};
-use node::protocol::{Message, NodeId};
+use quorate_core::kv::{Command, Operation, Reply};
+use quorate_core::protocol::{Message, NodeId};
 
 /// Reachability goals of every search.
 fn served() -> Vec<ModelProperty> {

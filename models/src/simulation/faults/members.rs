@@ -2,7 +2,7 @@
 
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{Violation, World, node_address, node_at};
-use node::protocol::{Member, Members, Refusal, Roster};
+use quorate_core::protocol::{Member, Members, Refusal, Roster};
 
 /// The number of times that a change is requested before it is given up.
 const ATTEMPTS_MAX: u32 = 12;

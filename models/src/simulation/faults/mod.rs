@@ -11,7 +11,7 @@ pub use partitions::{cut, limit_links};
 
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{LinkFault, Violation, World};
-use node::protocol::Replica;
+use quorate_core::protocol::Replica;
 
 /// Schedules the next fault. Each fault schedules another, until the fault phase ends.
 pub fn schedule_next(world: &mut World) {

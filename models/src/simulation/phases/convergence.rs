@@ -9,8 +9,8 @@ use super::deadlines::{FAIL_BACK_TIMEOUTS, HEALED_TIMEOUTS_MAX, describe, has_mo
 use super::lasting::repair_disks;
 use crate::simulation::tally::{Case, Period};
 use crate::simulation::world::{LEASE_US_MAX, Violation, World, position};
-use node::kv::Command;
-use node::protocol::{Index, Replica};
+use quorate_core::kv::Command;
+use quorate_core::protocol::{Index, Replica};
 
 /// The longest acceptable operation, and lag of a replica, when no fault is near, in election
 /// timeouts.

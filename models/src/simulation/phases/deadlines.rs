@@ -3,8 +3,8 @@
 
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{Client, Node, Violation, WAIT_US_MAX, World};
-use node::protocol::{Index, NodeId, Replica};
 use quorate_core::oracle::replica_text;
+use quorate_core::protocol::{Index, NodeId, Replica};
 
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
 /// election timeouts.

@@ -13,8 +13,8 @@ use super::overload::SECOND_US;
 use super::steady::{IDLE, PREFERRED, TIMEOUT_US, draw_other_node};
 use crate::simulation::tally::Case;
 use crate::simulation::world::{Demand, Ended, Violation, Volume, World};
-use node::client::{Outcome, Request};
-use node::protocol::{Ballot, Replica};
+use quorate_client::client::{Outcome, Request};
+use quorate_core::protocol::{Ballot, Replica};
 use std::ops::Range;
 use std::path::Path;
 
@@ -410,7 +410,10 @@ fn require(
 }
 
 fn is_ok(call: &Ended) -> bool {
-    matches!(call.outcome, Outcome::Ok(()) | Outcome::Fail(node::client::Failure::Missing))
+    matches!(
+        call.outcome,
+        Outcome::Ok(()) | Outcome::Fail(quorate_client::client::Failure::Missing)
+    )
 }
 
 fn describe_disks(world: &World, what: &str) -> Violation {

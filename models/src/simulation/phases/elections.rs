@@ -12,7 +12,7 @@ use super::steady::{
 use crate::simulation::faults::cut;
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{Ailment, Violation, World, node_at};
-use node::kv::Command;
+use quorate_core::kv::Command;
 
 /// The position of the node with the second highest priority.
 const SECOND_CHOICE: usize = PREFERRED + 1;

@@ -7,7 +7,7 @@ use super::steady::{
 };
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{Ailment, Demand, LinkFault, Violation, World};
-use node::protocol::Health;
+use quorate_core::protocol::Health;
 
 /// The ticks that `quorate-etcd` adds until a member is cut off.
 const EXTRA_TICKS: u32 = 28;

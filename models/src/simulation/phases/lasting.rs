@@ -8,7 +8,7 @@ use crate::simulation::faults::{cut, limit_links};
 use crate::simulation::plan::Fault;
 use crate::simulation::tally::Period;
 use crate::simulation::world::{Ailment, Node, Violation, World};
-use node::protocol::{Index, Replica};
+use quorate_core::protocol::{Index, Replica};
 
 /// The longest acceptable operation while some faults last, in election timeouts.
 const LASTING_TIMEOUTS_MAX: u64 = 15;

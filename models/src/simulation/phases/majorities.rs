@@ -4,7 +4,7 @@
 use super::deadlines::{HEALED_TIMEOUTS_MAX, serve};
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{Violation, World, node_at, position};
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 
 /// Tries each majority, and leaves the world as it was. All nodes must have been restarted.
 pub fn try_each_majority(world: &mut World) -> Result<(), Violation> {

@@ -6,7 +6,7 @@ use crate::simulation::plan::{Always, Fault, Plan};
 use crate::simulation::tally::Tally;
 use crate::simulation::world::{Run, Selection, World};
 use fastrand::Rng;
-use node::protocol::Ballot;
+use quorate_core::protocol::Ballot;
 
 /// A partition after which each node still reaches some others, but not all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]

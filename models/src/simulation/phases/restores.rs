@@ -4,9 +4,9 @@
 use super::deadlines::{HEALED_TIMEOUTS_MAX, serve, wait};
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{ALL, Call, Client, File, Node, Violation, World, encoded, same};
-use node::internal::ClusterId;
-use node::internal::continued_revision;
-use node::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Stamp, Upgrade, View};
+use node::backup::continued_revision;
+use quorate_client::wire::ClusterId;
+use quorate_core::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Stamp, Upgrade, View};
 use std::ops::Range;
 use std::time::Duration;
 

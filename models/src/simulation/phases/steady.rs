@@ -8,8 +8,8 @@ use super::{disks, elections, health};
 use crate::simulation::faults::cut;
 use crate::simulation::plan::{Bottleneck, Fault};
 use crate::simulation::world::{Ailment, Demand, LinkFault, Violation, World};
-use node::client::Outcome;
-use node::protocol::Index;
+use quorate_client::client::Outcome;
+use quorate_core::protocol::Index;
 use quorate_terminal::counted;
 
 /// The position of the preferred node.

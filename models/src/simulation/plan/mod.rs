@@ -10,13 +10,14 @@ pub use fault::{Fault, OVERLOADS};
 pub use kind::seeds_in_turn;
 
 use fault::{DISK_TROUBLES, ELECTION_TROUBLES, TROUBLES};
-use node::config::{self, Cluster, Timing};
-use node::internal::Sizes;
-use node::internal::driver::Settings;
-use node::kv::mvcc::{PART_BYTES_MAX, Receipt, Stamp};
-use node::protocol::{Config, GroupId, Members, NodeId};
-use node::session::Limits;
-use node::wire::{DATAGRAM_BYTES, DATAGRAM_BYTES_MIN};
+use node::driver::Settings;
+use quorate_client::client::Sizes;
+use quorate_client::config;
+use quorate_client::config::{Cluster, Timing};
+use quorate_client::wire::{DATAGRAM_BYTES, DATAGRAM_BYTES_MIN};
+use quorate_core::kv::mvcc::{PART_BYTES_MAX, Receipt, Stamp};
+use quorate_core::protocol::{Config, GroupId, Members, NodeId};
+use quorate_core::session::Limits;
 use std::ops::Range;
 use std::time::Duration;
 

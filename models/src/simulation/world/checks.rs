@@ -5,14 +5,13 @@ use super::client::{Action, written};
 use super::link::request_name;
 use super::node::{Node, node_at};
 use super::trace::Subject;
-use node::internal::driver::Applied;
-use node::kv::Store;
-use node::kv::{Command, Reply};
-use node::protocol::invariants::Observed;
-use node::protocol::{Body, Index, Input, Message, Output, Replica, Request};
+use node::driver::host::Applied;
 use quorate_consistency::check::{Verdict, check};
 use quorate_consistency::linearizability::Bounds;
+use quorate_core::kv::{Command, Reply, Store};
 use quorate_core::oracle::{self, Host};
+use quorate_core::protocol::invariants::Observed;
+use quorate_core::protocol::{Body, Index, Input, Message, Output, Replica, Request};
 use std::collections::BTreeMap;
 use std::mem;
 

@@ -6,15 +6,14 @@ use super::link::{File, Link, Sent, measured};
 use super::node::{node_at, position};
 use crate::simulation::plan::Plan;
 use fastrand::Rng;
-use node::client::{self, Cause, Done, Failure, Outcome};
-use node::internal::ClusterId;
-use node::internal::{Event, Transport, mark};
-use node::internal::{Proposer, Sizes, Unfinished};
-use node::kv::Reply;
-use node::kv::mvcc::{Receipt, Upgrade};
-use node::protocol::NodeId;
-use node::wire::{Response, ResponseBody};
+use node::backup::mark;
+use quorate_client::client::transport::{Event, Transport};
+use quorate_client::client::{self, Cause, Done, Failure, Outcome, Proposer, Sizes, Unfinished};
+use quorate_client::wire::{ClusterId, Response, ResponseBody};
 use quorate_consistency::check::{self, Operation, Seen};
+use quorate_core::kv::Reply;
+use quorate_core::kv::mvcc::{Receipt, Upgrade};
+use quorate_core::protocol::NodeId;
 use std::collections::BTreeSet;
 use std::mem;
 use std::net::SocketAddr;
@@ -435,8 +434,8 @@ fn draw(value: u64, reads: u64, random: &mut Rng) -> Action {
 }
 
 /// The key and the value that a command of [`Client::start`] writes, as the history names them.
-pub fn written(command: &node::kv::Command<'_>) -> Option<(u8, Option<u64>)> {
-    use node::kv::Operation::{Cas, Delete, Open, Put};
+pub fn written(command: &quorate_core::kv::Command<'_>) -> Option<(u8, Option<u64>)> {
+    use quorate_core::kv::Operation::{Cas, Delete, Open, Put};
     let (key, value) = match command.operation {
         Put { key, value } | Cas { key, new: value, .. } => (key, decode(value).ok()),
         Delete { key } => (key, None),

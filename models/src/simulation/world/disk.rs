@@ -2,19 +2,17 @@
 
 use super::host::Threads;
 use fastrand::Rng;
-use node::identity::DataDir;
-use node::internal::Stored;
-use node::internal::disk::{Crash, TestDisk};
-use node::internal::driver::{
-    Batch, Commit, Failures, Progress, Recovered, Segments, Settings, carry_out, recover,
-};
-use node::kv::Store;
-use node::protocol::{Config, Durable, GroupId, Index};
-use node::snapshot::Images;
+use node::driver::{Recovered, Settings};
+use node::identity::{DataDir, Stored};
+use node::server::{Failures, carry_out, recover};
+use node::snapshot::{self, Images};
 use node::storage::Storage;
+use node::storage::simulated::{Crash, TestDisk};
 use node::wal::format::HEADER_BYTES;
-use node::wal::{Options, read_groups};
-use node::{memory, snapshot};
+use node::wal::{Batch, Commit, Options, Progress, Segments, read_groups};
+use quorate_core::kv::Store;
+use quorate_core::memory;
+use quorate_core::protocol::{Config, Durable, GroupId, Index};
 use std::io;
 use std::path::Path;
 

@@ -1,9 +1,9 @@
 //! Selects the lines of a trace that explain a violation.
 
 use super::trace::{Line, Subject};
-use node::kv::Store;
-use node::protocol::{Ballot, Index};
+use quorate_core::kv::Store;
 use quorate_core::oracle::entry_text;
+use quorate_core::protocol::{Ballot, Index};
 use quorate_terminal::counted;
 use std::collections::BTreeSet;
 
@@ -158,7 +158,7 @@ fn with_entry(line: &Line, entry: Option<Index>) -> String {
 mod tests {
     use super::*;
     use crate::simulation::world::trace::Trace;
-    use node::protocol::{
+    use quorate_core::protocol::{
         DiskId, Entries, Envelope, GroupId, Input, Message, NodeId, Record, Timer,
     };
 

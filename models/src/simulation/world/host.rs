@@ -9,16 +9,16 @@ use super::node::node_at;
 use super::queue::Event;
 use crate::simulation::plan::Fault;
 use crate::simulation::tally::Case;
-use node::internal::Stored;
-use node::internal::driver::{
-    Applied, Batch, Commit, CostlyEntry, Failures, Host, Job, JobResult, Order, Progress,
-    Statistics, carry_out,
-};
-use node::kv::Store;
-use node::protocol::invariants::Observed;
-use node::protocol::{GroupId, Index, Input, Output, Record, Replica, StateMachine, Write};
+use node::driver::Order;
+use node::driver::host::{Applied, CostlyEntry, Host, Job, JobResult, Statistics};
+use node::identity::Stored;
+use node::server::{Failures, carry_out};
 use node::snapshot::{self, Images};
 use node::storage::Storage;
+use node::wal::{Batch, Commit, Progress};
+use quorate_core::kv::Store;
+use quorate_core::protocol::invariants::Observed;
+use quorate_core::protocol::{GroupId, Index, Input, Output, Record, Replica, StateMachine, Write};
 use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;

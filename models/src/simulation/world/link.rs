@@ -1,11 +1,13 @@
 //! The clock and the socket of a simulated client, below the real client library; and what passes through its link.
 
 use super::datagrams::Datagram;
-use node::config::Cluster;
-use node::internal::transport::{Upload, Way};
-use node::internal::{self, Directory, Endpoint, Event, Transport};
-use node::protocol::NodeId;
-use node::wire::{Request, RequestBody, Run};
+use quorate_client::client;
+use quorate_client::client::Endpoint;
+use quorate_client::client::directory::Directory;
+use quorate_client::client::transport::{Event, Transport, Upload, Way};
+use quorate_client::config::Cluster;
+use quorate_client::wire::{Request, RequestBody, Run};
+use quorate_core::protocol::NodeId;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -35,7 +37,7 @@ pub struct Link {
     pub client: u64,
     pub cluster: Rc<Cluster>,
     pub epoch: Instant,
-    real: internal::Link<Socket>,
+    real: client::Link<Socket>,
     pub sent: Vec<Sent>,
     pub events: Vec<(NodeId, Event)>,
 }
@@ -63,7 +65,7 @@ impl Link {
     pub fn new(client: u64, cluster: Rc<Cluster>, epoch: Instant, now_us: u64) -> Link {
         let socket =
             Socket { now: epoch + measured(now_us), inbox: Vec::new(), outbox: Vec::new() };
-        let real = internal::Link::with_endpoint(socket, &cluster, None, [client; 3]);
+        let real = client::Link::with_endpoint(socket, &cluster, None, [client; 3]);
         Link { client, cluster, epoch, real, sent: Vec::new(), events: Vec::new() }
     }
 

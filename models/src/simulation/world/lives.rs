@@ -7,10 +7,11 @@ use super::client::{Call, Client};
 use super::link::{File, Link};
 use super::node::Node;
 use super::trace::Subject;
-use node::internal::reserved::restorer_number;
-use node::internal::{ClusterId, Unfinished};
-use node::kv::mvcc::Receipt;
-use node::session::Limits;
+use quorate_client::client::Unfinished;
+use quorate_client::reserved::restorer_number;
+use quorate_client::wire::ClusterId;
+use quorate_core::kv::mvcc::Receipt;
+use quorate_core::session::Limits;
 use std::mem;
 use std::ops::Range;
 

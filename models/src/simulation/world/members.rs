@@ -7,9 +7,9 @@ use super::link::File;
 use super::node::{Node, node_at};
 use super::queue::Event;
 use crate::simulation::plan::Fault;
-use node::kv::Store;
-use node::protocol::{Ballot, Body, Config, Index, Log, NodeId, Replica, Roster};
+use quorate_core::kv::Store;
 use quorate_core::oracle::Oracle;
+use quorate_core::protocol::{Ballot, Body, Config, Index, Log, NodeId, Replica, Roster};
 
 impl World {
     /// The latest roster that a running node has entered.

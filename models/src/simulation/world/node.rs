@@ -8,9 +8,9 @@ use super::level_2::Front;
 use super::link::File;
 use super::queue::Event;
 use crate::simulation::plan::Fault;
-use node::internal::driver::Driver;
-use node::kv::Store;
-use node::protocol::{DiskId, NodeId, Replica};
+use node::driver::Driver;
+use quorate_core::kv::Store;
+use quorate_core::protocol::{DiskId, NodeId, Replica};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 

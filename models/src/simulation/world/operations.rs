@@ -8,9 +8,9 @@ use super::link::{File, request_name};
 use super::queue::Event;
 use super::trace::Subject;
 use crate::models::store::reply_text;
-use node::internal::Event as LinkEvent;
-use node::kv::Reply;
-use node::wire::{Response, ResponseBody};
+use quorate_client::client::transport::Event as LinkEvent;
+use quorate_client::wire::{Response, ResponseBody};
+use quorate_core::kv::Reply;
 use std::ops::Range;
 
 impl World {

@@ -3,8 +3,8 @@
 use super::World;
 use super::checks::Violation;
 use super::datagrams::{Datagram, MessageCopy};
-use node::internal::driver::Applied;
-use node::protocol::invariants::Observed;
+use node::driver::host::Applied;
+use quorate_core::protocol::invariants::Observed;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::rc::Rc;

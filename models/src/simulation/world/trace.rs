@@ -3,13 +3,13 @@
 use super::client::written;
 use super::link::request_name;
 use crate::hash::WordHasher;
-use node::kv::{Command, Operation, Store};
-use node::protocol::invariants::Observed;
-use node::protocol::{
+use quorate_core::kv::{Command, Operation, Store};
+use quorate_core::oracle::entry_text;
+use quorate_core::protocol::invariants::Observed;
+use quorate_core::protocol::{
     Ballot, Body, Entries, Envelope, Index, Input, Message, NodeId, Record, Replica, Request,
     Suspicion, Timer,
 };
-use quorate_core::oracle::entry_text;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::Range;

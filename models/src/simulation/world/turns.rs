@@ -5,7 +5,8 @@ use super::checks::Violation;
 use super::host::Machine;
 use super::node::node_at;
 use super::queue::Event;
-use node::internal::driver::{Driver, Host};
+use node::driver::Driver;
+use node::driver::host::Host;
 use std::mem;
 use std::time::Duration;
 

@@ -4,6 +4,8 @@ use std::fmt;
 use std::io;
 use std::sync::Arc;
 
+use crate::wire::Mismatch;
+
 /// The outcome of a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[must_use = "the request may have failed"]
@@ -18,6 +20,7 @@ pub enum Outcome<T> {
 
 /// Why a request failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Failure {
     /// The key has no value.
     Missing,
@@ -28,9 +31,11 @@ pub enum Failure {
     Unswapped,
     /// A key or value exceeds a limit.
     TooLarge {
-        /// The limit that was exceeded; zero if the store has reached its quota.
+        /// The limit that was exceeded.
         size_bytes_max: usize,
     },
+    /// The store has reached its quota, or fills the disks or the memory of its nodes.
+    NoRoom,
     /// The write was never sent, for this reason. Only a client that already has a session can send
     /// a write.
     NotSent(Cause),
@@ -38,6 +43,7 @@ pub enum Failure {
 
 /// Why an outcome is unknown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Cause {
     /// No reply before the timeout.
     NoReply,
@@ -45,7 +51,17 @@ pub enum Cause {
     Expired,
     /// The reply does not fit the request: node and client may differ in version or limits.
     UnexpectedReply,
-    /// The client's own socket failed, or the nodes refuse its packets: see [`Cause::mismatch`].
+    /// The link was still carrying the request or a reply at the deadline.
+    SlowLink,
+    /// The leader has refused the request until its deadline, because it has more than it can do.
+    Overloaded,
+    /// The cluster has no room, and has refused a copy of the write. It may have taken an earlier one.
+    NoRoom,
+    /// The write sets a key that is reserved for restores.
+    ReservedKey,
+    /// The nodes refuse all packets of this client. Another attempt will not help.
+    Refused(Mismatch),
+    /// The client's own socket failed.
     Socket(io::ErrorKind),
 }
 
@@ -61,12 +77,6 @@ impl<T> Outcome<T> {
     }
 }
 
-impl From<io::ErrorKind> for Cause {
-    fn from(kind: io::ErrorKind) -> Cause {
-        Cause::Socket(kind)
-    }
-}
-
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -77,14 +87,14 @@ impl fmt::Display for Failure {
             Failure::Unswapped => {
                 write!(f, "the key had another value; it has the expected value now, so try again")
             }
-            Failure::TooLarge { size_bytes_max: 0 } => f.write_str(
+            Failure::NoRoom => f.write_str(
                 "the store has reached its quota or fills a node; delete keys, raise --quota-backend-bytes of quorate-etcd, or give the nodes more disk or memory",
             ),
             Failure::TooLarge { size_bytes_max } => {
                 write!(f, "too large: the limit is {size_bytes_max} bytes")
             }
             // Only a write that was not sent is safe to repeat.
-            Failure::NotSent(why @ Cause::OVERLOADED) => {
+            Failure::NotSent(why @ Cause::Overloaded) => {
                 write!(f, "not sent: {why}, or try again later")
             }
             Failure::NotSent(why) => write!(f, "not sent: {why}"),
@@ -102,21 +112,19 @@ impl fmt::Display for Cause {
             Cause::UnexpectedReply => {
                 write!(f, "unexpected reply: node and client may differ in version or limits")
             }
-            &Cause::SLOW_LINK => write!(
+            Cause::SlowLink => write!(
                 f,
                 "the link to the node is too slow for this request; raise the timeout (kv --timeout-ms), or send less at a time"
             ),
-            &Cause::OVERLOADED => {
+            Cause::Overloaded => {
                 f.write_str("the cluster is overloaded; send less at a time")
             }
-            &Cause::NO_ROOM => f.write_str(
+            Cause::NoRoom => f.write_str(
                 "the cluster has run out of space while the write was sent again; delete keys, or give the nodes more disk or memory",
             ),
-            &Cause::RESERVED_KEY => f.write_str(crate::reserved::REFUSAL),
-            Cause::Socket(kind) => match self.mismatch() {
-                Some(mismatch) => write!(f, "refused: {mismatch}"),
-                None => write!(f, "the client's socket failed: {kind}"),
-            },
+            Cause::ReservedKey => f.write_str(crate::reserved::REFUSAL),
+            Cause::Refused(mismatch) => write!(f, "refused: {mismatch}"),
+            Cause::Socket(kind) => write!(f, "the client's socket failed: {kind}"),
         }
     }
 }

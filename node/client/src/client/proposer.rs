@@ -81,7 +81,7 @@ impl fmt::Display for Unfinished {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Unfinished::NotRun(why) | Unfinished::Unknown(why) => why.fmt(f),
-            Unfinished::NoSpace => Failure::TooLarge { size_bytes_max: 0 }.fmt(f),
+            Unfinished::NoSpace => Failure::NoRoom.fmt(f),
         }
     }
 }
@@ -252,7 +252,7 @@ impl<T: Transport> Proposer<T> {
     pub fn belong_to(&mut self, cluster_id: ClusterId) -> bool {
         let has_strayed = self.link.directory().belong_to(cluster_id);
         if has_strayed {
-            let why = Cause::from(Mismatch::ClusterId);
+            let why = Cause::Refused(Mismatch::ClusterId);
             self.requests.retain_sessions(|_| false);
             self.requests.fail(why, self.link.now());
             self.take_completions();
@@ -490,7 +490,7 @@ impl<T: Transport> Proposer<T> {
                 Receipt::decode(&bytes).map_err(|_| Unfinished::Unknown(Cause::UnexpectedReply))
             }
             Outcome::Fail(Failure::NotSent(cause)) => Err(Unfinished::NotRun(cause)),
-            Outcome::Fail(Failure::TooLarge { size_bytes_max: 0 }) => Err(Unfinished::NoSpace),
+            Outcome::Fail(Failure::NoRoom) => Err(Unfinished::NoSpace),
             Outcome::Indeterminate(cause) => Err(Unfinished::Unknown(cause)),
             Outcome::Ok(_) | Outcome::Fail(_) => Err(Unfinished::Unknown(Cause::UnexpectedReply)),
         };

@@ -176,7 +176,7 @@ impl Request<'_> {
             }
         }
         if operation.is_some_and(|operation| reserved::forbids(&operation, client)) {
-            return Err(Failure::NotSent(Cause::RESERVED_KEY));
+            return Err(Failure::NotSent(Cause::ReservedKey));
         }
         match operation {
             Some(operation) => Command { operation, ..Command::OPEN }.encode(bytes),
@@ -294,11 +294,14 @@ impl Kind {
             }
             // Nodes may have different limits: a node that received an earlier copy may have
             // accepted it.
+            (_, ResponseBody::TooLarge { size_bytes_max: 0 }) if is_first => {
+                Outcome::Fail(Failure::NoRoom)
+            }
             (_, ResponseBody::TooLarge { size_bytes_max }) if is_first => {
                 Outcome::Fail(Failure::TooLarge { size_bytes_max: size_bytes_max as usize })
             }
             (_, ResponseBody::TooLarge { size_bytes_max: 0 }) => {
-                Outcome::Indeterminate(Cause::NO_ROOM)
+                Outcome::Indeterminate(Cause::NoRoom)
             }
             _ => Outcome::Indeterminate(Cause::UnexpectedReply),
         };

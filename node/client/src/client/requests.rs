@@ -353,10 +353,10 @@ impl Requests {
         let Pending { kind, started, search, was_uploading, .. } = &self.pending[place];
         let Pending { is_refused, sent_count, has_met_overload, .. } = self.pending[place];
         if has_met_overload || is_refused && sent_count == 0 {
-            return Cause::OVERLOADED;
+            return Cause::Overloaded;
         }
         if *was_uploading || self.is_downloading && !kind.is_command() {
-            return Cause::SLOW_LINK;
+            return Cause::SlowLink;
         }
         let only = search.as_ref().filter(|_| !kind.has_leader()).map(Search::target);
         let is_cause = |node: NodeId| match only {
@@ -366,7 +366,7 @@ impl Requests {
         let refusals =
             self.refusals.iter().filter(|(node, (_, at))| at >= started && is_cause(**node));
         let mismatch = refusals.map(|(_, (mismatch, _))| *mismatch).max_by_key(|it| *it as u8);
-        mismatch.map_or(Cause::NoReply, Cause::from)
+        mismatch.map_or(Cause::NoReply, Cause::Refused)
     }
 
     /// Retries requests whose timeout has passed at the next node, and gives up those past their

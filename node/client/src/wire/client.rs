@@ -181,7 +181,6 @@ impl<'a> Frame<'a> {
     }
 
     /// As [`Frame::request`], with the time that a write may carry.
-    #[doc(hidden)]
     pub fn timed_request(&self) -> Result<(Request<'a>, TimeLeft), Malformed> {
         if self.head.kind != kind::WRITE {
             return Ok((self.request()?, TimeLeft::UNKNOWN));

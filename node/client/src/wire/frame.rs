@@ -70,7 +70,6 @@ impl Token {
     pub const NONE: Token = Token([0; TAG_BYTES]);
     /// Stands for a missing token, and offers format 4. A node that knows the format uses it for its
     /// challenge; to any other, this is an invalid token.
-    #[doc(hidden)]
     pub const OFFER: Token = Token(*b"\0\0\0\0\0\0\0\0format 4");
     /// The header of a token frame.
     pub(super) const HEAD: Head = Head { kind: kind::TOKEN, flags: 0, group: GroupId(0) };
@@ -78,14 +77,11 @@ impl Token {
     /// The header of the token frame of a client that has a stream.
     pub(super) const HEAD_WITH_STREAM: Head = Head { flags: 1, ..Token::HEAD };
     /// A node that has streams sets this bit in the time of its tokens. Earlier clients never read a token.
-    #[doc(hidden)]
     pub const OFFERS_STREAMS: u64 = 1 << 62;
 
     /// A node that reads the [time left](super::time_left) in writes sets this bit, too.
-    #[doc(hidden)]
     pub const READS_TIME_LEFT: u64 = 1 << 61;
     /// All such bits.
-    #[doc(hidden)]
     pub const OFFERS: u64 = Token::OFFERS_STREAMS | Token::READS_TIME_LEFT;
 
     pub(crate) fn reads_time_left(&self) -> bool {

@@ -16,7 +16,6 @@ use crate::protocol::{Malformed, NodeId};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Version(pub u64);
 
-#[doc(hidden)]
 impl Version {
     pub fn count(self) -> u64 {
         self.0 >> 32

@@ -58,7 +58,6 @@ impl Mismatch {
     ];
 }
 
-#[doc(hidden)]
 impl Mismatch {
     /// Returns the name of the mismatch in a node's log, and its remedy.
     pub fn explain(self) -> (&'static str, &'static str) {

@@ -331,7 +331,6 @@ impl Packer {
     }
 }
 
-#[doc(hidden)]
 impl Packer {
     /// Packs a report for the peer: which parts of one of its messages did not arrive.
     pub fn report(&mut self, missing: &Missing) {

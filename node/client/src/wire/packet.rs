@@ -44,7 +44,6 @@ pub struct Packet<'a> {
     /// its address. None in other packets.
     pub token: Option<Token>,
     /// The format of the packet.
-    #[doc(hidden)]
     pub format: Format,
     /// Whether the token frame says that the client has a stream.
     has_stream_flag: bool,
@@ -75,7 +74,6 @@ impl<'a> Packet<'a> {
     }
 
     /// Whether a datagram claims to come from a node of any cluster that has formed. Nothing is verified.
-    #[doc(hidden)]
     pub fn claims_formed_cluster(datagram: &[u8]) -> bool {
         let Some((header, rest)) = datagram.split_first_chunk::<COMMON_BYTES>() else {
             return false;
@@ -92,7 +90,6 @@ impl<'a> Packet<'a> {
     }
 
     /// Whether the source, a node or a client, can receive a stream.
-    #[doc(hidden)]
     pub fn offers_streams(&self) -> bool {
         let is_marked = self.kind == PacketKind::Node
             && self.format == self.format.offering_streams(self.source);

@@ -105,7 +105,6 @@ impl Reassembly {
     }
 
     /// As [`Reassembly::whole`], for a link that repairs lost fragments.
-    #[doc(hidden)]
     pub fn receive<'a>(&'a mut self, boot: u64, frame: Frame<'a>) -> Result<Received<'a>, Dropped> {
         match frame.head.kind {
             kind::MISSING => {

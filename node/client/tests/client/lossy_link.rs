@@ -6,8 +6,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use quorate_client::internal::{ClusterId, Format, Keyring, PeerLink};
-use quorate_client::wire::{DATAGRAM_BYTES, Drops};
+use quorate_client::wire::{ClusterId, DATAGRAM_BYTES, Drops, Format, Keyring, PeerLink};
 use quorate_core::kv::{Command, Operation, Store};
 use quorate_core::protocol::{
     Body, Config, GroupId, Input, Members, NodeId, Outcome, Output, Replica, Request, Synced, Timer,

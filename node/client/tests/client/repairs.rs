@@ -1,9 +1,8 @@
 //! Large requests in fragments, as to an earlier release, over a link that loses and reorders datagrams.
 
 use fastrand::Rng;
-use quorate_client::internal::Received;
 use quorate_client::wire::{
-    CLIENT, DATAGRAM_BYTES, GroupId, Keys, NodeId, Packer, Packet, Reassembly, Request,
+    CLIENT, DATAGRAM_BYTES, GroupId, Keys, NodeId, Packer, Packet, Reassembly, Received, Request,
     RequestBody, Window,
 };
 

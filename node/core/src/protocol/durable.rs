@@ -280,7 +280,6 @@ impl Durable {
     }
 }
 
-#[doc(hidden)]
 impl Durable {
     /// The number of entries that are known to be chosen.
     pub fn decided_index(&self) -> Index {

@@ -103,7 +103,6 @@ impl Entries {
     }
 
     /// Copies consecutive runs into one batch.
-    #[doc(hidden)]
     pub fn join(runs: &[Entries]) -> Entries {
         match runs {
             [one] => one.clone(),

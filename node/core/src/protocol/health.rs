@@ -37,12 +37,13 @@ const STUCK_TICKS_MIN: u32 = 40;
 
 /// Whether clients can trust the state of a member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
 pub enum Health {
+    /// It follows a leader, or leads a quorum.
     #[default]
     Serving,
     /// It has made no progress for longer than an election takes.
     InDoubt,
+    /// It has made no progress for so long that clients must go elsewhere.
     CutOff,
 }
 
@@ -193,7 +194,6 @@ impl<M: StateMachine> Replica<M> {
     }
 
     /// Whether this replica leads, and has completed its prepare phase.
-    #[doc(hidden)]
     pub fn leads(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_accepting())
     }
@@ -208,7 +208,6 @@ impl<M: StateMachine> Replica<M> {
     }
 }
 
-#[doc(hidden)]
 impl<M: StateMachine> Replica<M> {
     /// The ballot of the leader whose decisions this replica receives, which may be its own.
     pub fn heard_leader(&self) -> Option<Ballot> {

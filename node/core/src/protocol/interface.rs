@@ -27,20 +27,16 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     /// Executes a read, which changes nothing.
     fn query(&self, query: &[u8]) -> Self::Reply;
     /// Announces a few entries or queries that follow, so that their memory can be loaded together.
-    #[doc(hidden)]
     fn prefetch<'a>(&self, _bodies: impl Iterator<Item = Body<'a>>) {}
     /// Estimates the time to apply an entry, in about microseconds. May stop counting above `limit`.
-    #[doc(hidden)]
     fn cost(&self, _entry: &[u8], _limit: u64) -> u64 {
         0
     }
     /// Whether clients wait for the state of followers, which must then learn each decision at once.
-    #[doc(hidden)]
     fn is_read_at_followers(&self) -> bool {
         false
     }
     /// Takes the settings of one replica, which no image has, from the machine that this one replaces.
-    #[doc(hidden)]
     fn inherit_settings(&mut self, _replaced: &Self) {}
     /// A hash of the state: equal states have equal digests.
     fn digest(&self) -> u64;
@@ -50,7 +46,6 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     /// can be applied next. All other bytes are malformed.
     fn decode(image: &[u8], index: Index) -> Result<Self, Malformed>;
     /// As [`StateMachine::decode`], for a state that is too large to have its image in memory, too.
-    #[doc(hidden)]
     fn read(mut from: ImageReader<'_>, index: Index) -> Result<Self, Malformed> {
         Self::decode(from.rest()?, index)
     }
@@ -84,13 +79,11 @@ impl<M: StateMachine> State<M> {
     }
 
     /// As [`State::decode`]. An image that cannot be read counts as malformed.
-    #[doc(hidden)]
     pub fn of_image(image: &Image, index: Index) -> Result<State<M>, Malformed> {
         State::read(ImageReader::new(image), index)
     }
 
     /// Applies decided entries from the one at `from` on, as a replica does. Returns their [cost](StateMachine::cost).
-    #[doc(hidden)]
     pub fn replay(&mut self, from: Index, entries: &Entries) -> u64 {
         let mut cost = 0;
         for start in (0..entries.len()).step_by(PREFETCH_MAX) {
@@ -368,7 +361,6 @@ impl Image {
     }
 
     /// Returns a part of the bytes, or none if it cannot be read.
-    #[doc(hidden)]
     pub fn part(&self, part: Range<usize>) -> Option<Cow<'_, [u8]>> {
         self.bytes.read(part)
     }

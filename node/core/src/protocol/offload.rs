@@ -76,7 +76,6 @@ impl Offload {
     }
 }
 
-#[doc(hidden)]
 impl<M: StateMachine> Replica<M> {
     /// Limits the total [cost](StateMachine::cost) of the entries that are applied until the next call.
     /// The driver must then handle [`Replica::costly_entry`]. Returns what was left of the last limit.

@@ -13,7 +13,6 @@ use super::sequence_paxos::Role;
 /// The most by which the reply to a pull is enlarged.
 const PULL_FACTOR_MAX: usize = 32;
 
-#[doc(hidden)]
 impl<M: StateMachine> Replica<M> {
     /// Sets the first entry that the transport is still delivering to `peer`; none if it has delivered all. The next
     /// retransmission tick does not repeat entries in transit.

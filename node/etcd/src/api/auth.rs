@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use node::kv::mvcc::Span;
+use quorate_core::kv::mvcc::Span;
 use tonic::Code;
 
 use super::Client;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use node::kv::mvcc::{Check, Operation, Receipt, Refusal, Revision};
+use quorate_core::kv::mvcc::{Check, Operation, Receipt, Refusal, Revision};
 
 use crate::error::{Error, Result};
 use crate::front::{Front, Sender, State};

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use node::config::ID_MAX;
-use node::protocol::{self, Members, NodeId};
+use quorate_client::config::ID_MAX;
+use quorate_core::protocol::{self, Members, NodeId};
 use tonic::Code;
 
 use super::Client;

@@ -1,7 +1,7 @@
 //! Converts between etcd's messages and the types of the store.
 
 use bytes::{Bytes, BytesMut};
-use node::kv::mvcc::{
+use quorate_core::kv::mvcc::{
     Compare, Delete, Invalid, LeaseId, Pair, Put, Range, Refusal, Relation, Revision, SortOrder,
     SortTarget, Span, Step, StepReply, Target, Txn, TxnReply,
 };

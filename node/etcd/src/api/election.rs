@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::kv::mvcc::{Refusal, Revision};
+use quorate_core::kv::mvcc::{Refusal, Revision};
 
 use super::{Client, Messages, kv, lock};
 use crate::error::{Error, Result};

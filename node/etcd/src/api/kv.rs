@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Step, Txn};
 use prost::Message;
+use quorate_core::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Step, Txn};
 
 use super::reading::{Checked, Written, on_view};
 use super::{Client, convert};
@@ -145,7 +145,7 @@ fn checked(request: &TxnRequest, steps_max: usize, key_bytes_max: usize) -> Resu
         Invalid::EmptyKey => convert::missing_key(request).unwrap_or(Error::Invalid(invalid)),
         invalid => Error::Invalid(invalid),
     })?;
-    if node::internal::mark::is_put_by(&txn) {
+    if node::backup::mark::is_put_by(&txn) {
         return Err(Error::RESERVED_KEY);
     }
     Ok(txn)
@@ -230,7 +230,7 @@ mod tests {
 
     #[test]
     fn put_of_a_reserved_key_is_refused_in_any_branch() {
-        let put = PutRequest { key: node::internal::mark::KEY.into(), ..Default::default() };
+        let put = PutRequest { key: node::backup::mark::KEY.into(), ..Default::default() };
         let inner =
             TxnRequest { failure: of_step(Request::RequestPut(put)).success, ..Default::default() };
         let outer = of_step(Request::RequestTxn(inner));

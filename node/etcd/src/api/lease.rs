@@ -7,8 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::stream::FuturesOrdered;
 use futures_util::{FutureExt, StreamExt, stream};
-use node::kv::mvcc::{LeaseId, Operation, Refusal, TimerQuery};
-use node::protocol::Index;
+use quorate_core::kv::mvcc::{LeaseId, Operation, Refusal, TimerQuery};
+use quorate_core::protocol::Index;
 
 use super::{Client, Messages};
 use crate::error::{Error, Result};

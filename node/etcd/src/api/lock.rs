@@ -13,7 +13,7 @@
 use crate::front::Sender;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use node::kv::mvcc::{Refusal, Revision, Span};
+use quorate_core::kv::mvcc::{Refusal, Revision, Span};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;

@@ -1,6 +1,6 @@
 //! The status of this node, the alarm, hashes, and the maintenance that this store does not need.
 
-use node::kv::mvcc::Stamp;
+use quorate_core::kv::mvcc::Stamp;
 
 use super::Client;
 use crate::error::{Error, Result};

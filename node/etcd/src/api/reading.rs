@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use node::kv::mvcc::{Pair, Revision, Room, Txn};
+use quorate_core::kv::mvcc::{Pair, Revision, Room, Txn};
 
 use super::convert;
 use crate::error::{Error, Result};

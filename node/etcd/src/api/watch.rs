@@ -5,8 +5,8 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream};
-use node::kv::mvcc::{self, Changes, Compacted, Pair, Revision, Span, Watch};
 use prost::Message;
+use quorate_core::kv::mvcc::{self, Changes, Compacted, Pair, Revision, Span, Watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -465,7 +465,7 @@ fn old_pair<'a>(
 
 #[cfg(test)]
 mod tests {
-    use node::kv::mvcc::{Change, Stamp};
+    use quorate_core::kv::mvcc::{Change, Stamp};
 
     use super::*;
 

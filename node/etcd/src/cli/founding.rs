@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use node::config::Timing;
+use quorate_client::config::Timing;
 use quorate_terminal::duration::{self, Unit};
 
 use super::{Tls, Url};

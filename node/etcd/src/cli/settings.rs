@@ -89,7 +89,7 @@ pub fn complete(
     let forces = settings
         .iter()
         .any(|it| it.name == "force-new-cluster" && refused.contains(&it.as_written()));
-    let salvage = format!(". If no majority serves, {}", node::internal::advice::WITHOUT_MAJORITY);
+    let salvage = format!(". If no majority serves, {}", node::advice::WITHOUT_MAJORITY);
     match refused.is_empty() {
         true => Ok(completed),
         false => Err(format!(

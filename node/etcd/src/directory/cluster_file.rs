@@ -11,9 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use node::config::{CLUSTER_FILE, Cluster, Timing};
-use node::protocol::NodeId;
 use node::storage::{self, Disk};
+use quorate_client::config::{CLUSTER_FILE, Cluster, Timing};
+use quorate_core::protocol::NodeId;
 use serde_json::{Map, Value, json};
 use tokio::time::sleep;
 use tracing::warn;

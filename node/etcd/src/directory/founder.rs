@@ -6,11 +6,12 @@ use std::net::{Ipv6Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use node::config::{CLUSTER_FILE, SECRET_FILE, Secret, Timing};
-use node::internal::{Member, socket};
-use node::protocol::NodeId;
+use node::command_line::Member;
 use node::server;
 use node::storage::{self, Disk};
+use quorate_client::config::{CLUSTER_FILE, SECRET_FILE, Secret, Timing};
+use quorate_client::socket;
+use quorate_core::protocol::NodeId;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -262,7 +263,7 @@ impl Founder {
     ) -> Result<(), Failure> {
         self.write(dir, secret).map_err(failed(dir))?;
         cluster_file::set_timing(dir, timing).map_err(failed(dir))?;
-        node::internal::write_client_secret(&member.cluster, None)
+        node::config::write_client_secret(&member.cluster, None)
             .map_err(server::Failure::Config)?;
         if is_new && self.added.is_none() {
             match server::format(member, false) {

@@ -1,11 +1,11 @@
-//! Listens at the peer port for [survivors](node::internal::survivors), before this member founds a cluster.
+//! Listens at the peer port for [survivors](node::server::survivors), before this member founds a cluster.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use node::config::Timing;
-use node::internal::socket::Socket;
-pub use node::internal::survivors::{Survivors, listed};
+pub use node::server::survivors::{Survivors, listed};
+use quorate_client::config::Timing;
+use quorate_client::socket::Socket;
 use tracing::{info, warn};
 
 use crate::cli::Url;
@@ -24,7 +24,7 @@ pub fn listen(address: SocketAddr, own: &Url, timing: Timing) -> Result<Survivor
     if has_host_name {
         await_name(own);
     }
-    node::internal::survivors::listen(&mut socket, timing, has_host_name).map_err(failed)
+    node::server::survivors::listen(&mut socket, timing, has_host_name).map_err(failed)
 }
 
 fn await_name(own: &Url) {

@@ -4,8 +4,8 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use node::kv::mvcc::Refusal;
 use prost::Message;
+use quorate_core::kv::mvcc::Refusal;
 use tokio::time::sleep;
 use tonic::{Code, Status};
 

@@ -30,7 +30,7 @@ pub async fn copy(etcd: &Source<'_>) -> Result<Option<Vec<u8>>, Failure> {
             dir.display()
         ))
     };
-    let (mut file, mut written) = (node::internal::scratch(&dir).map_err(failed)?, Ok(()));
+    let (mut file, mut written) = (node::backup::scratch(&dir).map_err(failed)?, Ok(()));
     let mut write = |SnapshotResponse { blob, .. }| {
         written = file.write_all(&blob);
         written.is_ok()

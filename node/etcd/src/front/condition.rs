@@ -12,7 +12,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::protocol::Health;
+use quorate_core::protocol::Health;
 use tokio::time::sleep;
 use tracing::{info, warn};
 

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
-use node::internal::status;
-use node::internal::{Embedder, Observed};
-use node::kv::mvcc::TimerQuery;
-use node::protocol::NodeId;
+use node::driver::{Embedder, Observed};
+use quorate_client::status;
+use quorate_core::kv::mvcc::TimerQuery;
+use quorate_core::protocol::NodeId;
 
 use super::pump::Order;
 use super::{Condition, Front};
@@ -33,7 +33,7 @@ impl Embedder for Front {
         self.members.quota_bytes()
     }
 
-    fn pressure(&self) -> node::internal::Pressure {
+    fn pressure(&self) -> node::throttle::Pressure {
         *super::locked(&self.pressure)
     }
 

@@ -15,10 +15,9 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use node::client::Done;
-use node::internal::Question;
-use node::kv::mvcc::{LeaseId, TimerQuery, Timers, View};
-use node::protocol::Index;
+use quorate_client::client::{Done, Question};
+use quorate_core::kv::mvcc::{LeaseId, TimerQuery, Timers, View};
+use quorate_core::protocol::Index;
 use tokio::time::{sleep, timeout};
 
 use super::{Front, State, WAITING_BYTES, locked};

@@ -8,9 +8,9 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use node::internal::Proposer;
-use node::kv::mvcc::{LeaseId, Operation, Receipt};
-use node::protocol::{NodeId, Roster};
+use quorate_client::client::Proposer;
+use quorate_core::kv::mvcc::{LeaseId, Operation, Receipt};
+use quorate_core::protocol::{NodeId, Roster};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::sync::{Notify, oneshot};

@@ -6,10 +6,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use node::internal::ClusterId;
-use node::internal::Observed;
-use node::kv::mvcc::Revision;
-use node::protocol::{Health, Index, NodeId};
+use node::driver::Observed;
+use quorate_client::wire::ClusterId;
+use quorate_core::kv::mvcc::Revision;
+use quorate_core::protocol::{Health, Index, NodeId};
 use tokio::sync::Notify;
 
 use super::{State, locked};

@@ -10,11 +10,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use node::client::Done;
-use node::internal::Question;
+use quorate_client::client::{Done, Question};
 
-use node::internal::view::View;
-use node::protocol::{DiskId, Member, Members, NodeId, Roster};
+use quorate_client::view::View;
+use quorate_core::protocol::{DiskId, Member, Members, NodeId, Roster};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use tonic::Code;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use node::client::{Cause, Done, Outcome};
-use node::internal::{AtDeadline, Demand, Permit, Proposer, Question, Throttle, Unfinished};
-use node::kv::mvcc::{Receipt, Upgrade};
-use node::protocol::{Health, Index, NodeId};
+use node::throttle::{Demand, Permit, Throttle};
+use quorate_client::client::{AtDeadline, Cause, Done, Outcome, Proposer, Question, Unfinished};
+use quorate_core::kv::mvcc::{Receipt, Upgrade};
+use quorate_core::protocol::{Health, Index, NodeId};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use node::kv::mvcc::{Operation, Refusal};
+use quorate_core::kv::mvcc::{Operation, Refusal};
 use tokio::time::sleep;
 use tonic::Code;
 use tracing::info;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::Shared;
-use node::kv::mvcc::{LeaseId, Receipt};
+use quorate_core::kv::mvcc::{LeaseId, Receipt};
 use tokio::sync::oneshot;
 
 use super::Reserved;
@@ -140,7 +140,7 @@ impl Renewals {
 
 #[cfg(test)]
 mod tests {
-    use node::protocol::Index;
+    use quorate_core::protocol::Index;
 
     use super::super::Budget;
     use super::*;

@@ -5,7 +5,7 @@
 
 use std::net::SocketAddr;
 
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::State;

@@ -1,10 +1,11 @@
 //! The state of the node after a turn.
 
-use node::internal::ClusterId;
-use node::internal::{Observed, mark};
-use node::kv::Store;
-use node::kv::mvcc::{Revision, View};
-use node::protocol::{Health, Index, NodeId, Roster};
+use node::backup::mark;
+use node::driver::Observed;
+use quorate_client::wire::ClusterId;
+use quorate_core::kv::Store;
+use quorate_core::kv::mvcc::{Revision, View};
+use quorate_core::protocol::{Health, Index, NodeId, Roster};
 
 use crate::error::{Error, Result};
 use crate::users::Users;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::kv::mvcc::Upgrade;
-use node::protocol::NodeId;
+use quorate_core::kv::mvcc::Upgrade;
+use quorate_core::protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
 
-use node::kv::mvcc::{Change, Changes, Revision, Span};
+use quorate_core::kv::mvcc::{Change, Changes, Revision, Span};
 use tokio::sync::Notify;
 
 use super::{Mailbox, State, locked};

@@ -4,8 +4,8 @@
 use std::any::TypeId;
 
 use bytes::Buf;
-use node::kv::mvcc::{Invalid, STEPS_MAX};
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
+use quorate_core::kv::mvcc::{Invalid, STEPS_MAX};
 
 use crate::error::{Error, Result};
 use crate::proto::{MemberAddRequest, MemberUpdateRequest, TxnRequest, WatchRequest};

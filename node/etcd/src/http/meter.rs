@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
-use node::internal::metrics::Histogram;
+use node::metrics::Histogram;
 use tonic::Code;
 
 use crate::error::Error;

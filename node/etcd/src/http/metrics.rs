@@ -16,7 +16,7 @@ mod of_etcd;
 use std::sync::Arc;
 
 use http::{HeaderValue, StatusCode, header};
-use node::internal::metrics::{CONTENT_TYPE, Kind, Page};
+use node::metrics::{CONTENT_TYPE, Kind, Page};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::{fs, io};
 
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::caller::Caller;

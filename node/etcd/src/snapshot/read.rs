@@ -5,9 +5,10 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::ops::ControlFlow::{Break, Continue};
 
-use node::internal::{Head, put_bytes};
-use node::kv::mvcc::{GUARD, LeaseId, Revision};
+use node::backup::Head;
 use prost::Message;
+use quorate_core::bytes::put_bytes;
+use quorate_core::kv::mvcc::{GUARD, LeaseId, Revision};
 use ring::digest::{Context, SHA256};
 
 use super::bolt::Reader;

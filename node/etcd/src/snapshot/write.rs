@@ -3,10 +3,10 @@
 use std::io::{self, Write};
 
 use bytes::Bytes;
-use node::internal::mark;
-use node::kv::mvcc::{Changes, Pair, Revision, Span, Stamp, View};
-use node::protocol::Index;
+use node::backup::mark;
 use prost::Message;
+use quorate_core::kv::mvcc::{Changes, Pair, Revision, Span, Stamp, View};
+use quorate_core::protocol::Index;
 use ring::digest::{Context, SHA256};
 
 use super::bolt::{Meta, Writer};
@@ -166,10 +166,10 @@ impl<W: Write> Write for Hashing<W> {
 
 #[cfg(test)]
 mod tests {
-    use node::kv::mvcc::Upgrade;
-    use node::kv::{Command, Operation, Store};
-    use node::protocol::StateMachine;
-    use node::wire::SessionId;
+    use quorate_client::wire::SessionId;
+    use quorate_core::kv::mvcc::Upgrade;
+    use quorate_core::kv::{Command, Operation, Store};
+    use quorate_core::protocol::StateMachine;
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 
-use node::kv::mvcc::{Lease, Span, Step, Txn};
+use quorate_core::kv::mvcc::{Lease, Span, Step, Txn};
 
 use super::{ROOT, Users};
 use crate::error::{Error, Result};

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output};
 use std::time::{Duration, Instant};
 
-use node::cli::Member;
+use node::command_line::Member;
 use node::config::Init;
-use node::protocol::NodeId;
+use quorate_core::protocol::NodeId;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
@@ -217,7 +217,7 @@ impl Cluster {
 pub fn init(dir: &Path, group_count: u32) -> PathBuf {
     let (dir, name) = (dir.to_owned(), "test".to_owned());
     let init = Init { nodes: 3, dir, group_count, replication: None, base_port: None, name };
-    let file = node::internal::init_with(&init, true).unwrap();
+    let file = node::config::init_with(&init, true).unwrap();
     addresses::make_private(&init.dir);
     file
 }

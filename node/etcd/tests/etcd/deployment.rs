@@ -84,7 +84,7 @@ async fn member_adopts_a_peer_url_at_a_later_start_and_grows() {
 
 #[tokio::test]
 async fn single_member_serves_although_nothing_answers_at_its_peer_url() {
-    let ip = node::internal::private_ip().unwrap();
+    let ip = quorate_client::loopback::private_ip().unwrap();
     let advertised = format!("--initial-advertise-peer-urls=http://{ip}:2390");
     let listened = format!("--listen-peer-urls=http://{ip}:2380");
     let (_node, client, _dir) = Node::single(&[&advertised, &listened, FAST]).await;
@@ -129,7 +129,7 @@ async fn machine_at_another_address_is_told_why_it_gets_no_secret() {
         first.ready().await.add(&b, true).await.unwrap();
 
         founders.members += &format!(",b={b}");
-        let elsewhere = node::internal::private_ip().unwrap();
+        let elsewhere = quorate_client::loopback::private_ip().unwrap();
         let listened = format!("--listen-peer-urls={scheme}://{elsewhere}:2381");
         logs(&founders.launch("b", &[tls, &[JOINS, &listened]].concat()), cause).await;
         assert!(!founders.dir.path().join("b.quorate/cluster.secret").exists());
@@ -149,7 +149,7 @@ async fn flag_of_etcd_lets_members_connect_from_other_addresses() {
     first.ready().await.add(&b, true).await.unwrap();
 
     founders.members += &format!(",b={b}");
-    let elsewhere = node::internal::private_ip().unwrap();
+    let elsewhere = quorate_client::loopback::private_ip().unwrap();
     let listened = format!("--listen-peer-urls=https://{elsewhere}:2381");
     let _second = founders.launch("b", &[&flags[..], &[JOINS, &listened]].concat()).serving().await;
     let file = |name: &str| founders.dir.path().join(name);
@@ -217,7 +217,7 @@ async fn member_with_a_cluster_of_its_own_adopts_no_url_at_which_others_wait() {
 
 #[tokio::test]
 async fn directory_with_a_peer_url_starts_with_the_timing_of_etcd() {
-    let url = format!("http://{}:2380", node::internal::private_ip().unwrap());
+    let url = format!("http://{}:2380", quorate_client::loopback::private_ip().unwrap());
     let (_node, _client, dir) = Node::single(&["--initial-advertise-peer-urls", &url]).await;
     let file = fs::read(dir.path().join("default.quorate/cluster.json")).unwrap();
     let timing = &serde_json::from_slice::<serde_json::Value>(&file).unwrap()["timing"];

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use node::client::Outcome;
+use quorate_client::client::Outcome;
 use rustix::process::Signal;
 use serde_json::json;
 use tokio::time::timeout;
@@ -191,12 +191,16 @@ async fn idle_node_writes_at_a_new_leader_after_its_session_was_evicted() {
     let (idle, next) = (&clients[(at + 1) % 3], (at + 2) % 3);
     idle.put("k", "before").await;
     let (file, secret) =
-        node::client::Cluster::load(&cluster.dir.path().join("cluster.json")).unwrap();
+        quorate_client::client::Cluster::load(&cluster.dir.path().join("cluster.json")).unwrap();
     let open_session = || {
-        let client = node::client::Client::connect(&file, secret.as_ref(), Duration::from_secs(60));
+        let client = quorate_client::client::Client::connect(
+            &file,
+            secret.as_ref(),
+            Duration::from_secs(60),
+        );
         assert!(matches!(client.unwrap().put(b"other", b""), Outcome::Ok(())));
     };
-    let count = node::session::Limits::default().sessions_max / 32 + 1;
+    let count = quorate_core::session::Limits::default().sessions_max / 32 + 1;
     std::thread::scope(|scope| {
         for _ in 0..32 {
             scope.spawn(|| (0..count).for_each(|_| open_session()));

@@ -27,7 +27,7 @@ pub struct Founders {
 
 impl Founders {
     pub fn new(scheme: &str) -> Founders {
-        let ip = node::internal::private_ip().unwrap().to_string();
+        let ip = quorate_client::loopback::private_ip().unwrap().to_string();
         let members = [("b", 2381), ("a", 2380), ("c", 2382)];
         let members =
             members.map(|(name, port)| format!("{name}={scheme}://{ip}:{port}")).join(",");

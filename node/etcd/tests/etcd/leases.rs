@@ -4,10 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use node::client::{Done, Outcome, Request};
-use node::internal::{Proposer, Question, mark};
-use node::kv::mvcc::{self, TimerQuery};
-use node::protocol::{Index, NodeId};
+use node::backup::mark;
+use quorate_client::client::{Done, Outcome, Proposer, Question, Request};
+use quorate_core::kv::mvcc::{self, TimerQuery};
+use quorate_core::protocol::{Index, NodeId};
 use rustix::process::Signal;
 use tonic::Code;
 
@@ -18,7 +18,7 @@ use crate::proto::*;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn restorer(file: &Path) -> Proposer {
-    let (cluster, secret) = node::client::Cluster::load(file).unwrap();
+    let (cluster, secret) = quorate_client::client::Cluster::load(file).unwrap();
     Proposer::connect_for_restore(&cluster, secret.as_ref(), TIMEOUT).unwrap()
 }
 

@@ -45,7 +45,7 @@ fn sample() -> TempDir {
     let logs = [1, 2, 3].map(|id| format!("n{id}/wal-0000000000000001.log"));
     let dir = copy_of("level-2/cluster", ".", &logs);
     let mut file = pinned("level-2/cluster/cluster.json");
-    for (id, free) in (1..).zip(node::internal::free_addresses(3).unwrap()) {
+    for (id, free) in (1..).zip(quorate_client::loopback::free_addresses(3).unwrap()) {
         file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
     }
     fs::write(dir.path().join("cluster.json"), file).unwrap();
@@ -93,7 +93,8 @@ async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
 /// Copies the samples of 0.3, and gives its member a free port.
 fn sample_of_0_3() -> TempDir {
     let dir = copy_of("../0.3", "member", &["member/data/wal-0000000000000003.log"]);
-    let (member, free) = (dir.path().join("member"), node::internal::free_addresses(1).unwrap()[0]);
+    let (member, free) =
+        (dir.path().join("member"), quorate_client::loopback::free_addresses(1).unwrap()[0]);
     for path in ["cluster.json", "members.json"].map(|name| member.join(name)) {
         let text = fs::read_to_string(&path).unwrap();
         fs::write(path, text.replace("127.0.0.1:27101", &free.to_string())).unwrap();
@@ -143,7 +144,7 @@ async fn backups_of_0_3_have_their_users() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
-    let free = node::internal::free_addresses(3).unwrap();
+    let free = quorate_client::loopback::free_addresses(3).unwrap();
     let members = format!("a=http://{},b=http://{},c=http://{}", free[0], free[1], free[2]);
     let mut dirs = Vec::new();
     let mut nodes = Vec::new();
@@ -174,7 +175,7 @@ async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
 /// Starts the only member of a cluster on a copy of its directory, with a free port.
 async fn start_member(sample: &str) -> (TempDir, Node) {
     let dir = copy_of(sample, ".", &["data/wal-0000000000000001.log"]);
-    let free = node::internal::free_addresses(1).unwrap()[0].to_string();
+    let free = quorate_client::loopback::free_addresses(1).unwrap()[0].to_string();
     for path in ["cluster.json", "members.json"].map(|name| dir.path().join(name)) {
         let text = fs::read_to_string(&path).unwrap();
         fs::write(path, text.replace("127.0.0.1:27101", &free)).unwrap();

@@ -6,9 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use node::client::{self, Outcome};
-use node::internal::Proposer;
-use node::kv::mvcc::Upgrade;
+use quorate_client::client::{self, Outcome, Proposer};
+use quorate_core::kv::mvcc::Upgrade;
 use rustix::process::Signal;
 use serde_json::Value;
 use tonic::Code;
@@ -112,7 +111,7 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
 
 #[tokio::test]
 async fn urls_for_http_are_served_and_equal_urls_once() {
-    let (dir, ip) = (tempfile::tempdir().unwrap(), node::internal::private_ip().unwrap());
+    let (dir, ip) = (tempfile::tempdir().unwrap(), quorate_client::loopback::private_ip().unwrap());
     let flags = [
         format!("--listen-client-urls=http://{ip}:2379,http://{ip}:2379"),
         String::from("--listen-client-http-urls=http://127.0.0.1:0"),
@@ -229,7 +228,7 @@ async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
     copy(sample, dir.path());
     let file = dir.path().join("cluster.json");
     let mut text: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
-    for (at, free) in node::internal::free_addresses(3).unwrap().into_iter().enumerate() {
+    for (at, free) in quorate_client::loopback::free_addresses(3).unwrap().into_iter().enumerate() {
         text["nodes"][at]["address"] = free.to_string().into();
     }
     fs::write(&file, text.to_string()).unwrap();

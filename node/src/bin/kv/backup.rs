@@ -16,12 +16,11 @@ mod verified;
 
 use super::{Kv, Report, Stop, status};
 use download::Download;
-use node::backup::{self, Writer};
-use node::client::{Done, Outcome, Page, Request};
-use node::internal::counted;
-use node::internal::{Head, mark, pages};
-use node::kv::mvcc::{LeaseId, Revision};
-use node::wire::GroupId;
+use node::backup::{self, Head, Writer, mark, pages};
+use quorate_client::client::{Done, Outcome, Page, Request};
+use quorate_client::wire::GroupId;
+use quorate_core::kv::mvcc::{LeaseId, Revision};
+use quorate_terminal::counted;
 use serde_json::json;
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
@@ -137,7 +136,7 @@ impl Kv {
         let leases = pages::leases(&leases.unwrap_or_default()).collect();
         writer.set_head(&Head { revision, leases, users });
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
-            for pair in node::internal::stamped(&joiner.add(piece)) {
+            for pair in node::backup::stamped(&joiner.add(piece)) {
                 let (key, stamp, value) = pair.map_err(malformed)?;
                 refuse_mark(key)?;
                 if has_leases || stamp.lease == LeaseId::NONE {

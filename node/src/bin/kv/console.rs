@@ -12,7 +12,8 @@ use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::sync::LazyLock;
 
 use clap::CommandFactory;
-use node::internal::{BAD_ARGUMENTS, KvOptions};
+use node::command_line::KvOptions;
+use quorate_terminal::BAD_ARGUMENTS;
 use rustyline::Editor;
 use rustyline::error::ReadlineError;
 use rustyline::history::DefaultHistory;
@@ -20,7 +21,7 @@ use serde_json::json;
 
 use super::{Exit, Kv, OK, Stop, complain};
 use completion::Commands;
-use node::internal::{KvLine, parse_kv};
+use node::command_line::{KvLine, parse_kv};
 use words::Words;
 
 /// The limit for the text of a piped command, so that an unclosed quote cannot fill the memory. The

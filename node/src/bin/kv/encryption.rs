@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use node::internal::status::{Datagrams, Status};
-use node::wire::NodeId;
+use quorate_client::status::{Datagrams, Status};
+use quorate_client::wire::NodeId;
 
 use super::status::{NoStatus, Statuses};
 

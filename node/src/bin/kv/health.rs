@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::time::Duration;
 
-use node::client::{Cause, Completion, Done, Failure, Outcome, Pipeline, Request, Table};
-use node::internal::counted;
-use node::internal::mark;
-use node::internal::status::{Replica, STALLED_MS_MIN, Status};
-use node::wire::{GroupId, NodeId};
+use node::backup::mark;
+use quorate_client::client::{Cause, Completion, Done, Failure, Outcome, Pipeline, Request, Table};
+use quorate_client::status::{Replica, STALLED_MS_MIN, Status};
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_terminal::counted;
 use serde_json::{Value, json};
 
 use super::{FAILED, Kv, OK, Stop, complain, no_reply};

@@ -4,9 +4,9 @@
 //! repeats the request until the node itself reports the new leader.
 
 use super::{Kv, Report, STATUS_TIMEOUT_MAX, Stop, no_reply};
-use node::client::{Completion, Done, Outcome, Pipeline, Request, Route};
-use node::internal::counted;
-use node::wire::{GroupId, NodeId};
+use quorate_client::client::{Completion, Done, Outcome, Pipeline, Request, Route};
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_terminal::counted;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::thread;

@@ -23,14 +23,16 @@ use std::time::Duration;
 
 use backup::Continuation;
 use clap::CommandFactory;
-use node::client::{
+use node::backup::mark;
+use node::command_line::{KvOptions, LeaderCommand};
+use quorate_client::client::{
     Cause, Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
-use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand, mark};
-use node::wire::{GroupId, NodeId};
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_terminal::BAD_ARGUMENTS;
 use serde_json::{Value, json};
 
-use node::internal::{KvCommand as Command, KvLine, is_stream, parse_kv};
+use node::command_line::{KvCommand as Command, KvLine, is_stream, parse_kv};
 use status::NoStatus;
 
 /// Exit codes of commands; `--help` lists them.
@@ -324,7 +326,7 @@ impl Kv {
             Outcome::Fail(failure) => {
                 let remedy = match failure {
                     _ if has_no_reply => format!("; {}", no_reply::of_leader(&self.cluster)),
-                    Failure::TooLarge { size_bytes_max: 1.. } => format!("; {SHORTEN}"),
+                    Failure::TooLarge { .. } => format!("; {SHORTEN}"),
                     _ => String::new(),
                 };
                 writeln!(io::stderr(), "kv: {failure}{remedy}")
@@ -448,9 +450,13 @@ fn to_json(outcome: &Outcome<Output>) -> Value {
         Outcome::Fail(Failure::TooLarge { size_bytes_max }) => {
             json!({"outcome": "fail", "why": "too-large", "size_bytes_max": size_bytes_max})
         }
+        Outcome::Fail(Failure::NoRoom) => {
+            json!({"outcome": "fail", "why": "too-large", "size_bytes_max": 0})
+        }
         Outcome::Fail(Failure::NotSent(why)) => {
             json!({"outcome": "fail", "why": "not-sent", "cause": why.to_string()})
         }
+        Outcome::Fail(other) => json!({"outcome": "fail", "why": other.to_string()}),
         Outcome::Indeterminate(why) => {
             json!({"outcome": "indeterminate", "why": why.to_string()})
         }

@@ -16,13 +16,14 @@ use std::net::SocketAddr;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use node::client::{
+use node::command_line::MemberCommand;
+use quorate_client::client::{
     Cause, Cluster, Completion, Done, Mismatch, Outcome, Pipeline, Request, Secret,
 };
-use node::internal::view::{Refused, View};
-use node::internal::{MemberCommand, counted};
-use node::protocol::{DiskId, Member, Members, Roster};
-use node::wire::{GroupId, NodeId};
+use quorate_client::view::{Refused, View};
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_core::protocol::{DiskId, Member, Members, Roster};
+use quorate_terminal::counted;
 use serde_json::json;
 
 use super::{INDETERMINATE, Kv, Report, Stop, no_reply};
@@ -247,7 +248,8 @@ impl Operator<'_> {
             let node = NodeId(tag as u16);
             let cause =
                 if let Outcome::Indeterminate(cause) = outcome { Some(cause) } else { None };
-            let mismatch = cause.and_then(Cause::mismatch);
+            let mismatch =
+                if let Some(Cause::Refused(mismatch)) = cause { Some(mismatch) } else { None };
             self.mismatches.remove(&node);
             self.mismatches.extend(mismatch.map(|mismatch| (node, mismatch)));
             let is_silent = cause == Some(Cause::NoReply) || mismatch.is_some();
@@ -294,7 +296,7 @@ impl Operator<'_> {
             }
             if Instant::now() >= until {
                 let why = match (views.is_empty(), self.mismatches.values().next()) {
-                    (true, Some(mismatch)) => Cause::from(*mismatch).to_string(),
+                    (true, Some(mismatch)) => Cause::Refused(*mismatch).to_string(),
                     (true, None) => format!(
                         "no node replies; tried {}; start the nodes, or check that this cluster \
                          file names their cluster and the current address of a member",

@@ -1,9 +1,8 @@
 //! The end of a message about nodes that do not reply: the addresses that `kv` has tried, and the
 //! next step.
 
-use node::config::{Cluster, Node};
-use node::internal::is_unresolved;
-use node::wire::NodeId;
+use quorate_client::config::{Cluster, Node, is_unresolved};
+use quorate_client::wire::NodeId;
 
 use super::{Kv, complain};
 

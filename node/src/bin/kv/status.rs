@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
 
-use node::client::{Cause, Failure};
-use node::internal::advice::{self, FORMAT_AGAIN, MAKE_ROOM};
-use node::internal::status::Status;
-use node::wire::{Mismatch, NodeId};
+use node::advice::{self, FORMAT_AGAIN, MAKE_ROOM};
+use quorate_client::client::{Cause, Failure};
+use quorate_client::status::Status;
+use quorate_client::wire::{Mismatch, NodeId};
 use serde_json::{Value, json};
 
 use super::health::NO_ROOM;
@@ -31,7 +31,7 @@ impl NoStatus {
     pub fn has_other_secret(&self) -> bool {
         match self {
             NoStatus::Unanswered(cause) | NoStatus::Failed(Failure::NotSent(cause)) => {
-                cause.mismatch() == Some(Mismatch::Secret)
+                *cause == Cause::Refused(Mismatch::Secret)
             }
             _ => false,
         }
@@ -158,7 +158,7 @@ fn lack_of_room(node: NodeId, status: &Status) -> String {
         0 => String::new(),
         count => format!(
             "{node} takes no writes in {}: its log is full until a snapshot is saved; check its disk\n",
-            node::internal::counted(count, "group")
+            quorate_terminal::counted(count, "group")
         ),
     }
 }

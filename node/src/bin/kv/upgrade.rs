@@ -1,8 +1,7 @@
 //! `kv upgrade`: raises a cluster to level 2.
 
-use node::client::Cause;
-use node::internal::{Proposer, Unfinished};
-use node::kv::mvcc::{HISTORY_BYTES, Receipt, Revision, Upgrade};
+use quorate_client::client::{Cause, Proposer, Unfinished};
+use quorate_core::kv::mvcc::{HISTORY_BYTES, Receipt, Revision, Upgrade};
 use serde_json::json;
 
 use super::{Kv, Report, Stop};

@@ -6,12 +6,12 @@ use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use node::client::{Failure, Outcome};
-use node::config::Limits;
-use node::wire::PAIR_BYTES_MAX;
+use quorate_client::client::{Failure, Outcome};
+use quorate_client::config::Limits;
+use quorate_client::wire::PAIR_BYTES_MAX;
 
 use super::Stop;
-use node::internal::is_stream;
+use node::command_line::is_stream;
 
 /// Reads a value from a file or from standard input. Stops one byte after `bytes_max`: then the
 /// client refuses the value, and an endless input does not fill the memory.

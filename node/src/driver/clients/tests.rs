@@ -71,7 +71,7 @@ fn new_address_replaces_the_one_idle_for_longest() {
 #[test]
 fn client_whose_session_was_evicted_need_not_repeat_its_write() {
     let mut clients = Clients::new(DATAGRAM_BYTES);
-    let sessions_max = crate::session::Limits::default().sessions_max as usize;
+    let sessions_max = quorate_core::session::Limits::default().sessions_max as usize;
     for port in 0..3 * sessions_max {
         request(&mut clients, port);
     }

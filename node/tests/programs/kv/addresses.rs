@@ -100,7 +100,7 @@ fn running_clients_follow_the_cluster_to_other_nodes() {
 fn node_starts_before_the_name_of_another_resolves_and_finds_it_later() {
     let temporary = cluster(2);
     let dir = temporary.path();
-    let free = node::internal::free_ports([127, 0, 0, 1].into(), 2).expect("ports");
+    let free = quorate_client::loopback::free_ports([127, 0, 0, 1].into(), 2).expect("ports");
     free.iter().copied().for_each(wait_until_free);
     let names: Vec<String> = free.iter().map(|it| format!("localhost:{}", it.port())).collect();
     edit(dir, |file| {
@@ -137,7 +137,7 @@ fn node_whose_own_name_does_not_resolve_names_it_and_changes_nothing() {
 fn node_may_listen_on_all_addresses_only_with_a_secret() {
     let temporary = cluster(1);
     let dir = temporary.path();
-    let free = node::internal::free_ports([0, 0, 0, 0].into(), 1).expect("a port")[0];
+    let free = quorate_client::loopback::free_ports([0, 0, 0, 0].into(), 1).expect("a port")[0];
     wait_until_free(free);
     let port = free.port();
     edit(dir, |file| file["nodes"][0]["address"] = format!("127.0.0.1:{port}").into());

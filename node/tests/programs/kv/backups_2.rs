@@ -5,11 +5,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use node::backup::{self, Reader, Writer};
-use node::client::{Client, Cluster, Failure, Outcome, Request};
-use node::internal::Head;
-use node::kv::mvcc::{LeaseId, Operation, Refusal, Stamp};
-use node::wire::GroupId;
+use node::backup::{self, Head, Reader, Writer};
+use quorate_client::client::{Client, Cluster, Failure, Outcome, Request};
+use quorate_client::wire::GroupId;
+use quorate_core::kv::mvcc::{LeaseId, Operation, Refusal, Stamp};
 use serde_json::json;
 
 use super::levels::{propose, put, succeeded, upgraded};
@@ -26,7 +25,7 @@ fn text(path: &Path) -> &str {
 fn read(file: &Path) -> (Option<Head>, Pairs) {
     let (mut reader, mut all) = (Reader::open(file).expect("a backup"), Vec::new());
     while let Some(block) = reader.stored_block().expect("intact") {
-        let pairs = node::internal::stamped(&block).flatten();
+        let pairs = node::backup::stamped(&block).flatten();
         all.extend(pairs.map(|(key, stamp, value)| (key.to_vec(), stamp, value.to_vec())));
     }
     (reader.head().cloned(), all)
@@ -130,7 +129,9 @@ fn client_of_format_1_gets_all_pairs_or_an_error() {
         let index = put(dir.path(), key, value, LeaseId::NONE).applied.0;
         client.run(Request::Page { group: GroupId(0), index, from: b"" })
     };
-    let Outcome::Ok(node::client::Done::Page(small)) = page(b"a", b"v") else { panic!("no page") };
+    let Outcome::Ok(quorate_client::client::Done::Page(small)) = page(b"a", b"v") else {
+        panic!("no page")
+    };
     assert!(backup::pairs(&small.pairs).flatten().eq([(&b"a"[..], &b"v"[..])]));
     let refused = Outcome::Fail(Failure::TooLarge { size_bytes_max: 65_536 });
     assert_eq!(page(b"b", &[7; 65_536]), refused);

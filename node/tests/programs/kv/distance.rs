@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use node::backup::{BLOCK_BYTES, Reader};
-use node::client::{Client, Cluster, Outcome};
+use quorate_client::client::{Client, Cluster, Outcome};
 
 use super::levels::succeeded;
 use super::{Process, cluster, cluster_file, kv_of, serving};

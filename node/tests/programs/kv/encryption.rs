@@ -3,7 +3,7 @@
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use node::wire::{CLIENT, DATAGRAM_BYTES, Keys, Packer, RequestBody};
+use quorate_client::wire::{CLIENT, DATAGRAM_BYTES, Keys, Packer, RequestBody};
 
 use super::addresses::{client, done};
 use super::*;
@@ -38,7 +38,9 @@ fn send_unencrypted(dir: &Path) {
     let keys = Keys::new(secret.expect("one").bytes(), cluster.tag(), CLIENT, [NodeId(1)]);
     let mut packer = Packer::new(&keys, NodeId(1), 1, 0, DATAGRAM_BYTES);
     let (group, body) = (GroupId(0), RequestBody::Status);
-    packer.request(&node::wire::Request { client: 1, number: 1, group, body }).expect("small");
+    packer
+        .request(&quorate_client::wire::Request { client: 1, number: 1, group, body })
+        .expect("small");
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
     for run in packer.seal(1) {
         socket.send_to(run.contents, cluster.nodes[0].address).expect("loopback");
@@ -180,7 +182,8 @@ fn busy_client_follows_a_secret_that_arrives_only_after_the_old_one_is_gone() {
     let (cluster, secret) = Cluster::load(&dir.join("cluster.json")).expect("valid");
     let timeout = Duration::from_secs(60);
     let mut pipeline =
-        node::client::Pipeline::connect(&cluster, secret.as_ref(), timeout).expect("a socket");
+        quorate_client::client::Pipeline::connect(&cluster, secret.as_ref(), timeout)
+            .expect("a socket");
     let mut write_many = || {
         (0..64)
             .for_each(|tag| pipeline.submit(tag, Request::Put { key: b"k", value: &[7; 2_000] }));

@@ -3,9 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use node::client::Cluster;
-use node::internal::Proposer;
-use node::kv::mvcc::{LeaseId, Operation, Put, Receipt, Step, Txn};
+use quorate_client::client::{Cluster, Proposer};
+use quorate_core::kv::mvcc::{LeaseId, Operation, Put, Receipt, Step, Txn};
 use serde_json::{Value, json};
 
 use super::{Process, cluster, cluster_of_groups, kv, launch, ran, serving, start};

@@ -2,8 +2,10 @@
 
 use super::addresses::{add, client, done};
 use super::*;
-use node::client::{Cause, Failure, Mismatch};
-use node::wire::{self, CLIENT, Keys, Operation, Packer, Packet, Reply, ResponseBody, SessionId};
+use quorate_client::client::{Cause, Failure, Mismatch};
+use quorate_client::wire::{
+    self, CLIENT, Keys, Operation, Packer, Packet, Reply, ResponseBody, SessionId,
+};
 
 /// Stops the only founder, and formats and starts it again.
 fn format_again(dir: &Path, node: Process) -> Process {
@@ -76,7 +78,7 @@ fn client_of_an_earlier_life_is_refused_and_its_write_is_not_acknowledged() {
     else {
         panic!("the write was not refused");
     };
-    assert_eq!(cause.mismatch(), Some(Mismatch::ClusterId));
+    assert_eq!(cause, Cause::Refused(Mismatch::ClusterId));
     assert_eq!(new.get(b"k"), Outcome::Fail(Failure::Missing));
 }
 
@@ -161,5 +163,4 @@ fn client_with_other_files_gets_the_reason_instead_of_a_timeout() {
     refused("local", 1, "the nodes have another secret; copy client.secret");
     refused("other", 1, "a cluster with another name");
     refused("local", 2, "another node runs at the address");
-    assert_eq!(Cause::NoReply.mismatch(), None);
 }

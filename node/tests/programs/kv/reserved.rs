@@ -3,11 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use node::backup::Writer;
-use node::client::{Cause, Client, Cluster, Failure, Outcome, Request};
-use node::internal::{Head, Proposer, mark};
-use node::kv::mvcc::{LeaseId, Stamp};
+use node::backup::{Head, Writer, mark};
+use quorate_client::client::{Cause, Client, Cluster, Failure, Outcome, Proposer, Request};
 use quorate_core::bytes::put_bytes;
+use quorate_core::kv::mvcc::{LeaseId, Stamp};
 
 use super::addresses::done;
 use super::{cluster, cluster_of_groups, kv, ran, serving};
@@ -50,10 +49,7 @@ fn clients_cannot_mark_a_store_that_has_keys() {
     let (cluster, secret) = Cluster::load(&dir.path().join("cluster.json")).unwrap();
     let timeout = Duration::from_secs(60);
     let mut client = Client::connect(&cluster, secret.as_ref(), timeout).unwrap();
-    assert_eq!(
-        client.put(mark::KEY, &[0; 8]),
-        Outcome::Fail(Failure::NotSent(Cause::RESERVED_KEY))
-    );
+    assert_eq!(client.put(mark::KEY, &[0; 8]), Outcome::Fail(Failure::NotSent(Cause::ReservedKey)));
     assert_eq!(client.put(b"k", b"v"), Outcome::Ok(()));
 
     // As a restore would set the mark.

@@ -5,8 +5,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use node::protocol::{GroupId, Index};
 use node::snapshot;
+use quorate_core::protocol::{GroupId, Index};
 
 use super::{cluster, cluster_file, cluster_of_groups, kv, launch, ran, start};
 

@@ -4,15 +4,14 @@
 use std::fs;
 use std::path::PathBuf;
 
-use node::backup::{Reader, Writer};
-use node::internal::Head;
-use node::kv::mvcc::{
+use node::backup::{Head, Reader, Writer};
+use quorate_client::wire::SessionId;
+use quorate_core::kv::mvcc::{
     Check, Command, Compare, Delete, GUARD, Horizon, LeaseId, Operation, Put, Range, Receipt,
     Relation, Span, Stamp, Step, Target, Txn, Upgrade,
 };
-use node::kv::{self, Store};
-use node::protocol::{Index, StateMachine};
-use node::wire::SessionId;
+use quorate_core::kv::{self, Store};
+use quorate_core::protocol::{Index, StateMachine};
 
 const LEASE: LeaseId = LeaseId(7);
 

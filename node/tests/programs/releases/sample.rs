@@ -1,7 +1,7 @@
 //! A copy of the cluster of a release, and the programs that run on it.
 
 use node::backup;
-use node::client::{Client, Cluster, Failure, Outcome};
+use quorate_client::client::{Client, Cluster, Failure, Outcome};
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -63,7 +63,8 @@ impl Sample {
         let sample = Sample(tempfile::tempdir().expect("a directory"));
         copy(&dir_of(release).join("cluster"), sample.0.path());
         let mut file = pinned(release, "cluster/cluster.json");
-        for (id, free) in (1..).zip(node::internal::free_addresses(3).expect("addresses")) {
+        for (id, free) in (1..).zip(quorate_client::loopback::free_addresses(3).expect("addresses"))
+        {
             file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
         }
         fs::write(sample.path("cluster.json"), file).expect("it is ours");

@@ -2,9 +2,8 @@
 
 use fastrand::Rng;
 use quorate_consistency::history::{self, Keyed, Pairing, Rank};
-use quorate_consistency::internal::{Cause, Causes, Classified, check_with_causes};
 use quorate_consistency::linearizability::Bounds;
-use quorate_consistency::objects::Kind;
+use quorate_consistency::objects::{Cause, Causes, Classified, Kind, check_with_causes};
 
 use super::{Claims, Step, assert_true_claims, has_order};
 

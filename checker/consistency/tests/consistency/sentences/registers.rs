@@ -3,8 +3,9 @@
 use fastrand::Rng;
 use quorate_consistency::explain::Explainer;
 use quorate_consistency::history::{Action, Fault, History, Operation, Rank, Seen, Value};
-use quorate_consistency::internal::{narrow_to_missed_writes, observed};
-use quorate_consistency::linearizability::{Bounds, Cause, Evidence, Verdict, Violation, check};
+use quorate_consistency::linearizability::{
+    Bounds, Cause, Evidence, Verdict, Violation, check, narrow_to_missed_writes, observed,
+};
 use stateright::semantics::SequentialSpec;
 
 use super::{Claims, Step, assert_true_claims, has_order};

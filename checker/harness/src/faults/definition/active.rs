@@ -7,8 +7,9 @@ use std::io;
 
 use quorate_client::wire::NodeId;
 
-use super::cluster::{Cluster, EventKind};
-use super::controls::{Controls, CrashRequest};
+use super::cluster::Cluster;
+use super::cluster::CrashRequest;
+use super::events::EventKind;
 use super::injection::{Hold, Injection};
 use super::kind::Kind;
 use super::struck::{Effect, FaultyState};
@@ -165,13 +166,6 @@ impl Scene<'_> {
     /// The time until the fault is healed.
     pub fn left_ms(&self) -> u64 {
         self.own.heal_ms.saturating_sub(self.now_ms)
-    }
-
-    /// The controls of a cluster that has them.
-    pub fn controls(&self) -> io::Result<&dyn Controls> {
-        self.cluster
-            .controls()
-            .ok_or_else(|| io::Error::other("this cluster cannot have such faults"))
     }
 
     /// This fault, as one that is aimed at a call to a disk.

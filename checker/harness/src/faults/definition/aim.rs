@@ -15,7 +15,6 @@ pub enum Aim {
     /// For partitions.
     Links(Shape),
     /// For all kinds: nodes that the user has named.
-    #[doc(hidden)]
     Named(NamedNodes),
 }
 
@@ -66,7 +65,6 @@ pub enum Shape {
 
 impl Aim {
     /// Whether it names a role.
-    #[doc(hidden)]
     pub fn is_role(self) -> bool {
         matches!(self, Aim::Named(named) if named.is_of_role())
     }

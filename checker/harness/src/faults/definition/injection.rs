@@ -4,11 +4,11 @@ use std::any::Any;
 use std::io;
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::Bottleneck;
+use quorate_lab::proxy::Bottleneck;
 
 use super::active::{Links, Others, Scene};
 use super::aim::Target;
-use super::controls::Controls;
+use super::cluster::Cluster;
 use super::strength::Strength;
 use super::struck::FaultyState;
 use crate::proxy::Link;
@@ -47,12 +47,12 @@ pub(crate) trait Injection: Any {
     }
 
     /// Whether no other fault may be active together with this one.
-    fn is_exclusive(&self, _controls: Option<&dyn Controls>) -> bool {
+    fn is_exclusive(&self, _cluster: &dyn Cluster) -> bool {
         false
     }
 
     /// Whether the fault may affect this node at all. Such nodes come first, even before the leader.
-    fn may_affect(&self, _node: NodeId, _controls: Option<&dyn Controls>) -> bool {
+    fn may_affect(&self, _node: NodeId, _cluster: &dyn Cluster) -> bool {
         true
     }
 

@@ -3,7 +3,7 @@
 mod active;
 mod aim;
 mod cluster;
-mod controls;
+mod events;
 mod fault;
 mod injection;
 mod kind;
@@ -19,5 +19,5 @@ mod struck;
 mod supply;
 
 pub(crate) use active::*;
-pub use {aim::*, cluster::*, controls::*, fault::*, injection::*, kind::*};
+pub use {aim::*, cluster::*, events::*, fault::*, injection::*, kind::*};
 pub use {named::*, request::*, roles::*, sides::*, strength::*, struck::*, supply::*};

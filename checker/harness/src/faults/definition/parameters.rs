@@ -1,7 +1,7 @@
 //! The parameters of a fault, such as a rate or a delay. A kind reads them once from their stored fields, and
 //! [`Parameters::fields`] writes them. No other code works with these fields.
 
-use quorate_lab::internal::Bottleneck;
+use quorate_lab::proxy::Bottleneck;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};

@@ -12,8 +12,8 @@ use std::time::Duration;
 use quorate_client::wire::NodeId;
 
 use crate::faults::definition::{
-    ActiveFault, Aim, Cluster, Controls, Effect, Event, EventKind, Injection, Links, Needs, Others,
-    RunClock, Scene,
+    ActiveFault, Aim, Cluster, Effect, Event, EventKind, Injection, Links, Needs, Others, RunClock,
+    Scene,
 };
 use crate::faults::schedule::{
     Action, Condition, FaultRules, Schedule, SlowStart, Step, TargetRules, Wait,
@@ -47,7 +47,7 @@ pub trait Run: RunClock {
     fn observe(&mut self, _line: u32, _condition: Condition, _start_ms: Range<u64>) -> LineState {
         LineState::Over
     }
-    /// As [`Cluster::leader`].
+    /// As [`Processes::leader`](super::Processes::leader).
     fn leader(&mut self, cluster: &mut dyn Cluster, step: usize) -> Option<NodeId> {
         cluster.leader(step)
     }
@@ -334,17 +334,16 @@ impl Nemesis<'_> {
     fn is_blocked(&self, step: &Step, rules: TargetRules) -> bool {
         let injection = step.fault.injection();
         let others = Others(&self.active, &[]);
-        let controls = self.cluster.controls();
+        let cluster = &*self.cluster;
         let are_all_down =
             rules.needs_working_node && !step.order.iter().any(|node| others.let_work(*node));
         let kind = step.fault.kind();
         let collides = kind.is_one_at_a_time && others.iter().any(|other| other.kind == kind);
-        let is_excluded = others.iter().any(|other| {
-            injection.is_exclusive(controls) || other.injection.is_exclusive(controls)
-        });
+        let is_excluded = others
+            .iter()
+            .any(|other| injection.is_exclusive(cluster) || other.injection.is_exclusive(cluster));
         // A node that is ended before it has served would never be tested.
-        let is_premature =
-            injection.traits().ends_nodes && controls.is_some_and(Controls::is_starting);
+        let is_premature = injection.traits().ends_nodes && cluster.is_starting();
         are_all_down || collides || is_excluded || is_premature
     }
 
@@ -361,14 +360,8 @@ impl Nemesis<'_> {
         }
         let preferred = self.preferred.filter(|_| rules.prefers_trigger_node);
         let others = Others(&self.active, &[]);
-        let mut targets = targets::select(
-            &step,
-            rules.is_exact,
-            leader,
-            preferred,
-            others,
-            self.cluster.controls(),
-        );
+        let mut targets =
+            targets::select(&step, rules.is_exact, leader, preferred, others, self.cluster);
         if let Some(Aim::Named(named)) = step.fault.aim()
             && named.has_clients()
         {

@@ -3,7 +3,7 @@
 use quorate_client::wire::NodeId;
 
 use crate::faults::definition::{
-    ActiveFault, Aim, Aims, Blocks, Controls, Effect, Extent, Injection, NamedNodes, Needs, Others,
+    ActiveFault, Aim, Aims, Blocks, Cluster, Effect, Extent, Injection, NamedNodes, Needs, Others,
     Traits,
 };
 use crate::faults::schedule::{FaultRules, Step};
@@ -58,7 +58,7 @@ pub(super) fn select(
     leader: Option<NodeId>,
     preferred: Option<NodeId>,
     others: Others<'_>,
-    controls: Option<&dyn Controls>,
+    cluster: &dyn Cluster,
 ) -> Extent {
     let injection = step.fault.injection();
     if is_exact && step.fault.wants_leader() && leader.is_none() {
@@ -77,14 +77,14 @@ pub(super) fn select(
             order[..=at].rotate_right(1);
         }
         if !is_exact || first.is_none() {
-            order.sort_by_key(|node| !injection.may_affect(*node, controls));
+            order.sort_by_key(|node| !injection.may_affect(*node, cluster));
         }
         let nodes = order[..step.fault.target().of(order.len())].to_vec();
         Extent { nodes, order, ..Extent::default() }
     };
 
     if is_exact {
-        targets.nodes.retain(|node| injection.may_affect(*node, controls));
+        targets.nodes.retain(|node| injection.may_affect(*node, cluster));
         let kind = step.fault.kind();
         if kind.needs == Needs::Commands {
             // A user's command may not expect to run twice before it is healed.

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use quorate_lab::internal::Bottleneck;
+use quorate_lab::proxy::Bottleneck;
 
 use super::{Condition, Directive, DirectiveKind, HealLines, Schedule, Step, Trigger};
 use crate::faults::definition::Target;

@@ -18,7 +18,7 @@
 
 use std::fmt::{self, Display};
 
-use quorate_lab::internal::MessageEvent;
+use quorate_lab::proxy::MessageEvent;
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! Draws sequences of faults that independent draws would almost never produce.
 
 use fastrand::Rng;
-use quorate_lab::internal::{Late, Lateness};
+use quorate_lab::proxy::{Late, Lateness};
 
 use super::storm::{GAP_MS_MIN, OVERLAP_MS, Storm};
 use crate::faults::definition::{Fault, Shape, Target, draw_weighted};

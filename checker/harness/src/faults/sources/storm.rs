@@ -8,7 +8,7 @@
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
-use quorate_lab::internal::{Late, Lateness, MessageEvent};
+use quorate_lab::proxy::{Late, Lateness, MessageEvent};
 
 use super::draw::aim;
 use super::relay;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use fastrand::Rng;
-use quorate_harness::internal::faults::kinds::kill::{KILL, POWER_LOSS};
-use quorate_lab::internal::disk::{DiskCopy, DiskState};
+use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS};
+use quorate_lab::disk::{DiskCopy, DiskState};
 
 use super::CopyRequest;
 use crate::plan::{Crash, DiskPlan, FinalCrash};

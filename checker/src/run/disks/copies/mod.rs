@@ -14,10 +14,10 @@ use std::time::Duration;
 use std::{fs, io};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::Kind;
-use quorate_harness::internal::faults::kinds::kill::KILL;
-use quorate_harness::internal::nodes::LoneStart;
-use quorate_lab::internal::disk::DiskState;
+use quorate_harness::faults::Kind;
+use quorate_harness::faults::kinds::kill::KILL;
+use quorate_harness::nodes::LoneStart;
+use quorate_lab::disk::DiskState;
 use quorate_scheduler::guest;
 use serde::{Deserialize, Serialize};
 

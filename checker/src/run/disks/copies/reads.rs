@@ -4,8 +4,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::load::{FINAL_READERS, Process, Recorder};
-use quorate_harness::internal::workloads::Operation;
+use quorate_harness::load::{FINAL_READERS, Process, Recorder};
+use quorate_harness::workloads::Operation;
 use serde_json::Value as Json;
 
 use crate::checking::Settings;

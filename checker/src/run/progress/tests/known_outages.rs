@@ -4,8 +4,8 @@
 use std::ops::Range;
 
 use fastrand::Rng;
-use quorate_harness::internal::faults::Condition;
-use quorate_harness::internal::service::{
+use quorate_harness::faults::Condition;
+use quorate_harness::service::{
     Attempt, Event, Evidence, Function, ListedOutage, NextProbe, PROBE_CLIENTS,
     PROBES_PER_SECOND_MAX, Prober, Sender, Service,
 };

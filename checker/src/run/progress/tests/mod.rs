@@ -1,10 +1,9 @@
 //! Tables of events for each kind of line and wait. `known_outages` has the seeded check of all of them together.
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::faults::Condition;
-use quorate_harness::internal::faults::Condition::*;
-use quorate_harness::internal::nodes::Ballot;
-use quorate_harness::internal::service::{
+use quorate_harness::faults::Condition::{self, *};
+use quorate_harness::nodes::Ballot;
+use quorate_harness::service::{
     Attempt, Count, Demand, Event, Evidence, Function, Sender, Service,
 };
 
@@ -226,7 +225,7 @@ fn fault_awaits_a_second_of_service_on_all_keys() {
 
 #[test]
 fn load_shows_a_stall_only_by_three_failures_since_the_heal() {
-    let mut availability = quorate_harness::internal::load::Availability::default();
+    let mut availability = quorate_harness::load::Availability::default();
     availability.writes.served = 3;
     for (until_ms, expected) in [(2_300, false), (2_500, true)] {
         let failures = tries("write fail", 1_000..until_ms);

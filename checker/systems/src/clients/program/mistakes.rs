@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use quorate_harness::internal::client::Mistake;
+use quorate_harness::client::Mistake;
 use serde_json::Value as Json;
 
 use crate::lock::lock;

@@ -10,7 +10,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_lab::internal::masking;
+use quorate_lab::masking;
 use quorate_scheduler::guest;
 use rustix::io::{Errno, ioctl_fionread};
 use rustix::process::{

@@ -4,7 +4,7 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::internal::client::{Client, Retried, Retries};
+use quorate_harness::client::{Client, Retried, Retries};
 use serde_json::Value as Json;
 
 use super::{Trial, report};

@@ -1,7 +1,7 @@
 //! Measures a cluster under a flood.
 
 use crate::simulation::world::{Demand, Violation, World};
-use node::client::Outcome;
+use quorate_client::client::Outcome;
 
 const SAMPLE_US: u64 = 50_000;
 /// A client that looks for the leader sends at most one request in this time, on average.

@@ -9,10 +9,9 @@ use crate::simulation::tally::Case;
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
 use crate::simulation::world::client::Call;
-use node::client::Cause;
-use node::internal::Unfinished;
-use node::kv::mvcc::{Command, KEY_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
-use node::protocol::Index;
+use quorate_client::client::{Cause, Unfinished};
+use quorate_core::kv::mvcc::{Command, KEY_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
+use quorate_core::protocol::Index;
 
 /// The most parts of an operation. A join of more parts would be larger than a part.
 const PARTS_MAX: usize = 6;

@@ -4,7 +4,7 @@ use super::calls::TTL_S_MAX;
 use crate::simulation::tally::Case;
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
-use node::kv::mvcc::{LeaseId, Operation, Timers};
+use quorate_core::kv::mvcc::{LeaseId, Operation, Timers};
 
 /// How much faster the time of leases passes, so that many of them end within a run.
 const SPEED: u64 = 10;

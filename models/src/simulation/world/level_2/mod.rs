@@ -45,8 +45,8 @@ pub use reference::{ALL, Reference, same};
 use super::World;
 use super::checks::Violation;
 use crate::simulation::tally::Case;
-use node::internal::Unfinished;
-use node::kv::mvcc::{Operation, Receipt, Revision};
+use quorate_client::client::Unfinished;
+use quorate_core::kv::mvcc::{Operation, Receipt, Revision};
 use std::collections::VecDeque;
 
 /// The state of all clients at level 2.

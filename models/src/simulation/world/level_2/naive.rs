@@ -4,7 +4,7 @@
 pub mod model;
 pub mod random;
 
-use node::kv::mvcc::*;
+use quorate_core::kv::mvcc::*;
 
 /// The generator that [`random`] draws from.
 pub struct Random(pub fastrand::Rng);

@@ -6,9 +6,9 @@ use super::reference::{Ticket, same};
 use crate::simulation::tally::Case;
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
-use node::kv::mvcc::{Refusal, Revision, Step, Txn, View};
-use node::protocol::Index;
-use node::protocol::invariants::Observed;
+use quorate_core::kv::mvcc::{Refusal, Revision, Step, Txn, View};
+use quorate_core::protocol::Index;
+use quorate_core::protocol::invariants::Observed;
 
 /// The most readers that wait at one node. A removed node never gets their entries.
 const READERS_MAX: usize = 16;

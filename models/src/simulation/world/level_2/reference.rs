@@ -7,13 +7,13 @@
 use super::naive::model::Model;
 use crate::simulation::tally::{Case, Cases};
 use crate::simulation::world::checks::Violation;
-use node::kv::mvcc::{
+use quorate_core::kv::mvcc::{
     self, Change, Delete, LeaseId, Operation, Pair, Put, Receipt, Refusal, Revision, Span, Stamp,
     Step, Txn, TxnReply, Upgrade,
 };
-use node::kv::{self, Store};
-use node::protocol::Index;
-use node::session::{Limits, SessionId};
+use quorate_core::kv::{self, Store};
+use quorate_core::protocol::Index;
+use quorate_core::session::{Limits, SessionId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 

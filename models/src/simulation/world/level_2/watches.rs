@@ -6,7 +6,7 @@ use crate::simulation::tally::{Case, Cases};
 use crate::simulation::world::World;
 use crate::simulation::world::checks::Violation;
 use crate::simulation::world::queue;
-use node::kv::mvcc::{Compacted, Event, Revision, Span, View, Watch};
+use quorate_core::kv::mvcc::{Compacted, Event, Revision, Span, View, Watch};
 
 const WATCHERS: usize = 2;
 /// The longest pause between two responses.

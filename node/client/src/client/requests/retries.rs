@@ -111,7 +111,7 @@ impl Requests {
             && let Some(other) = self.unpark(place, |retries| retries.refused.pop_front())
         {
             if self.is_too_late(other, now) {
-                self.give_up(other, Cause::OVERLOADED, now);
+                self.give_up(other, Cause::Overloaded, now);
             } else {
                 self.continue_at(other, leader, now);
                 self.queue(other);
@@ -176,7 +176,7 @@ impl Requests {
             WriteState::Late if *sent_count == 1 => {
                 *sent_count = 0;
                 self.note_late_write(place, now);
-                self.give_up(place, Cause::OVERLOADED, now);
+                self.give_up(place, Cause::Overloaded, now);
             }
             WriteState::Delivered if *kind == Kind::Operation => {
                 self.delivered.push_back(self.pending[place].tag);

@@ -171,7 +171,7 @@ impl Requests {
         if self.pending[place].sent_count == 0 && self.is_too_late(place, now) {
             return self.give_up(
                 place,
-                if was_blocked { Cause::SLOW_LINK } else { Cause::OVERLOADED },
+                if was_blocked { Cause::SlowLink } else { Cause::Overloaded },
                 now,
             );
         }

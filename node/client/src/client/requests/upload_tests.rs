@@ -149,7 +149,7 @@ fn refusal_is_definite_only_for_the_only_copy() {
         let expected = if has_other_copy {
             Outcome::Indeterminate(Cause::NoReply)
         } else {
-            Outcome::Fail(Failure::NotSent(Cause::OVERLOADED))
+            Outcome::Fail(Failure::NotSent(Cause::Overloaded))
         };
         assert_eq!(requests.completion().map(|completion| completion.outcome), Some(expected));
     }
@@ -165,7 +165,7 @@ fn unknown_outcome_after_a_refusal_names_the_overload() {
     // The next attempt gets no response.
     requests.pending[0].sent_count = 1;
     requests.check_time(link.now + TIMEOUT);
-    assert_eq!(requests.completion().unwrap().outcome, Outcome::Indeterminate(Cause::OVERLOADED));
+    assert_eq!(requests.completion().unwrap().outcome, Outcome::Indeterminate(Cause::Overloaded));
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn late_write_limits_the_next_ones_only_until_the_overload_has_ended() {
                 Response { client: 7, number, group: GroupId(0), body: WriteState::Late.encode() };
             requests.handle_event(NodeId(1), Event::Response(refusal), link.now);
             let outcome = requests.completion().unwrap().outcome;
-            assert_eq!(outcome, Outcome::Fail(Failure::NotSent(Cause::OVERLOADED)));
+            assert_eq!(outcome, Outcome::Fail(Failure::NotSent(Cause::Overloaded)));
         }
 
         link.now += pause;

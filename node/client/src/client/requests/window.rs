@@ -130,7 +130,7 @@ impl Requests {
             }
             let is_served = self.groups[group].replied > Some(self.pending[next].started);
             if is_served && self.is_too_late(next, now) {
-                self.give_up(next, Cause::OVERLOADED, now);
+                self.give_up(next, Cause::Overloaded, now);
             } else {
                 self.send_to_group(next, now);
             }

@@ -111,7 +111,7 @@ impl Pair {
             let body = RequestBody::Write(&content(number));
             let request = Request { client: 1, number, group: GroupId(0), body };
             assert_eq!(
-                stream.request(packer, &request, crate::internal::TimeLeft::UNKNOWN, number),
+                stream.request(packer, &request, crate::wire::TimeLeft::UNKNOWN, number),
                 Ok(true)
             );
         }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_client::internal::{Format, Keyring};
-use quorate_client::wire::{DATAGRAM_BYTES, Dropped, Reassembly};
+use quorate_client::wire::{DATAGRAM_BYTES, Dropped, Format, Keyring, Reassembly};
 
 use super::*;
 

@@ -2,12 +2,11 @@
 
 use super::samples::{Sample, all};
 use super::{Any, AnyRequest, GROUP, N1, N2, NAMES, keys, packer, sealed};
-use quorate_client::internal::{INQUIRY, Stream, TimeLeft, WriteState, flip_number};
 use quorate_client::wire::{
-    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, Introduction, NodeId, Packet, PacketKind,
-    Reassembly, Relay, ResponseBody, Token, Tokens, challenge,
+    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, INQUIRY, Introduction, Known, NodeId, Packet,
+    PacketKind, Reassembly, Relay, Request, RequestBody, Response, ResponseBody, Stream, TimeLeft,
+    Token, Tokens, Version, WriteState, challenge, flip_number,
 };
-use quorate_client::wire::{Known, Request, RequestBody, Response, Version};
 use quorate_core::protocol::DiskId;
 use std::collections::BTreeSet;
 use std::fmt::Write;

@@ -3,10 +3,9 @@
 use super::random::{KINDS, Random};
 use super::{Any, ends, keys, packer, retag, sealed};
 use crate::mutation::check_damaged;
-use quorate_client::internal::Stream;
 use quorate_client::wire::{
     DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, Dropped, Drops, Frame, GroupId, Inbox,
-    Keys, MESSAGE_BYTES_MAX, Packer, Packet, PacketKind, Reassembly, Request, RequestBody,
+    Keys, MESSAGE_BYTES_MAX, Packer, Packet, PacketKind, Reassembly, Request, RequestBody, Stream,
 };
 use quorate_core::kv::mvcc::Command;
 use quorate_core::protocol::Message;
@@ -258,7 +257,7 @@ fn sending_stream(packer: &mut Packer, now: Instant) -> Stream<()> {
         .request(
             packer,
             &Request { client: 1, number: 1, group: GroupId(0), body },
-            quorate_client::internal::TimeLeft::UNKNOWN,
+            quorate_client::wire::TimeLeft::UNKNOWN,
             (),
         )
         .unwrap();

@@ -139,7 +139,6 @@ impl<'a> Txn<'a> {
     }
 
     /// As [`Txn::validate`], with another limit than [`STEPS_MAX`].
-    #[doc(hidden)]
     pub fn validate_within(&self, steps_max: usize, key_bytes_max: usize) -> Result<(), Invalid> {
         self.check_fields(steps_max, key_bytes_max.min(KEY_BYTES_MAX))?;
         if matches!((&self.success[..], &self.failure[..]), ([Step::Put(_)], [] | [Step::Range(_)]))

@@ -11,7 +11,6 @@ use super::{Log, Run};
 /// Smaller runs are joined up to this size when they are unloaded. A run is loaded as a whole.
 const RUN_BYTES: u64 = 64 << 10;
 
-#[doc(hidden)]
 impl Log {
     /// Whether the entry at `index` is in memory, or would be appended there.
     pub fn is_loaded(&self, index: Index) -> bool {

@@ -7,7 +7,7 @@
 use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;
 
-use node::internal::metrics::{Kind, Page};
+use node::metrics::{Kind, Page};
 
 use super::super::meter::{RECEIVED_BYTES, SENT_BYTES};
 use super::super::routes::{self, Method};

@@ -4,10 +4,9 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use node::backup::BLOCK_BYTES;
-use node::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
-use node::internal::pages;
-use node::wire::GroupId;
+use node::backup::{BLOCK_BYTES, pages};
+use quorate_client::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
+use quorate_client::wire::GroupId;
 
 use super::super::{Kv, Stop};
 use super::backlog::{Backlog, Started};

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use super::super::{Kv, Report, Stop};
 use super::verified::Verified;
-use node::internal::Etcd;
+use node::command_line::Etcd;
 
 const PROGRAM: &str = "quorate-etcd";
 

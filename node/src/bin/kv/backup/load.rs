@@ -7,8 +7,9 @@
 //! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revisions at
 //! which they were missing, and those of the mark, so a client that has started to watch before reads again.
 
-use node::internal::{Head, counted, mark};
-use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX};
+use node::backup::{Head, mark};
+use quorate_core::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX};
+use quorate_terminal::counted;
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
@@ -110,7 +111,7 @@ fn renew(restorer: &mut Restorer, leases: &[(LeaseId, u64)]) -> Result<(), Stop>
 fn load_keys(restorer: &mut Restorer, backup: &Verified, with_lease: bool) -> Result<(), Stop> {
     let mut reader = backup.reader().map_err(|why| restorer.stopped(why))?;
     while let Some(block) = reader.stored_block().map_err(|why| restorer.stopped(why))? {
-        let mut pairs: Vec<_> = node::internal::stamped(&block).flatten().collect();
+        let mut pairs: Vec<_> = node::backup::stamped(&block).flatten().collect();
         pairs.retain(|(key, stamp, _)| {
             !mark::is_key(key) && (stamp.lease != LeaseId::NONE) == with_lease
         });

@@ -8,10 +8,11 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use node::backup;
-use node::client::{Done, Failure, Outcome, Pipeline, Request};
-use node::internal::{counted, is_stream, mark, pages};
-use node::kv::mvcc::{REVISION_MAX, Revision};
+use node::backup::{self, mark, pages};
+use node::command_line::is_stream;
+use quorate_client::client::{Done, Failure, Outcome, Pipeline, Request};
+use quorate_core::kv::mvcc::{REVISION_MAX, Revision};
+use quorate_terminal::counted;
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
@@ -205,7 +206,7 @@ impl Kv {
     pub(super) fn revision_after(&self, backup: Revision) -> Result<Revision, Stop> {
         let latest = backup.max(self.revision()?.unwrap_or(0));
         let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let (by_clock, is_by_clock) = node::internal::continued_revision(latest, clock);
+        let (by_clock, is_by_clock) = node::backup::continued_revision(latest, clock);
         if !is_by_clock && self.continuation == Continuation::ByClock {
             let _ = writeln!(
                 io::stderr(),
@@ -260,7 +261,7 @@ impl Kv {
             loop {
                 let from = if is_level_2 {
                     let Ok((_, piece @ [_, ..])) = pages::split(&page.pairs) else { break };
-                    for (key, ..) in node::internal::stamped(&joiner.add(piece)).flatten() {
+                    for (key, ..) in node::backup::stamped(&joiner.add(piece)).flatten() {
                         restorer.delete_unless_mark(key)?;
                     }
                     joiner.from()

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use node::client::{Done, Failure, Outcome, Request};
-use node::internal::{Proposer, Unfinished, counted, mark};
-use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Refusal, Revision};
+use node::backup::mark;
+use quorate_client::client::{Done, Failure, Outcome, Proposer, Request, Unfinished};
+use quorate_core::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Refusal, Revision};
+use quorate_terminal::counted;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::super::{Kv, Stop};
@@ -237,7 +238,7 @@ impl Restorer {
         match outcome {
             Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => Ok(()),
             Outcome::Fail(Failure::Mismatch(_)) => Err(self.stopped(ANOTHER_CLIENT)),
-            Outcome::Fail(Failure::TooLarge { size_bytes_max: 0 }) => Err(self.stopped(QUOTA)),
+            Outcome::Fail(Failure::NoRoom) => Err(self.stopped(QUOTA)),
             Outcome::Fail(why) => Err(self.stopped(why)),
             Outcome::Indeterminate(why) => Err(self.stopped(why)),
         }

@@ -1,10 +1,9 @@
 //! The users and roles of a restore. A backup with users replaces those of the cluster. One without keeps them,
 //! unless an earlier attempt has brought them: the operator may not have their passwords.
 
-use node::backup::pairs;
-use node::internal::pages;
-use node::kv::mvcc::{Edit, GUARD, Operation};
-use node::wire::GroupId;
+use node::backup::{pages, pairs};
+use quorate_client::wire::GroupId;
+use quorate_core::kv::mvcc::{Edit, GUARD, Operation};
 
 use super::super::{Kv, Stop};
 use super::download::Download;

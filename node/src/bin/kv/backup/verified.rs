@@ -5,11 +5,9 @@ use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use node::backup::{self, Reader, Unusable, Writer};
-use node::config::Limits;
-use node::internal::mark;
-use node::internal::{Head, REQUEST_BYTES_MAX};
-use node::kv::mvcc::KEY_BYTES_MAX;
+use node::backup::{self, Head, REQUEST_BYTES_MAX, Reader, Unusable, Writer, mark};
+use quorate_client::config::Limits;
+use quorate_core::kv::mvcc::KEY_BYTES_MAX;
 
 use super::super::Stop;
 use super::Progress;
@@ -61,7 +59,7 @@ impl Verified {
             ))
         };
         let (file, name) =
-            (node::internal::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
+            (node::backup::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
         let mut writer = Writer::of_stream(file.try_clone().map_err(failed)?, name);
         let head = reader.head().cloned();
         head.iter().for_each(|head| writer.set_head(head));
@@ -91,7 +89,7 @@ fn verify(
     while let Some(block) = reader.stored_block().map_err(Stop::failed)? {
         let excess = match reader.head() {
             None => backup::pairs(&block).flatten().find_map(|pair| excess(pair, limits)),
-            Some(_) => node::internal::stamped(&block)
+            Some(_) => node::backup::stamped(&block)
                 .flatten()
                 .find_map(|(key, _, value)| excess_at_level_2((key, value), limits)),
         };

@@ -1,7 +1,7 @@
 //! Completes commands and options in the console when the user presses Tab.
 
 use clap::CommandFactory;
-use node::internal::KvLine;
+use node::command_line::KvLine;
 use rustyline::completion::Completer;
 use rustyline::highlight::Highlighter;
 use rustyline::hint::Hinter;

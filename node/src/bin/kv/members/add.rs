@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use node::config::ID_MAX;
-use node::wire::{GroupId, NodeId};
+use quorate_client::config::ID_MAX;
+use quorate_client::wire::{GroupId, NodeId};
 
 use super::super::{Kv, Report, Stop};
 use super::{Operator, report};

@@ -1,8 +1,8 @@
 //! Checks that the programs of the members support the level of the store.
 
-use node::kv::mvcc::Revision;
-use node::protocol::Member;
-use node::wire::{GroupId, NodeId};
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_core::kv::mvcc::Revision;
+use quorate_core::protocol::Member;
 
 use super::super::{Kv, Stop};
 use super::{Operator, View, Views, views_of};

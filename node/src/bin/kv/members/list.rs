@@ -3,11 +3,11 @@
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 
-use node::client::Mismatch;
-use node::internal::advice::WITHOUT_MAJORITY;
-use node::internal::counted;
-use node::protocol::Member;
-use node::wire::{GroupId, NodeId};
+use node::advice::WITHOUT_MAJORITY;
+use quorate_client::client::Mismatch;
+use quorate_client::wire::{GroupId, NodeId};
+use quorate_core::protocol::Member;
+use quorate_terminal::counted;
 use serde_json::{Value, json};
 
 use super::super::{Report, Stop, status};

@@ -1,6 +1,6 @@
 //! `kv member remove`: removes members from all groups.
 
-use node::wire::{GroupId, NodeId};
+use quorate_client::wire::{GroupId, NodeId};
 
 use super::super::{Report, Stop};
 use super::{Operator, View, report};

@@ -5,8 +5,8 @@ use std::mem;
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use node::config::Node;
-use node::wire::{GroupId, NodeId};
+use quorate_client::config::Node;
+use quorate_client::wire::{GroupId, NodeId};
 
 use super::super::{INDETERMINATE, Report, Stop};
 use super::{Operator, View, Views, levels, report, up, views_of};

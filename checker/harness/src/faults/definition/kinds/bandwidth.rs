@@ -17,7 +17,7 @@
 use std::io;
 use std::ops::RangeInclusive;
 
-use quorate_lab::internal::Bottleneck;
+use quorate_lab::proxy::Bottleneck;
 
 use super::Target::{All, Leader};
 use super::{

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader, One};
 use super::{
-    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Parameters, Row,
+    Aims, Blocks, Cluster, Fault, Hold, Idle, Injection, Kind, Needs, Others, Parameters, Row,
     Scene, Strength, Traits, aimed, for_all, in_turn, member, parse, reached,
 };
 use crate::disk::DiskFault;
@@ -138,7 +138,7 @@ impl Injection for FaultyDisk {
         for node in scene.own.nodes.clone() {
             scene.cluster.start_disk_fault(node, self.fault)?;
             if let Some(stall_ms) = self.stall_ms {
-                scene.controls()?.set_sync_time(node, Duration::from_millis(stall_ms.into()));
+                scene.cluster.set_sync_time(node, Duration::from_millis(stall_ms.into()));
             }
         }
         Ok(())
@@ -192,7 +192,7 @@ impl Injection for FailedCall {
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
         let nodes = scene.working();
         let request = scene.crash_request(ERROR);
-        self.count = scene.controls().map_or(0, |controls| controls.fail_call(&nodes, request));
+        self.count = scene.cluster.fail_call(&nodes, request);
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
@@ -212,13 +212,13 @@ impl Injection for Damage {
         Traits { is_short: true, ends_nodes: true, ..Traits::default() }
     }
 
-    fn may_affect(&self, node: NodeId, controls: Option<&dyn Controls>) -> bool {
-        controls.is_none_or(|controls| controls.may_damage(node))
+    fn may_affect(&self, node: NodeId, cluster: &dyn Cluster) -> bool {
+        cluster.may_damage(node)
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         for node in scene.running() {
-            if reached(scene.cluster.kill(node))? && scene.controls()?.damage(node)? {
+            if reached(scene.cluster.kill(node))? && scene.cluster.damage(node)? {
                 scene.own.affected += 1;
             }
         }

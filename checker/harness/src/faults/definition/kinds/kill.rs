@@ -98,12 +98,8 @@ impl Injection for Kill {
             }
             return;
         }
-        let running = scene.running();
-        match scene.cluster.controls() {
-            Some(_) if self.kind == MEMORY => {}
-            Some(controls) => controls.stop_at_call(&running, scene.crash_request(self.kind)),
-            None if self.kind == POWER_LOSS => scene.cluster.arm_power_loss(&running),
-            None => {}
+        if self.kind != MEMORY {
+            scene.cluster.stop_at_call(&scene.running(), scene.crash_request(self.kind));
         }
     }
 
@@ -127,12 +123,11 @@ impl Injection for Kill {
         let is_first = !std::mem::replace(&mut self.has_followed_up, true);
         let nodes = scene.running();
         let request = scene.crash_request(self.kind);
-        if let Some(controls) = scene.cluster.controls()
-            && is_first
+        if is_first
             && scene.own.sync_timeout_ms.is_none()
             && self.kind != MEMORY
             && nodes == scene.working()
-            && controls.stop_in_recovery(&nodes, request)?
+            && scene.cluster.stop_in_recovery(&nodes, request)?
         {
             self.start(scene)?;
         }
@@ -155,7 +150,5 @@ fn stall_syncs(scene: &Scene<'_>, timeout: Duration) {
     if nodes.len() > 1 && scene.own.nodes == scene.own.order {
         nodes.remove(0);
     }
-    if let Some(controls) = scene.cluster.controls() {
-        controls.stall_syncs(&nodes, timeout, timeout / 12);
-    }
+    scene.cluster.stall_syncs(&nodes, timeout, timeout / 12);
 }

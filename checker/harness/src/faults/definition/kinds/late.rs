@@ -14,7 +14,7 @@
 
 use std::io;
 
-use quorate_lab::internal::{Late, Lateness};
+use quorate_lab::proxy::{Late, Lateness};
 use quorate_terminal::counted;
 use serde::{Deserialize, Serialize};
 

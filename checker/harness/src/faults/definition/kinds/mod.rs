@@ -16,7 +16,7 @@ pub(crate) mod voters;
 
 use super::active::{Links, Others, Scene, cut, cut_off, for_all, reached};
 use super::aim::{Aim, Shape, Target};
-use super::controls::{Command, Controls};
+use super::cluster::{Cluster, Command};
 use super::fault::Fault;
 use super::injection::{Blocks, Clock, Hold, Injection, Traits};
 use super::kind::{Aims, Idle, Kind, Needs, Row};

@@ -7,7 +7,7 @@ use quorate_client::wire::NodeId;
 
 use super::Target::{Leader, One};
 use super::{ALL, RESERVED_COUNT, Traits, in_turn, reached};
-use super::{Aims, Command, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene};
+use super::{Aims, Cluster, Command, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene};
 use crate::faults::definition::{CommandEffect, for_all};
 use crate::lock::lock;
 
@@ -74,9 +74,8 @@ struct Own {
 impl Own {
     /// The present effects on the nodes of the scene.
     fn effects(&self, scene: &Scene<'_>) -> io::Result<Vec<CommandEffect>> {
-        let controls = scene.controls()?;
         let nodes = self.affected.iter().filter(|node| scene.own.nodes.contains(node));
-        Ok(nodes.map(|node| controls.command_effect(self.kind, *node)).collect())
+        Ok(nodes.map(|node| scene.cluster.command_effect(self.kind, *node)).collect())
     }
 
     /// Notes the effects on the nodes that are healed now.
@@ -96,9 +95,8 @@ impl Own {
         if std::mem::take(&mut self.is_down) {
             scene.restart()?;
         }
-        let controls = scene.controls()?;
         for_all(std::mem::take(&mut self.affected), |node| {
-            controls.run_command(self.kind, Command::Heal, node).map(drop)
+            scene.cluster.run_command(self.kind, Command::Heal, node).map(drop)
         })
     }
 }
@@ -109,21 +107,21 @@ impl Injection for Own {
     }
 
     /// Such commands need the other nodes, and a node that joins may not survive a further fault.
-    fn is_exclusive(&self, controls: Option<&dyn Controls>) -> bool {
-        controls.is_some_and(|controls| controls.needs_restart(self.kind))
+    fn is_exclusive(&self, cluster: &dyn Cluster) -> bool {
+        cluster.needs_restart(self.kind)
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         let node = scene.own.nodes[0];
-        if scene.controls()?.needs_restart(self.kind) {
-            scene.controls()?.set_exclusive(true);
+        if scene.cluster.needs_restart(self.kind) {
+            scene.cluster.set_exclusive(true);
             self.is_down = reached(scene.cluster.kill(node))?;
             if !self.is_down {
                 return Ok(());
             }
         }
         for node in scene.own.nodes.clone() {
-            if scene.controls()?.run_command(self.kind, Command::Run, node)? {
+            if scene.cluster.run_command(self.kind, Command::Run, node)? {
                 self.affected.push(node);
                 self.unconfirmed.push(node);
                 self.observe(scene);
@@ -133,10 +131,9 @@ impl Injection for Own {
     }
 
     fn observe(&mut self, scene: &mut Scene<'_>) {
-        let Ok(controls) = scene.controls() else { return };
         let before = self.unconfirmed.len();
         self.unconfirmed
-            .retain(|node| controls.command_effect(self.kind, *node) != CommandEffect::Seen);
+            .retain(|node| scene.cluster.command_effect(self.kind, *node) != CommandEffect::Seen);
         scene.own.affected += (before - self.unconfirmed.len()) as u64;
     }
 
@@ -158,24 +155,23 @@ impl Injection for Own {
         }
         self.end(scene)?;
         let is_early = self.healed_ms.is_some_and(|at_ms| scene.now_ms < at_ms + RECOVERY_MS);
-        let controls = scene.controls()?;
-        Ok(controls.needs_restart(self.kind) && is_early && !controls.serves(scene.own.nodes[0]))
+        Ok(scene.cluster.needs_restart(self.kind)
+            && is_early
+            && !scene.cluster.serves(scene.own.nodes[0]))
     }
 
     fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         self.confirm_before_heal(scene)?;
-        let controls = scene.controls()?;
         let freed = self.affected.extract_if(.., |node| scene.own.nodes.contains(node));
         for_all(freed.collect(), |node| {
-            controls.run_command(self.kind, Command::Heal, node).map(drop)
+            scene.cluster.run_command(self.kind, Command::Heal, node).map(drop)
         })
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         self.end(scene)?;
-        let controls = scene.controls()?;
-        if controls.needs_restart(self.kind) {
-            controls.set_exclusive(false);
+        if scene.cluster.needs_restart(self.kind) {
+            scene.cluster.set_exclusive(false);
         }
         Ok(())
     }

@@ -51,9 +51,8 @@ impl Injection for Terminate {
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        let controls = scene.controls()?;
         self.stopping = scene.running();
-        self.stopping.retain(|node| controls.terminate(*node));
+        self.stopping.retain(|node| scene.cluster.terminate(*node));
         scene.own.affected += self.stopping.len() as u64;
         Ok(())
     }
@@ -71,7 +70,7 @@ impl Injection for Terminate {
     }
 
     fn tick(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        if scene.controls()?.have_terminated(&self.stopping) {
+        if scene.cluster.have_terminated(&self.stopping) {
             self.stopping.clear();
             self.have_ended = true;
         }
@@ -90,12 +89,12 @@ impl Injection for Terminate {
     fn free(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         let freed =
             Vec::from_iter(self.stopping.extract_if(.., |node| scene.own.nodes.contains(node)));
-        scene.controls()?.await_termination(&freed);
+        scene.cluster.await_termination(&freed);
         scene.restart()
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        scene.controls()?.await_termination(&self.stopping);
+        scene.cluster.await_termination(&self.stopping);
         scene.restart()
     }
 }
