@@ -3,8 +3,8 @@
 pub(crate) mod create;
 pub(crate) mod rotation;
 
+pub use create::write_client_secret;
 pub use create::{Init, init};
 use create::{create, secret_of_nodes};
-pub use create::{init_with, write_client_secret};
 pub(crate) use quorate_client::config::*;
 pub use rotation::{Step, rotate};

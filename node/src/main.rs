@@ -31,9 +31,7 @@ fn main() -> ExitCode {
             let member = line.member.expect("without a command, clap requires these flags");
             run(&member, &line.run, line.metrics)
         }
-        Some(NodeCommand::Init { init, allow_unencrypted }) => {
-            report_files(node::config::init_with(&init, !allow_unencrypted).map(|file| [file]))
-        }
+        Some(NodeCommand::Init(init)) => report_files(node::config::init(&init).map(|file| [file])),
         Some(NodeCommand::Format { member, join }) => format(&member, join),
         Some(NodeCommand::Salvage(plan)) => salvage(&plan),
         Some(NodeCommand::ClientSecret { cluster, to }) => report_files(

@@ -21,8 +21,7 @@
 //! - `quorate_sync_duration_seconds` has no samples with `--sync os`.
 //! - Received and sent bytes are the traffic of nodes and clients, without UDP headers.
 //! - The `reason` of a dropped datagram is a [`Dropped`](crate::wire::Dropped), or `kernel`.
-//! - The `kind` of an unusual datagram is `unencrypted` (accepted without encryption), `refused`
-//!   (dropped for lack of encryption), `second_secret` or `unknown_secret`.
+//! - The `kind` of an unusual datagram is `second_secret` or `unknown_secret`.
 //! - `process_start_time_seconds` is the time after the node has read its data.
 
 mod endpoint;

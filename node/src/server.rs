@@ -273,16 +273,12 @@ impl Server {
     }
 }
 
-/// Reads the secrets and the field `encryption` again. After an error, the node keeps those that it has.
+/// Reads the secrets again. After an error, the node keeps those that it has.
 fn reload(cluster: &Cluster, driver: &mut Driver) {
     match cluster.reload_for_node() {
         Ok(secret) => {
             let secrets = secret.names().collect::<Vec<String>>().join(" ");
-            let requires_encryption = secret.requires_encryption();
-            info!(
-                secrets,
-                requires_encryption, "SIGHUP: read the secrets and the field encryption"
-            );
+            info!(secrets, "SIGHUP: read the secrets");
             driver.replace_secret(secret);
         }
         Err(error) => warn!("SIGHUP changes nothing: {error}"),

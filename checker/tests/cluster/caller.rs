@@ -4,7 +4,7 @@ use std::net::UdpSocket;
 use std::time::Duration;
 
 use quorate_client::wire::{
-    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, GroupId, Keys, NodeId, Packer, Packet, Request,
+    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, GroupId, Keyring, NodeId, Packer, Request,
     RequestBody, ResponseBody,
 };
 
@@ -13,7 +13,7 @@ use crate::harness::{Cluster, eventually};
 /// A client of one node, which can send any datagram, any number of times.
 pub struct Caller {
     pub socket: UdpSocket,
-    keys: Keys,
+    keyring: Keyring,
     packer: Packer,
     number: u64,
 }
@@ -25,9 +25,10 @@ impl Caller {
         socket.connect(cluster.config.node(to).expect("a member").address).expect("an address");
         socket.set_read_timeout(Some(Duration::from_millis(300))).expect("it is not zero");
         let secret = cluster.secret.as_ref().expect("init makes one").bytes();
-        let keys = Keys::new(secret, cluster.config.tag(), CLIENT, cluster.nodes.ids());
-        let packer = Packer::new(&keys, to, 1, 0, DATAGRAM_BYTES);
-        Caller { socket, keys, packer, number: 0 }
+        let mut keyring = Keyring::new([&secret[..]], cluster.config.tag(), CLIENT);
+        keyring.add(to);
+        let packer = Packer::new(&keyring.keys()[0], to, 1, 0, DATAGRAM_BYTES);
+        Caller { socket, keyring, packer, number: 0 }
     }
 
     /// Returns the token of the node to it, so that the node accepts further requests.
@@ -35,7 +36,7 @@ impl Caller {
         let request = self.seal(GroupId(0), RequestBody::Status);
         let token = eventually("the node sends a token", || {
             let challenge = self.exchange(&request[0])?;
-            Packet::open(&challenge, &self.keys).expect("an authentic packet").token
+            self.keyring.open(&challenge, &mut Vec::new()).expect("an authentic packet").0.token
         });
         self.packer.present(token);
         self
@@ -45,7 +46,7 @@ impl Caller {
     pub fn seal(&mut self, group: GroupId, body: RequestBody<'_>) -> Vec<Vec<u8>> {
         self.number += 1;
         let request = Request { client: 7, number: self.number, group, body };
-        self.packer.request(&request).expect("small enough");
+        self.packer.request(&request);
         self.packer.seal(1).map(|run| run.contents.to_vec()).collect()
     }
 
@@ -65,7 +66,8 @@ impl Caller {
     pub fn redirect(&mut self, group: GroupId, body: RequestBody<'_>) -> (GroupId, Option<NodeId>) {
         let request = self.seal(group, body);
         let reply = eventually("the node replies", || self.exchange(&request[0]));
-        let packet = Packet::open(&reply, &self.keys).expect("an authentic packet");
+        let mut frames = Vec::new();
+        let (packet, _) = self.keyring.open(&reply, &mut frames).expect("an authentic packet");
         let response = packet.frames().next().expect("a frame").response().expect("a response");
         match response.body {
             ResponseBody::Redirect(leader) => (response.group, leader),

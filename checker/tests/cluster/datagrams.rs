@@ -3,8 +3,8 @@
 use node::identity::{Known, Version};
 use quorate_client::client::{self, Outcome, Secret};
 use quorate_client::wire::{
-    Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, Format, Greeting, GroupId,
-    Introduction, Keys, NodeId, Operation, Packer, RequestBody, SessionId,
+    Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, Greeting, GroupId,
+    Introduction, Keys, NodeId, Operation, PeerLink, RequestBody, SessionId,
 };
 use quorate_core::protocol::{Ballot, DiskId, Message};
 use quorate_lab::proxy::{Counts, Endpoint, LinkFaults, Triggered};
@@ -125,9 +125,9 @@ fn forged_messages_have_no_effect() {
         let (group, disk, message) =
             (GroupId(0), DiskId::FOUNDER, Message::Prepare { ballot: forged });
         let keys = Keys::new(secret, tag, from, cluster.nodes.ids());
-        let mut packer = Packer::new(&keys, to, 1 << 40, 0, DATAGRAM_BYTES);
-        packer.message(&Envelope { group, from, disk, to, message }).expect("it is small");
-        packer.seal(1).next().map(|run| run.contents.to_vec()).expect("one datagram")
+        let mut link = PeerLink::new(&keys, to, 1 << 40, DATAGRAM_BYTES);
+        link.message(&Envelope { group, from, disk, to, message });
+        link.transmit(std::time::Instant::now(), 1).next().expect("one datagram").contents.to_vec()
     };
     let good = prepare(&secret, tag, source, to);
     let caller = Caller::new(&cluster, to);
@@ -210,7 +210,7 @@ fn introductions_from_unknown_disks_are_ignored_and_logged_once() {
             relay: None,
         };
         // A disk that was formatted later has no cluster id.
-        let header = (Format::of(None), disk.boot(1), 0);
+        let header = (disk.boot(1), None);
         Greeting::Introduction(introduction).encode(&keys, to, header, &mut datagram);
         caller.send(&datagram);
         // The node handles each in its own turn.

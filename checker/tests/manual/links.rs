@@ -34,15 +34,3 @@ fn links_lead_somewhere() {
     }
     assert_eq!(broken, [""; 0]);
 }
-
-/// Each page that a program or script of any release names, one in a line.
-const NAMED_PAGES: &str = include_str!("../releases/named-pages.txt");
-
-#[test]
-fn pages_that_releases_name_exist_or_are_listed_as_moved() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let moved = fs::read_to_string(root.join("docs/old-releases.md")).expect("a page is text");
-    for page in NAMED_PAGES.lines() {
-        assert!(root.join(page).is_file() || moved.contains(&format!("[{page}](")), "{page}");
-    }
-}

@@ -1,5 +1,5 @@
-//! What users have from a release keeps working: its stored runs, its command lines, and the keys of
-//! its JSON. `node/tests/releases/README.md` describes the samples.
+//! The stored runs of each release open, and the JSON of the commands keeps its keys. `node/tests/releases/README.md`
+//! describes the samples.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,9 +14,6 @@ use serde_json::Value as Json;
 use crate::shared::machine::{self, FOR_SEARCH, Feature};
 use crate::shared::{self, Project, Run, Text, cases, node, tests};
 
-/// The releases with pins of their command lines.
-const RELEASES: [&str; 7] =
-    ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947", "100dbf3", "b8027e3"];
 const RUNS: [&str; 19] = [
     "d4d5065/run",
     "e7f1d74/run",
@@ -41,13 +38,6 @@ const RUNS: [&str; 19] = [
 
 pub fn pinned(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(release).join(name)
-}
-
-/// Returns the lines that any release has in its file `name`, each once.
-fn lines_of_releases(name: &str) -> String {
-    let files = RELEASES.map(|it| fs::read_to_string(pinned(it, name)).expect("it is there"));
-    let lines: BTreeSet<&str> = files.iter().flat_map(|file| file.lines()).collect();
-    Vec::from_iter(lines).join("\n")
 }
 
 /// Returns a project whose directory `run` is a copy of a sample.
@@ -104,19 +94,9 @@ cases! {
 }
 
 #[test]
-#[ignore = "slow"]
-fn flags_of_each_release_are_accepted() {
-    let of_0_8 = include_str!("../releases/0.8/flags.txt");
-    for line in lines_of_releases("flags.txt").lines().chain(of_0_8.lines()) {
-        // An unknown flag or value before `--help` is still an error.
-        shared::checker().words(line.trim_start_matches("checker")).arg("--help").expect(0, &[]);
-    }
-}
-
-#[test]
-fn commands_have_the_exit_codes_and_json_keys_of_each_release() {
+fn commands_have_their_exit_codes_and_json_keys() {
     let dir = tempfile::tempdir().expect("a directory");
-    for (number, line) in lines_of_releases("checker.tsv").lines().enumerate() {
+    for (number, line) in include_str!("json-keys.tsv").lines().enumerate() {
         let [words, code, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
             panic!("expected three columns: {line}");
         };

@@ -262,8 +262,7 @@ impl Socket {
     /// Logs the first failure. Later ones are only counted.
     fn report(&mut self, what: &str, error: &io::Error) {
         if !std::mem::replace(&mut self.is_reported, true) {
-            // Programs of earlier releases filter their log by this target.
-            warn!(target: "node::socket", %error, "{what}; further errors are not logged");
+            warn!(%error, "{what}; further errors are not logged");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The status of a node, as it writes it and as all our programs read it. These are the fields of
 //! `kv status --json`; `docs/reference/configuration.md` links here. Their names and meanings do
-//! not change; a field that an earlier release lacks has a default. Counters start at 0 when the
+//! not change; a field that the previous release lacks has a default. Counters start at 0 when the
 //! node starts. `None` is null in JSON, unless the field is skipped.
 
 use std::collections::BTreeMap;
@@ -20,9 +20,8 @@ pub struct Status {
     pub cluster_id: Option<String>,
     /// The highest version of the datagram format that the node reads.
     pub wire_format: u8,
-    /// The highest feature level that the node supports. `None` from releases that know only level
-    /// 1.
-    pub level_max: Option<u8>,
+    /// The highest feature level that the node supports.
+    pub level_max: u8,
     /// In JSON, these fields stand beside the others.
     #[serde(flatten)]
     pub front: Front,
@@ -59,8 +58,8 @@ pub struct Status {
     /// those that the kernel dropped before the node could read them; it is `None` if the kernel
     /// does not report that.
     pub drops: BTreeMap<String, Option<u64>>,
-    /// The secrets, and unusual datagrams. `None` from releases that do not encrypt.
-    pub encryption: Option<Encryption>,
+    /// The secrets, and unusual datagrams.
+    pub encryption: Encryption,
     /// The log, which all groups share.
     pub log: Log,
     /// The syncs of the log. `None` with `--sync os`.
@@ -148,24 +147,23 @@ pub struct Replica {
     pub sessions: usize,
     /// The nodes that this node suspects to have crashed.
     pub suspects: Vec<u16>,
-    /// Whether the node may vote, with its current data directory. `None` from releases in which
-    /// every member votes.
-    pub votes: Option<bool>,
+    /// Whether the node may vote, with its current data directory.
+    pub votes: bool,
 }
 
 /// The secrets of a node, and the datagrams that did not use the first.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Encryption {
-    /// Whether the node drops unencrypted datagrams.
+    /// Whether the cluster has a secret. Without one, anyone can decrypt its datagrams.
     pub required: bool,
     /// The names of the secrets that the node accepts. It sends with the first.
     pub secrets: Vec<String>,
     /// The time since that list last changed.
     pub secrets_age_ms: u64,
-    /// Unencrypted datagrams that were accepted.
+    /// Always empty: a node accepts no unencrypted datagrams.
     pub unencrypted: Datagrams,
-    /// Unencrypted datagrams that were dropped.
+    /// Always empty: unencrypted datagrams count in [`Status::drops`], as `version`.
     pub refused: Datagrams,
     /// Datagrams that use the node's second secret.
     pub second_secret: Datagrams,
@@ -220,21 +218,11 @@ impl Status {
     pub fn parse(json: &str) -> Option<Status> {
         serde_json::from_str(json).ok().filter(|status: &Status| status.node != 0)
     }
-
-    /// The highest level of the store that the node supports.
-    pub fn level_max(&self) -> u8 {
-        self.level_max.unwrap_or(1)
-    }
 }
 
 impl Replica {
     /// Whether it leads. A leader that has lost its majority keeps its phase, but cannot serve.
     pub fn leads(&self) -> bool {
         self.phase == "leader" && self.connected
-    }
-
-    /// Whether it may vote.
-    pub fn votes(&self) -> bool {
-        self.votes != Some(false)
     }
 }

@@ -7,7 +7,6 @@ use std::net::SocketAddr;
 use serde::Deserialize;
 
 use crate::protocol::{DiskId, Member, NodeId};
-use crate::wire::ClusterId;
 
 /// The members of a group as one node knows them, and the state of this node.
 #[derive(Clone, Deserialize)]
@@ -17,7 +16,6 @@ pub struct View {
     pub refused: Option<Refused>,
     pub disk: String,
     /// None until the node knows its cluster.
-    #[serde(default = "unnamed")]
     pub cluster_id: Option<String>,
     pub is_founder: bool,
     pub leads: bool,
@@ -29,11 +27,6 @@ pub struct View {
     /// Whether the disk or the memory of the node is too full for more data.
     #[serde(default)]
     pub lacks_room: bool,
-    /// The highest level that the program of the node supports; zero for one that knows no levels.
-    #[serde(default)]
-    pub level_max: u8,
-    /// None from releases without level 3.
-    level: Option<u8>,
     /// None at level 1.
     pub revision: Option<i64>,
     /// Whether a user of release 0.4 has written the key that marks a restore.
@@ -74,16 +67,6 @@ impl View {
     pub fn disk(&self) -> DiskId {
         disk_of(&self.disk)
     }
-
-    /// The level of its store.
-    pub fn level(&self) -> u8 {
-        self.level.unwrap_or(1 + u8::from(self.revision.is_some()))
-    }
-}
-
-/// Returns the cluster id of a node whose release has none.
-fn unnamed() -> Option<String> {
-    Some(ClusterId::UNNAMED.to_string())
 }
 
 fn disk_of(digits: &str) -> DiskId {

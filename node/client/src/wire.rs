@@ -3,24 +3,23 @@
 //! encoding.
 //!
 //! A datagram is one packet: a header of 58 bytes, encrypted frames, and a tag of 16. This is format 4.
-//! Format 3 is not encrypted, and lacks the last three fields of the header, probes and notices;
-//! `docs/tasks/upgrading.md` describes who uses which.
+//! Of the unencrypted format 3, a node answers only the offer of a client: see `wire/offer.rs`.
 //!
 //! | offset | bytes | field |
 //! |---|---|---|
-//! | 0 | 4 | magic `QRT`, and the format, 4 or 3 |
+//! | 0 | 4 | magic `QRT`, and the format, 4 |
 //! | 4 | 1 | kind: 1 node, 2 request, 3 response, 4 challenge, 5 introduction |
-//! | 5 | 1 | protection: 1, AES-256-GCM; in format 3: 0, frames in the clear |
+//! | 5 | 1 | protection: 1, AES-256-GCM |
 //! | 6 | 2 | source, a node; clients are 0 |
 //! | 8 | 2 | destination, likewise |
 //! | 10 | 8 | cluster tag: see below |
 //! | 18 | 8 | boot: number of starts of the source, 4, and its disk, 4; of a client: random |
 //! | 26 | 8 | packet number: consecutive for each destination, of a client from a random one on; a challenge repeats that of the request |
 //! | 34 | 8 | cluster id; 0 if the source does not know it yet |
-//! | 42 | 4 | in a request: digest of the last *joined* frame from the destination; between nodes: the source if it has streams; otherwise 0 |
+//! | 42 | 4 | in a request: digest of the last *joined* frame from the destination; between nodes: the source; otherwise 0 |
 //! | 46 | 12 | nonce |
 //! | 58 | ... | frames: length of the content, 2; kind, 1; flags, 1; group, 4; content |
-//! | -16 | 16 | tag of the cipher, with the header as associated data; in format 3: keyed BLAKE3 of everything before it, truncated |
+//! | -16 | 16 | tag of the cipher, with the header as associated data |
 //!
 //! The *cluster tag* is the start of BLAKE3's `derive_key` with the context `quorate cluster tag, version 1`,
 //! from the length of the cluster's name, 8, the name, the number of groups, 4, the number of replicas of
@@ -37,7 +36,7 @@
 //! instead, which is itself derived from the secret of the nodes with the context `Quorate wire 1,
 //! secret of clients`. All clients share this secret. Their random numbers protect them from each
 //! other: one client can forge a response or a challenge to another only if it sees its requests.
-//! Format 3 uses this key for its tags. The key of the cipher in format 4 is the keyed BLAKE3 hash, under this
+//! The key of the cipher is the keyed BLAKE3 hash, under this
 //! key, of the text `Quorate wire 4, key of a series`, the boot, 8, and the packet number divided by 2^20, 8.
 //!
 //! Node packets and introductions go between nodes, requests from clients to nodes, responses and
@@ -47,8 +46,6 @@
 //! | frame | kind | content; an asterisk marks a field that extends to the end |
 //! |---|---|---|
 //! | *all but challenges* | | |
-//! | fragment | 0 | message number 8, offset 4, total size 4, kind of the message 1, part of it * |
-//! | missing | 18 | message number 8, then for each missing part its offset 4 and its end 4 |
 //! | segment | 22 | stream 8, offset 8, bytes of the stream *; without bytes, a probe; the group is 0 |
 //! | | | the flags are a number: the milliseconds that the receiver should leave between acks |
 //! | ack | 23 | stream 8, highest packet number with a segment 8, its arrival in microseconds 4, end of the complete bytes 8 |
@@ -68,6 +65,7 @@
 //! | heartbeat | 15 | round, complete 8; flag 1: leading ballot, accepted 8, decided 8 |
 //! | heartbeat-reply | 16 | round, ballot, leader's ballot; flags 1: connected, 2: sees leader, 4: ahead |
 //! | lead | 19 | ballot; flag 1: lasting |
+//! | shortage | 4 | in the group 2^32 - 1: lack 8, zero 2, degree 1; see `wire/shortage.rs` |
 //! | *introduction* | | |
 //! | introduction | 17 | disk 4 and version 8 recorded for the receiver, or 0; own version 8, next 8 |
 //! | | | if passed on: the other end 2, and its disk 4 or 0 |
@@ -75,10 +73,11 @@
 //! | | | flag 8: the sender is not a founder |
 //! | probe, echo | 20, 21 | the probed address as IPv6 16, scope 4, port 2; boot 8 and time 8 of the prober |
 //! | *request, challenge* | | |
-//! | token | 32 | time of creation 8, hash 8; if the client has none, zero, or time 0 and the text `format 4`; flag 1: the client has streams |
+//! | token | 32 | time of creation 8, with bits 61 and 62 set; hash 8. Time 0: the client has none. Flag 1: a client returns it |
 //! | *request* | | *each begins with client 8, number 8* |
 //! | write | 33 | entry *; or a barrier, which is handled as a read |
 //! | | | the flags are 0, or a time for which the client waits: (16 + low four bits) × 2^(high four bits) / 16 ms |
+//! | inquiry | 33 | the number has bit 63 set; a zero byte and the text `inquiry` |
 //! | read | 34 | key * |
 //! | status | 35 | |
 //! | route | 36 | key * |
@@ -91,17 +90,15 @@
 //! | wrong group | 66 | version of the table 8; the frame names the right group |
 //! | busy | 67 | |
 //! | too large | 68 | limit in bytes 4 |
+//! | no room | 68 | zero 4 |
+//! | state | 64, 67, 68 | the number has bit 63 set; see `wire/inquiry.rs` |
 //! | status | 69 | JSON * |
 //! | joined | 70 | as redirect, then for each member that clients may not know: node 2, port 2, size 1 and text of its IP address |
 //! | | | with request number 0: not a redirect, but the addresses for a client whose digest differs |
 //!
 //! Entries, commands and replies have the same layout as in the log; see [`Command`] and [`Reply`].
 //!
-//! A write may have flags only if bit 61 is set in the time of the node's token.
-//!
-//! A message that does not fit into a datagram travels in a *stream* if the receiver has streams. A node
-//! shows that to other nodes in the header, and to clients by bit 62 of the time in its tokens. Only then
-//! may a client set the flag of its token frame. A stream consists of messages: size of the content, 4; kind, 1;
+//! A message that does not fit into a datagram travels in a *stream*. A stream consists of messages: size of the content, 4; kind, 1;
 //! flags, 1; group, 4; content. Its number is that of a packet, so a later stream has a higher one, and replaces
 //! the earlier. A packet has at most one segment.
 //!
@@ -113,16 +110,10 @@
 //! - An ack has the group 0. Its ranges ascend, and neither touch nor are empty. With 32 of them, it says nothing about
 //!   later bytes.
 //!
-//! For any other receiver, the message is split into fragments, each with the flags and the
-//! group of the message. Every fragment but the last has at least 64 bytes of the message. The
-//! message number is a hash of the content that all attempts to send the message have in common, so
-//! fragments of different attempts complete each other. When the last fragment arrives and others
-//! are missing, the receiver reports the missing parts, and the sender sends these again, followed
-//! by the last one. Releases before 0.4 do that only between nodes, and ignore other reports.
-//!
 //! The duties of a receiver, in the order of checking:
 //! - It drops a packet with another format, cluster tag or destination, an unknown source or a wrong tag:
-//!   see [`Packet::open`]. It also drops a packet with another cluster id. The only reply is a notice,
+//!   see [`Keyring::open`]. It also drops a packet with another cluster id, and one of an old release: that
+//!   lacks the second source in its header, the bits in its token, or the flag of a returned token. The only reply is a notice,
 //!   and only to a sender that knows format 4. A node never replies to a response, a challenge or a notice.
 //! - The tag identifies a peer, not its address. A packet cannot be reflected to its sender,
 //!   because each direction has its own key.
@@ -165,11 +156,9 @@
 //!
 //! A node that refuses a write responds with *busy*, and reports that this attempt has not reached
 //! the log. If the client has sent the write only once, it knows that the write has failed. If it
-//! has also sent a retry, the write may still take effect. `wire/inquiry.rs` encodes that report so
-//! that clients of earlier releases ignore it.
+//! has also sent a retry, the write may still take effect.
 //!
-//! A write carries the time for which its client still waits, if the node has offered that in its
-//! token. The node then also reports a write that is too late to finish, and one that has reached a
+//! A write carries the time for which its client still waits. So the node also reports a write that is too late to finish, and one that has reached a
 //! majority and waits only for their disks.
 //!
 //! # Addresses
@@ -187,59 +176,52 @@
 //! the host names again.
 
 mod cipher;
-pub(crate) mod client;
-pub(crate) mod dissector;
+mod client;
+mod cluster_id;
+mod dissector;
 mod drops;
-pub(crate) mod format;
-pub(crate) mod frame;
-pub(crate) mod greeting;
-mod inbox;
-pub(crate) mod inquiry;
+mod frame;
+mod greeting;
+mod header;
+mod inquiry;
 mod introduction;
-pub(crate) mod keyring;
-pub(crate) mod keys;
+mod keyring;
+mod keys;
 mod message;
-pub(crate) mod notice;
+mod notice;
+mod offer;
 mod packer;
 mod packet;
-pub(crate) mod peer_link;
-pub(crate) mod reassembly;
-pub(crate) mod repair;
-pub(crate) mod stream;
-pub(crate) mod time_left;
-pub(crate) mod token;
-pub(crate) mod votes;
+mod peer_link;
+mod shortage;
+mod stream;
+mod time_left;
+mod token;
+mod votes;
 mod window;
 
 pub use crate::command::{Command, Operation, Reply, SessionId};
 pub use crate::protocol::{Envelope, GroupId, Malformed, NodeId};
-pub use client::members_digest;
-pub use client::{Request, RequestBody, Response, ResponseBody};
+pub use client::{Request, RequestBody, Response, ResponseBody, members_digest};
+pub use cluster_id::ClusterId;
 pub use dissector::{Dissection, Dissector, Importance};
 pub use drops::{Dropped, Drops};
-pub use format::{ClusterId, Format};
-pub use frame::OwnedFrames;
-pub use frame::{Frame, Token};
-pub use greeting::{DUPLICATE, Greeting, Probe};
-pub use inbox::Inbox;
-pub use inquiry::{INQUIRY, WriteState, flip_number};
+pub use frame::{Frame, OwnedFrames, Token};
+pub use greeting::{Greeting, Probe};
+pub use header::{FORMAT, PacketKind, format_of};
+pub use inquiry::WriteState;
 pub use introduction::{Introduction, Known, Relay, Version};
 pub use keyring::Keyring;
-pub use keys::first_word;
-pub use keys::{Keys, client_secret};
-pub use notice::Mismatch;
-pub use notice::Notice;
+pub use keys::{Keys, client_secret, first_word};
+pub use message::PeerMessage;
+pub use notice::{Mismatch, Notice};
 pub use packer::{Packer, Run, TooLarge};
-pub use packet::{Packet, PacketKind};
+pub use packet::Packet;
 pub use peer_link::PeerLink;
-pub use reassembly::Reassembly;
-pub use reassembly::Received;
-pub use repair::Missing;
+pub use shortage::Shortage;
 pub use stream::Stream;
 pub use time_left::TimeLeft;
-pub use token::challenge_in;
 pub use token::{Tokens, challenge};
-pub use votes::votes_in;
 pub use votes::{Vote, votes};
 pub use window::Window;
 
@@ -259,16 +241,11 @@ pub const DATAGRAM_BYTES_MAX: usize = 8_900;
 
 /// The largest size of a key together with a value; in a compare-and-swap, with either value.
 pub const PAIR_BYTES_MAX: usize = 64 << 10;
-/// The largest size of a message, in fragments or not: a compare-and-swap with two values of the
+/// The largest size of a message: a compare-and-swap with two values of the
 /// largest size, and its other fields.
 pub const MESSAGE_BYTES_MAX: usize = 2 * PAIR_BYTES_MAX + (4 << 10);
 
 const TAG_BYTES: usize = 16;
 const FRAME_HEADER_BYTES: usize = 8;
-/// The size of the fields of a fragment before its part of the message.
-const FRAGMENT_HEADER_BYTES: usize = 17;
-/// The smallest part of a message in a fragment that is not the last, which limits the number of
-/// parts.
-const FRAGMENT_BYTES_MIN: usize = 64;
 /// The size of a token frame. A token has the size of a tag.
 const TOKEN_FRAME_BYTES: usize = FRAME_HEADER_BYTES + TAG_BYTES;

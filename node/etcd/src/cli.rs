@@ -121,8 +121,8 @@ pub struct Plan {
     #[arg(long, env = "QUORATE_INSECURE", hide_env_values = true, value_parser = is_on)]
     #[arg(help_heading = ACCESS)]
     pub insecure: bool,
-    /// Skip the checks of rights that release 0.3 lacked: those of leases, compactions, the status, the lists of
-    /// members and alarms, and of machines that request the secret. See docs/reference/security.md
+    /// Skip some checks of rights, for members behind NAT and for clients that lack a login: those of leases, compactions,
+    /// the status, the lists of members and alarms, and of machines that request the secret. See docs/reference/security.md
     #[arg(long)]
     #[arg(help_heading = ACCESS)]
     pub legacy_access: bool,

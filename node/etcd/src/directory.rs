@@ -250,7 +250,7 @@ fn create_single(dir: &Path, member: &Member, client_port: u16) -> Result<(), Fa
     let (base_port, name) = (is_free.then_some(client_port), "default".to_owned());
     let init =
         Init { nodes: 1, dir: dir.to_owned(), group_count: 1, replication: None, base_port, name };
-    node::config::init_with(&init, true).map_err(server::Failure::Config)?;
+    node::config::init(&init).map_err(server::Failure::Config)?;
     Ok(server::format(member, false)?)
 }
 

@@ -73,7 +73,7 @@ pub struct Limits {
     pub sizes: Sizes,
     /// The logarithm of the work for a new password.
     pub bcrypt_cost: u32,
-    /// Whether the calls that needed few rights in release 0.3 still do.
+    /// Whether leases, compactions, the status and the lists of members and alarms need few rights.
     pub legacy_access: bool,
     pub memory_bytes: u64,
     pub connections: usize,

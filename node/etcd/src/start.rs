@@ -217,11 +217,6 @@ fn check_cluster(member: &Member) -> Result<Option<quorate_client::config::Secre
             cluster.group_count
         )));
     }
-    if secret.as_ref().is_some_and(|secret| !secret.requires_encryption()) {
-        warn!(
-            "the cluster accepts unencrypted datagrams; set \"encryption\": \"required\" in the cluster file"
-        );
-    }
     Ok(secret.map(|secret| secret.for_own_clients()))
 }
 

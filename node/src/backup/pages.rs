@@ -6,11 +6,11 @@
 //! page has the revision, 8, and the next bytes of the [stamped](super::stamped) pairs; none at the end.
 //!
 //! With [`OF_LEASES`] instead, `from` is a number of leases to skip, 8, and a page has the id and the seconds of
-//! the next ones, 8 each. Release 7925483 replies that it has no such copy. With both flags, `from` is a number of
+//! the next ones, 8 each. With both flags, `from` is a number of
 //! bytes to skip, 8, and a page has the next bytes of the [users](all_users).
 //!
 //! With [`NUMBERED`], at any level, `from` is the number of a page of pairs, 8; the first has the number zero. So a
-//! client can request a page before it has the one before. Up to release 0.5, a node replies that it has no such copy.
+//! client can request a page before it has the one before.
 
 use super::{BLOCK_BYTES, pairs, put_stamped, successor};
 use crate::bytes::put_bytes;

@@ -183,9 +183,9 @@ Exit codes:
 pub(super) const UPGRADE: &str = "\
 Level 2 adds what quorate-etcd needs: revisions, transactions, watches and leases.
 The keys stay, and the cluster continues to serve. It must have one group, and all
-members, learners too, must reply and run release 0.2 or later.
+members, learners too, must reply.
 
-There is no way back: nodes of earlier releases cannot follow afterwards. Run
+There is no way back to level 1. Run
 `kv backup` first. To repeat the command does no harm.
 
 Exit codes:

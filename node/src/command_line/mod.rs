@@ -60,16 +60,7 @@ pub enum NodeCommand {
     /// file and copy it to all of them: with cluster.secret to the nodes, with client.secret to the
     /// clients. Existing files are never overwritten.
     #[command(after_help = manual::INIT)]
-    // Otherwise the variant and its flattened field both create an argument group `Init`.
-    #[group(skip)]
-    Init {
-        /// The new cluster.
-        #[command(flatten)]
-        init: config::Init,
-        /// Also accept unencrypted datagrams, for nodes and clients of release 0.1
-        #[arg(long)]
-        allow_unencrypted: bool,
-    },
+    Init(config::Init),
     /// Prepare the data directory of a new node, once, before its first start
     ///
     /// A cluster starts to serve when all its nodes have been formatted and started; from then on a

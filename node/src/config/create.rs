@@ -40,14 +40,8 @@ pub struct Init {
 }
 
 /// Writes the files of a new cluster on the loopback address and returns the path of its cluster
-/// file. Existing files are an error and stay as they are. The cluster also accepts unencrypted datagrams,
-/// such as those of a [`Packer`](crate::wire::Packer).
+/// file. Existing files are an error and stay as they are.
 pub fn init(init: &Init) -> Result<PathBuf, Error> {
-    init_with(init, false)
-}
-
-/// As [`init`]. `requires_encryption`: whether the cluster accepts only encrypted datagrams.
-pub fn init_with(init: &Init, requires_encryption: bool) -> Result<PathBuf, Error> {
     let file = init.dir.join(CLUSTER_FILE);
     let failed = |path: &Path| {
         let path = path.to_owned();
@@ -58,7 +52,7 @@ pub fn init_with(init: &Init, requires_encryption: bool) -> Result<PathBuf, Erro
             _ => Error::new(&path, "", error, "check the directory, or choose another --dir"),
         }
     };
-    let text = cluster_text(init, &ports(init).map_err(failed(&file))?, requires_encryption);
+    let text = cluster_text(init, &ports(init).map_err(failed(&file))?);
     // The parser checks what `init` writes, so both follow the same rules.
     Cluster::parse(&file, text.as_bytes())?;
     let secret = Secret::fresh().map_err(|error| {
@@ -123,7 +117,7 @@ fn ports(init: &Init) -> io::Result<Vec<u32>> {
     Ok(free.iter().map(|address| address.port().into()).collect())
 }
 
-fn cluster_text(init: &Init, ports: &[u32], requires_encryption: bool) -> String {
+fn cluster_text(init: &Init, ports: &[u32]) -> String {
     let Init { name, group_count, .. } = init;
     let default = replication_default(init.nodes.into(), *group_count);
     let replication = init.replication.map_or(default, usize::from);
@@ -138,10 +132,9 @@ fn cluster_text(init: &Init, ports: &[u32], requires_encryption: bool) -> String
         format!("\"secret_file\": \"{SECRET_FILE}\""),
         format!("\"partitions\": {group_count}"),
         format!("\"replication\": {replication}"),
+        String::from("\"encryption\": \"required\""),
     ];
-    // Programs of release 0.1 refuse a file with this field.
-    let encryption = requires_encryption.then(|| String::from("\"encryption\": \"required\""));
-    for field in fields.into_iter().chain(encryption) {
+    for field in fields {
         writeln!(text, "  {field},").expect("a string takes all");
     }
     write!(text, "  \"nodes\": [\n{}\n  ]\n}}\n", nodes.join(",\n")).expect("a string takes all");

@@ -12,9 +12,9 @@
 //! With less room on the disk, the log is shorter, so snapshots cost more writes. Under puts alone,
 //! the memory of a node stays within about twice its data, plus 0.6 GB.
 
-use super::shortage::Shortage;
 use crate::kv::mvcc::HistoryBounds;
 use crate::protocol::Config;
+use crate::wire::Shortage;
 
 /// The size of the reserve. The other margins of the disk follow from it.
 pub const RESERVE_BYTES: u64 = 8 << 20;

@@ -6,7 +6,6 @@
 //! | reads that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
 //! | writes that wait for room in a log | 12.8 MiB | 16 MiB | *busy*; also if they would wait for long |
 //! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
-//! | large replies to earlier releases, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
 //! | replies that wait for a later turn, or for their acknowledgement | 2 MiB; up to 9 MiB on a fast, long path | 32 MiB | the client gets *busy*, later nothing |
 //! | copies of groups for backups | | 4 copies of the map, shared with it but for later writes | the backup starts again |
 //! | the status of the node | | 132 KiB | it is created once per turn, for all requests |
@@ -21,7 +20,7 @@
 //! | the map | | the quota of `quorate-etcd`, and the [budget](super::budget) | *too large* |
 //! | images being saved, sent or received | | the map and the sessions, each | they take turns |
 //!
-//! In addition to its groups, all clients together can fill at most 226 MiB of a node. For the
+//! In addition to its groups, all clients together can fill at most 218 MiB of a node. For the
 //! limits of a group see [`Config`](crate::protocol::Config) and
 //! [`session::Limits`](crate::session::Limits).
 
@@ -44,15 +43,8 @@ const CALLER_BYTES: usize = 112;
 
 /// The limit for the writes that wait in the throttles of all groups.
 pub const QUEUED_WRITES_BYTES_MAX: usize = 16 << 20;
-/// The limit for the incomplete requests of one client: on a lossy link, its whole window waits for repairs.
-pub const INCOMPLETE_OF_ONE_BYTES_MAX: usize = 2 << 20;
-/// The largest number of incomplete requests of one client.
-pub const INCOMPLETE_OF_ONE_MAX: usize = 64;
 /// The limit for the incomplete requests of all clients.
 pub const INCOMPLETE_BYTES_MAX: usize = 56 << 20;
-
-/// The limit for the sent replies of all clients that are kept for repairs.
-pub const KEPT_BYTES_MAX: usize = 8 << 20;
 
 /// The limit for replies that wait to be sent: values, reports, tables, and small replies behind
 /// them.
@@ -75,8 +67,7 @@ const ALL_BYTES_MAX: usize = CLIENTS_MAX * CLIENT_BYTES
     + CALLERS_MAX * CALLER_BYTES
     + QUEUED_WRITES_BYTES_MAX
     + INCOMPLETE_BYTES_MAX
-    + KEPT_BYTES_MAX
     + REPLY_BYTES_MAX
     + MESSAGE_BYTES_MAX
     + LOG_LINES_MAX * LOG_LINE_BYTES;
-const _: () = assert!(ALL_BYTES_MAX < 226 << 20, "the limit stated above");
+const _: () = assert!(ALL_BYTES_MAX < 218 << 20, "the limit stated above");

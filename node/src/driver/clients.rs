@@ -4,15 +4,11 @@ use super::buffers::{
     CALLERS_MAX, CLIENTS_MAX, FLUSH_BYTES, INCOMPLETE_BYTES_MAX, REPLY_BYTES_MAX, REPLY_SHARE,
     SMALL_REPLY_BYTES,
 };
-use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX, KEPT_BYTES_MAX};
 use super::restores::Call;
 use crate::protocol::{GroupId, NodeId};
 use crate::wire::{
-    Dropped, Drops, Keys, Packer, Packet, Reassembly, Reply, Response, ResponseBody, Run, Token,
-    TooLarge, Window,
-};
-use quorate_client::wire::{
-    Format, Missing, OwnedFrames, Stream, WriteState, flip_number, members_digest,
+    ClusterId, Dropped, Drops, Keys, OwnedFrames, Packer, Packet, Reply, Response, ResponseBody,
+    Run, Stream, TooLarge, Window, WriteState, members_digest,
 };
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -25,7 +21,7 @@ const BACKLOG_WINDOWS: usize = 8;
 const BACKLOG_TIME: Duration = Duration::from_millis(100);
 
 /// The addresses of verified clients, and the requests that wait for a reply.
-/// Invariant: `incomplete_bytes` and `kept_bytes` are the sums of those of all links.
+/// Invariant: `incomplete_bytes` is the sum of that of all links.
 #[derive(Clone)]
 pub struct Clients {
     links: Vec<Link>,
@@ -41,9 +37,6 @@ pub struct Clients {
     /// forgotten, so a new link needs a later token, which none of them had.
     forgotten_us: u64,
     incomplete_bytes: usize,
-    kept_bytes: usize,
-    /// The places of the links that keep replies for repairs, in the order in which they started to.
-    keeping: VecDeque<usize>,
     datagram_bytes: usize,
     /// When the first stream must act, as of the last flush.
     next_timer: Option<Instant>,
@@ -56,11 +49,8 @@ pub struct Clients {
 struct Link {
     address: SocketAddr,
     outbox: Outbox,
-    reassembly: Reassembly,
     /// The size of its incomplete requests after the last packet.
     incomplete_bytes: usize,
-    /// The size of the replies that its packer kept for repairs after the last flush.
-    kept_bytes: usize,
     /// The packets received with the newest token. The time of the token takes the place of a boot:
     /// nodes create tokens in order, but the random numbers of consecutive clients at one address
     /// have no order.
@@ -71,21 +61,17 @@ struct Link {
 #[derive(Clone)]
 struct Outbox {
     packer: Packer,
-    /// A reply has its client and its request number as the label.
-    stream: Stream<(u64, u64)>,
+    /// A reply has its client and its request number as the label; the state of a write has none.
+    stream: Stream<Option<(u64, u64)>>,
     /// The highest request number of a reply that was given to the stream.
     highest_number: u64,
     /// Since when the stream has not been empty, and whether that was [`BACKLOG_TIME`] ago at the last flush.
     busy_since: Option<Instant>,
     is_behind: bool,
-    /// Whether the client can receive a stream. Earlier releases get fragments.
-    has_stream: bool,
     /// Whether the link is in [`Replies::waiting`].
     is_waiting: bool,
     /// The size of the large replies in `packer` or `stream`, and of the small ones after them.
     replied_bytes: usize,
-    /// Whether the commands of this client are [renumbered](super::service::renumbered).
-    is_renumbered: bool,
 }
 
 /// The state of replies that all clients share.
@@ -130,7 +116,7 @@ pub enum Arrival {
     Large,
 }
 
-/// Sends replies to one client. Borrows everything from [`Clients`] except the reassembly.
+/// Sends replies to one client.
 pub struct Responder<'a> {
     replies: &'a mut Replies,
     place: usize,
@@ -148,8 +134,6 @@ impl Clients {
             last_packets: Vec::new(),
             forgotten_us: 0,
             incomplete_bytes: 0,
-            kept_bytes: 0,
-            keeping: VecDeque::new(),
             datagram_bytes,
             next_timer: None,
             has_deferred: false,
@@ -185,7 +169,7 @@ impl Clients {
         if token_us > window.boot() {
             // This may be another client, or one that has used another address meanwhile, and has seen higher
             // packet numbers there.
-            outbox.packer.skip_to(token_us & !Token::OFFERS);
+            outbox.packer.skip_to(token_us);
             outbox.stream.restart();
         }
         if token_us < window.boot() {
@@ -199,25 +183,18 @@ impl Clients {
         Ok(place)
     }
 
-    /// Returns the incomplete requests of the client at `place`, and the responder for its replies.
-    pub fn at(&mut self, place: usize) -> (&mut Reassembly, Responder<'_>) {
-        let Link { outbox, reassembly, .. } = &mut self.links[place];
-        (reassembly, Responder { replies: &mut self.replies, place, outbox })
-    }
-
-    /// Takes the incomplete requests of the client at `place`. The caller puts them back before [`Clients::settle`].
-    pub fn take_reassembly(&mut self, place: usize) -> Reassembly {
-        std::mem::replace(&mut self.links[place].reassembly, reassembly_of_one())
+    /// Returns the responder for the client at `place`.
+    pub fn at(&mut self, place: usize) -> Responder<'_> {
+        Responder { replies: &mut self.replies, place, outbox: &mut self.links[place].outbox }
     }
 
     /// Frees buffers after a packet of the client at `place` was handled. If all clients together
     /// exceed the limit for incomplete requests, drops those of the client that has sent nothing
     /// for longest; it will repeat them if it still runs.
     pub fn settle(&mut self, place: usize) {
-        let Link { reassembly, outbox, incomplete_bytes, .. } = &mut self.links[place];
-        reassembly.release();
+        let Link { outbox, incomplete_bytes, .. } = &mut self.links[place];
         outbox.stream.release();
-        let size_bytes = reassembly.size_bytes() + outbox.stream.incomplete_bytes();
+        let size_bytes = outbox.stream.incomplete_bytes();
         self.incomplete_bytes += size_bytes;
         self.incomplete_bytes -= std::mem::replace(incomplete_bytes, size_bytes);
         while self.incomplete_bytes > INCOMPLETE_BYTES_MAX {
@@ -225,7 +202,6 @@ impl Clients {
             let incomplete = links.filter(|(link, _)| link.incomplete_bytes > 0);
             let (silent, _) =
                 incomplete.min_by_key(|(_, clock)| **clock).expect("the sum is not zero");
-            silent.reassembly = reassembly_of_one();
             silent.outbox.stream.drop_incomplete();
             self.incomplete_bytes -= std::mem::take(&mut silent.incomplete_bytes);
         }
@@ -235,16 +211,13 @@ impl Clients {
     pub fn reply(&mut self, caller: Caller, number: u64, group: GroupId, body: ResponseBody) {
         if self.links[caller.link].address == caller.address {
             self.at(caller.link)
-                .1
                 .send(Response { client: caller.client, number, group, body }, caller.arrival);
         }
     }
 
-    /// Reports the state of a write to its client, unless that is of a release without streams.
+    /// Reports the state of a write to its client.
     pub fn report_state(&mut self, caller: Caller, number: u64, group: GroupId, state: WriteState) {
-        if self.links[caller.link].outbox.has_stream {
-            self.reply(caller, flip_number(number), group, state.encode());
-        }
+        self.reply(caller, number, group, ResponseBody::State(state));
     }
 
     /// Whether the stream to a client holds the reply to this request.
@@ -253,7 +226,7 @@ impl Clients {
             .outbox
             .stream
             .queued()
-            .any(|label| *label == (caller.client, number))
+            .any(|label| *label == Some((caller.client, number)))
     }
 
     /// Refuses a write that has not reached the log.
@@ -291,12 +264,12 @@ impl Clients {
         run_max: usize,
         mut send: impl FnMut(SocketAddr, &Run<'_>),
     ) {
-        let Clients { links, replies: Replies { waiting, replied_bytes, .. }, keeping, .. } = self;
+        let Clients { links, replies: Replies { waiting, replied_bytes, .. }, .. } = self;
         let mut large_bytes = 0;
         let mut unfinished = Vec::new();
         self.next_timer = None;
         waiting.retain(|place| {
-            let Link { address, outbox, kept_bytes, .. } = &mut links[*place];
+            let Link { address, outbox, .. } = &mut links[*place];
             let is_large = outbox.replied_bytes > 0;
             if is_large && large_bytes >= FLUSH_BYTES {
                 return true;
@@ -309,12 +282,6 @@ impl Clients {
             outbox.replied_bytes -= freed_bytes;
             *replied_bytes -= freed_bytes;
 
-            let kept_before = std::mem::replace(kept_bytes, outbox.packer.kept_bytes());
-            self.kept_bytes = self.kept_bytes + *kept_bytes - kept_before;
-            if kept_before == 0 && *kept_bytes > 0 {
-                keeping.push_back(*place);
-            }
-
             let timer = outbox.stream.next_timer();
             outbox.is_waiting = timer.is_some();
             if let Some(timer) = timer {
@@ -326,12 +293,6 @@ impl Clients {
         self.has_deferred = !waiting.is_empty();
         // Behind those that had to wait.
         waiting.append(&mut unfinished);
-
-        while self.kept_bytes > KEPT_BYTES_MAX {
-            let oldest = &mut links[keeping.pop_front().expect("the sum is not zero")];
-            oldest.outbox.packer.forget_kept();
-            self.kept_bytes -= std::mem::take(&mut oldest.kept_bytes);
-        }
     }
 
     /// Whether replies remain for the next turn.
@@ -353,14 +314,10 @@ impl Clients {
                 highest_number: 0,
                 busy_since: None,
                 is_behind: false,
-                has_stream: false,
                 is_waiting: false,
                 replied_bytes: 0,
-                is_renumbered: false,
             },
-            reassembly: reassembly_of_one(),
             incomplete_bytes: 0,
-            kept_bytes: 0,
             window: Window::default(),
         };
         let place = if self.links.len() < CLIENTS_MAX {
@@ -374,8 +331,6 @@ impl Clients {
             self.places.remove(&forgotten.address);
             self.links[place].outbox.is_waiting = forgotten.outbox.is_waiting;
             self.incomplete_bytes -= forgotten.incomplete_bytes;
-            self.kept_bytes -= forgotten.kept_bytes;
-            self.keeping.retain(|other| *other != place);
             self.replies.replied_bytes -= forgotten.outbox.replied_bytes;
             self.forgotten_us = self.forgotten_us.max(forgotten.window.boot());
             place
@@ -391,21 +346,6 @@ fn redirect(leader: Option<NodeId>, joined: &[(NodeId, SocketAddr)]) -> Response
         [] => ResponseBody::Redirect(leader),
         nodes => ResponseBody::Joined { leader, nodes: nodes.to_vec() },
     }
-}
-
-/// Returns the addresses `joined` as a response, if the format of a request shows that its client lacks them.
-/// `digest`: their digest.
-fn announcement(
-    asked: Format,
-    joined: &[(NodeId, SocketAddr)],
-    digest: u32,
-) -> Option<ResponseBody> {
-    let lacks = matches!(asked, Format::Four { members, .. } if members != digest);
-    (lacks && !joined.is_empty()).then(|| redirect(None, joined))
-}
-
-fn reassembly_of_one() -> Reassembly {
-    Reassembly::new(INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX)
 }
 
 impl Caller {
@@ -452,11 +392,6 @@ impl Outbox {
 impl Responder<'_> {
     /// Handles the frames of a stream in a new packet. Returns the requests that they complete.
     pub fn receive(&mut self, packet: &Packet<'_>, now: Instant, drops: &mut Drops) -> OwnedFrames {
-        self.outbox.has_stream = packet.offers_streams();
-        if !self.outbox.has_stream {
-            self.outbox.stream.drop_queue();
-            return OwnedFrames::default();
-        }
         if let Err(reason) = self.outbox.stream.receive(packet, now) {
             drops.count(reason);
         }
@@ -464,22 +399,18 @@ impl Responder<'_> {
         self.outbox.stream.take_messages()
     }
 
-    /// Sets the format of the replies, and whether the commands of this client are renumbered.
-    pub fn set_format(&mut self, format: Format, is_renumbered: bool) {
-        self.outbox.packer.set_format(format);
-        self.outbox.is_renumbered = is_renumbered;
-    }
-
-    /// Sets the secret of the replies.
-    pub fn set_keys(&mut self, keys: &Keys) {
+    /// Sets the cluster that the replies name, and their secret.
+    pub fn set_origin(&mut self, cluster_id: Option<ClusterId>, keys: &Keys) {
+        self.outbox.packer.set_cluster(cluster_id, 0);
         self.outbox.packer.set_keys(keys);
     }
 
-    /// Sends the addresses of the members to a client that lacks them. `asked`: the format of its request.
+    /// Sends the addresses of the members to a client that lacks them. `known`: the digest in its request.
     /// A client that only uses the leader gets no redirects, and would otherwise miss every change.
-    pub fn announce(&mut self, asked: Format, client: u64, group: GroupId) {
+    pub fn announce(&mut self, known: u32, client: u64, group: GroupId) {
         let Replies { joined, digest, .. } = &self.replies;
-        if let Some(body) = announcement(asked, joined, *digest) {
+        if known != *digest && !joined.is_empty() {
+            let body = redirect(None, joined);
             self.give(Response { client, number: 0, group, body });
         }
     }
@@ -493,7 +424,8 @@ impl Responder<'_> {
     }
 
     fn send(&mut self, mut response: Response, arrival: Arrival) {
-        let label = (response.client, response.number);
+        let is_state = matches!(response.body, ResponseBody::State(_));
+        let label = (!is_state).then_some((response.client, response.number));
         let payload_bytes = response.body.payload_bytes();
         let Outbox { stream, highest_number, is_behind, .. } = &mut *self.outbox;
         // The client has repeated its request while the reply was on its way.
@@ -523,49 +455,23 @@ impl Responder<'_> {
             }
             response.body = ResponseBody::Busy;
         }
-        if self.outbox.is_renumbered && response.body == ResponseBody::Reply(Reply::Forgotten) {
-            // Another client has taken the session. This reply makes the client open a new one.
-            response.body = ResponseBody::Reply(Reply::Expired);
-        }
         if let ResponseBody::Redirect(leader) = response.body {
             response.body = redirect(leader, &self.replies.joined);
         }
         self.wake();
-        let Outbox { packer, stream, has_stream, .. } = &mut *self.outbox;
-        let packed = if *has_stream && is_streamed {
+        let Outbox { packer, stream, .. } = &mut *self.outbox;
+        let packed = if is_streamed {
             stream.queue_response(&response, label);
             Ok(())
-        } else if *has_stream && arrival == Arrival::Large {
+        } else if arrival == Arrival::Large {
             stream.reliable_response(packer, &response, label)
-        } else if *has_stream {
-            stream.response(packer, &response, label).map(drop)
         } else {
-            packer.response(&response)
+            stream.response(packer, &response, label).map(drop)
         };
         if let Err(TooLarge { size_bytes }) = packed {
             // Values are limited when they are written, and a status is shortened to fit.
             tracing::error!(size_bytes, "a reply is too large to be sent");
         }
-    }
-
-    /// Reports the missing parts of a request to the client.
-    pub fn report(&mut self, missing: &Missing) {
-        if self.has_room(0) {
-            self.packer().report(missing);
-        }
-    }
-
-    /// Sends the parts of a reply that the client has reported missing.
-    pub fn repair(&mut self, missing: &Missing) {
-        if self.has_room(missing.size_bytes().max(1)) {
-            self.packer().repair(missing);
-        }
-    }
-
-    /// Returns the packer, whose contents the next flush will send.
-    fn packer(&mut self) -> &mut Packer {
-        self.wake();
-        &mut self.outbox.packer
     }
 
     /// Includes this client in the next flush.

@@ -1,11 +1,11 @@
-//! Opens datagrams with the secrets of the node, and refuses unencrypted ones if the cluster file says so.
+//! Opens datagrams with the secrets of the node, and records who uses which.
 
 use super::senders::{Origin, Senders, Unusual};
 use crate::config::{Cluster, Secret};
 use crate::protocol::NodeId;
-use crate::wire::{CLIENT, Keys, Packet, PacketKind, Token};
+use crate::wire::{CLIENT, Keys, Packet};
 use quorate_client::status::Encryption;
-use quorate_client::wire::{DUPLICATE, Format, Keyring};
+use quorate_client::wire::Keyring;
 use std::net::SocketAddr;
 use std::time::Instant;
 
@@ -25,7 +25,7 @@ impl Gate {
         Gate { keyring, secret: secret.cloned(), senders: Senders::default(), changed: now }
     }
 
-    /// Replaces the secrets, and the rule for unencrypted datagrams.
+    /// Replaces the secrets.
     pub fn replace(&mut self, secret: Secret, now: Instant) {
         if !self.secret.iter().flat_map(Secret::all).eq(secret.all()) {
             self.keyring.replace(secret.all());
@@ -40,31 +40,20 @@ impl Gate {
         &self.keyring.keys()[0]
     }
 
-    /// Whether the node neither sends nor accepts unencrypted messages.
-    pub fn requires_encryption(&self) -> bool {
-        self.secret.as_ref().is_some_and(Secret::requires_encryption)
+    /// Whether the keys are secret.
+    pub fn has_secret(&self) -> bool {
+        self.secret.is_some()
     }
 
-    /// Records an authentic packet, and returns whether it may be handled. `secret`: the position of its secret.
-    pub fn admits(
+    /// Records an authentic packet. `secret`: the position of its secret.
+    pub fn count(
         &mut self,
         (packet, secret): (&Packet<'_>, usize),
         from: SocketAddr,
         now: Instant,
-    ) -> bool {
-        // With these, a current client or node looks for one of release 0.1. They contain no key or
-        // value, and get at most an encrypted challenge.
-        let is_offer = packet.token == Some(Token::OFFER)
-            || packet.kind == PacketKind::Introduction && packet.number == DUPLICATE;
-        let unencrypted = match self.requires_encryption() {
-            _ if packet.format != Format::Three => None,
-            _ if is_offer => return true,
-            true => Some(Unusual::Refused),
-            false => Some(Unusual::Unencrypted),
-        };
-        let second = (secret > 0).then_some(Unusual::SecondSecret);
-        self.senders.see(origin(peer_of(packet), from), unencrypted.into_iter().chain(second), now);
-        unencrypted != Some(Unusual::Refused)
+    ) {
+        let unusual = (secret > 0).then_some(Unusual::SecondSecret);
+        self.senders.see(origin(peer_of(packet), from), unusual, now);
     }
 
     /// Records a datagram that fits none of the secrets. `peer`: the node that is expected at `from`.
@@ -80,13 +69,12 @@ impl Gate {
     /// Returns the field `encryption` of the status.
     pub fn report(&self, now: Instant) -> Encryption {
         Encryption {
-            required: self.requires_encryption(),
+            required: self.has_secret(),
             secrets: self.secret.iter().flat_map(Secret::names).collect(),
             secrets_age_ms: now.saturating_duration_since(self.changed).as_millis() as u64,
-            unencrypted: self.senders.report(Unusual::Unencrypted, now),
-            refused: self.senders.report(Unusual::Refused, now),
             second_secret: self.senders.report(Unusual::SecondSecret, now),
             unknown_secret: self.senders.report(Unusual::UnknownSecret, now),
+            ..Encryption::default()
         }
     }
 }

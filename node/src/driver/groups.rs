@@ -322,7 +322,7 @@ impl Groups {
     /// Handles a message of a peer. Drops it if this node has no replica of the group. `pull_bytes`: the size
     /// of the reply, if the message is a pull.
     pub fn message(&mut self, host: &mut dyn Host, envelope: Envelope, pull_bytes: usize) {
-        let Some(envelope) = self.unless_of_room(envelope) else { return };
+        let Some(envelope) = self.unless_without_room(envelope) else { return };
         let Some(at) = self.position(envelope.group) else { return };
         let Some(mut envelope) = self.unless_unloaded(at, envelope, pull_bytes) else { return };
 
@@ -359,11 +359,6 @@ impl Groups {
     /// Whether all replicas take part and reach a quorum.
     pub fn is_connected(&self) -> bool {
         self.all_take_part() && self.iter().all(|group| group.replica.status().connected)
-    }
-
-    /// Whether the store is at level 2, which only a cluster with one group can reach.
-    pub fn is_at_level_2(&self) -> bool {
-        self.iter().next().is_some_and(|group| group.replica().machine().level() > 1)
     }
 
     /// Handles a request for the group at position `at`. Others may follow in this turn. `client`:
@@ -513,7 +508,6 @@ impl Groups {
         mut send: impl FnMut(&Envelope),
         mut reply: impl FnMut(&Replica<Store>, Answer<Reply>),
     ) {
-        self.announce_shortage(&mut send);
         self.loading.reply_bytes = 0;
         for at in self.touched.drain(..) {
             let is_recovering = self.recovering.contains(&at);

@@ -1,5 +1,5 @@
-//! The other nodes, as this one knows them: which belong to its cluster, where they run, which wire format
-//! they use, and whether they admit this node.
+//! The other nodes, as this one knows them: which belong to its cluster, where they run, and whether they
+//! admit this node.
 //!
 //! A driver passes each authentic packet of a node to [`Peers::screen`], and greetings on to
 //! [`Peers::greeted`]. Then it calls [`Peers::act`], writes what [`Admission::take_write`] returns, and
@@ -8,7 +8,7 @@
 use super::addresses::{Addresses, Echo};
 use super::admission::Admission;
 use crate::protocol::{DiskId, Member, Members, NodeId};
-use quorate_client::wire::{ClusterId, Format, Greeting, Probe};
+use quorate_client::wire::{ClusterId, Greeting, Probe};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -34,15 +34,11 @@ pub struct Peers {
     next_probe: Instant,
     /// Echoes and first probes that wait to be sent.
     waiting: Vec<Outgoing>,
-    /// Whether format 3 must not be sent, because it is not encrypted.
-    encrypts_all: bool,
 }
 
 #[derive(Clone, Default)]
 struct Peer {
     addresses: Addresses,
-    /// Whether the node uses format 4; none until it has introduced itself.
-    has_format_4: Option<bool>,
     /// The time of its last packet.
     heard: Option<Instant>,
 }
@@ -54,8 +50,8 @@ pub struct Sender {
     pub node: NodeId,
     /// Its disk and its number of starts.
     pub boot: u64,
-    /// The format of the packet, with the sender's cluster id.
-    pub format: Format,
+    /// Its cluster, if it knows that.
+    pub cluster_id: Option<ClusterId>,
     /// The source address of the datagram.
     pub address: SocketAddr,
 }
@@ -78,9 +74,6 @@ pub struct Outgoing {
     pub to: NodeId,
     pub address: SocketAddr,
     pub greeting: Greeting,
-    pub format: Format,
-    /// Whether the greeting is for a node without format 4. Any other drops it, and gets one in format 4.
-    pub is_duplicate: bool,
 }
 
 impl Peers {
@@ -96,13 +89,7 @@ impl Peers {
             interval,
             next_probe: now,
             waiting: Vec::new(),
-            encrypts_all: false,
         }
-    }
-
-    /// Sets whether all packets must have format 4, even those to nodes that may not read it.
-    pub fn set_encrypts_all(&mut self, encrypts_all: bool) {
-        self.encrypts_all = encrypts_all;
     }
 
     /// Sets the addresses that the cluster file has for a node.
@@ -134,18 +121,10 @@ impl Peers {
         &self.listed
     }
 
-    /// Returns the address and the format for messages to a node; none if it cannot be reached yet.
-    pub fn route(&self, node: NodeId) -> Option<(SocketAddr, Format)> {
-        let (peer, cluster_id) = (self.peers.get(&node)?, self.admission.cluster_id()?);
-        let is_old = cluster_id == ClusterId::UNNAMED && peer.has_format_4 != Some(true);
-        let format =
-            if is_old && !self.encrypts_all { Format::Three } else { Format::of(Some(cluster_id)) };
-        Some((peer.addresses.current()?, format))
-    }
-
-    /// Whether a node has introduced itself in format 3. It then runs a release without level 2.
-    pub fn has_earlier_release(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(|peer| peer.has_format_4 == Some(false))
+    /// Returns the address for messages to a node; none if it cannot be reached yet, or the cluster has not formed.
+    pub fn route(&self, node: NodeId) -> Option<SocketAddr> {
+        self.admission.cluster_id()?;
+        self.peers.get(&node)?.addresses.current()
     }
 
     /// Returns a node that may run at this address.
@@ -171,16 +150,12 @@ impl Peers {
 
     /// Checks the sender of a packet, and learns its address. `is_greeting`: whether the packet is one.
     pub fn screen(&mut self, sender: &Sender, is_greeting: bool, now: Instant) -> Screened {
-        let (ours, theirs) = (self.admission.cluster_id(), sender.format.cluster_id());
+        let (ours, theirs) = (self.admission.cluster_id(), sender.cluster_id);
         if ClusterId::differ(ours, theirs) {
             return Screened::Foreign;
         }
         let peer = self.peers.entry(sender.node).or_default();
         peer.heard = Some(now);
-        // A node with format 4 sends messages in format 3 until it knows the format of this one.
-        if is_greeting || sender.format != Format::Three {
-            peer.has_format_4 = Some(sender.format != Format::Three);
-        }
         if peer.addresses.see(sender.address) {
             self.probe(sender.node, false, now);
         }
@@ -192,11 +167,11 @@ impl Peers {
 
     /// Handles a greeting whose sender [`Peers::screen`] has not found foreign.
     pub fn greeted(&mut self, sender: &Sender, greeting: Greeting) {
-        let Sender { node, boot, format, address } = *sender;
+        let Sender { node, boot, cluster_id, address } = *sender;
         let Some(peer) = self.peers.get_mut(&node) else { return };
         match greeting {
             Greeting::Introduction(introduction) => {
-                self.admission.receive((node, boot, format.cluster_id()), introduction);
+                self.admission.receive((node, boot, cluster_id), introduction);
             }
             Greeting::Probe(probe) => {
                 // Either address may be the only one that works in this direction.
@@ -209,7 +184,7 @@ impl Peers {
                 let disks = [DiskId::of_boot(boot), DiskId::FOUNDER];
                 let is_it = |member: &Member| member.node == node && disks.contains(&member.disk);
                 // While a cluster forms, its disks are not known. A node that has an id is of an earlier life.
-                let is_ours = format.cluster_id() == self.admission.cluster_id();
+                let is_ours = cluster_id == self.admission.cluster_id();
                 let is_listed = is_ours && self.members.iter().any(is_it);
                 let Some(sent) = self.started.checked_add(Duration::from_micros(sent_us)) else {
                     return;
@@ -249,34 +224,16 @@ impl Peers {
     /// Passes the greetings that are due to `send`.
     pub fn send(&mut self, now: Instant, mut send: impl FnMut(Outgoing)) {
         self.waiting.drain(..).for_each(&mut send);
-        let cluster_id = self.admission.cluster_id();
-        let may_be_old = !self.encrypts_all && cluster_id.is_none_or(|id| id == ClusterId::UNNAMED);
         self.admission.send(now, |to, introduction| {
             let Some(peer) = self.peers.get(&to) else { return };
             let Some(address) = peer.addresses.current() else { return };
-            let greeting = Greeting::Introduction(introduction);
-            let new = Outgoing {
-                to,
-                address,
-                greeting,
-                format: Format::of(cluster_id),
-                is_duplicate: false,
-            };
-            if !may_be_old || peer.has_format_4 != Some(false) {
-                send(new);
-            }
-            if may_be_old && peer.has_format_4 != Some(true) {
-                send(Outgoing { format: Format::Three, is_duplicate: true, ..new });
-            }
+            send(Outgoing { to, address, greeting: Greeting::Introduction(introduction) });
         });
     }
 
     /// Probes the addresses of a node that are in doubt; with `always`, even if it has only one.
     fn probe(&mut self, node: NodeId, always: bool, now: Instant) {
         let peer = &self.peers[&node];
-        if peer.has_format_4 == Some(false) {
-            return;
-        }
         let sent_us = now.duration_since(self.started).as_micros() as u64;
         for address in peer.addresses.to_probe(always, now, self.interval) {
             self.enqueue(
@@ -288,8 +245,7 @@ impl Peers {
     }
 
     fn enqueue(&mut self, to: NodeId, address: SocketAddr, greeting: Greeting) {
-        let format = Format::of(self.admission.cluster_id());
-        self.waiting.push(Outgoing { to, address, greeting, format, is_duplicate: false });
+        self.waiting.push(Outgoing { to, address, greeting });
     }
 }
 
@@ -345,8 +301,8 @@ mod tests {
     }
 
     fn sender(host: u8, cluster_id: u64) -> Sender {
-        let (boot, format) = (DiskId(host.into()).boot(1), Format::of(ClusterId::new(cluster_id)));
-        Sender { node: PEER, boot, format, address: address(host) }
+        let (boot, cluster_id) = (DiskId(host.into()).boot(1), ClusterId::new(cluster_id));
+        Sender { node: PEER, boot, cluster_id, address: address(host) }
     }
 
     #[test]

@@ -72,7 +72,6 @@ pub fn may_answer<R>(outcome: &Outcome<R>) -> bool {
 }
 
 /// Asks a peer for its roster. No log is as long as the range, so the reply is the offer of a snapshot.
-/// Nodes of earlier releases know no other such request.
 fn request_for_offer() -> Message {
     let (ballot, accepted_ballot) = (Ballot::NONE, Ballot::NONE);
     Message::Pull { ballot, accepted_ballot, from: Index::ZERO, end: Index(1 << 48) }

@@ -65,16 +65,6 @@ impl Refusals {
         }
     }
 
-    /// Logs that the messages of `peer` are dropped, because its program cannot follow.
-    pub fn lacks_level_2(&mut self, peer: NodeId, now: Instant) {
-        if self.is_due(Some(peer), Mismatch::Version, now) {
-            warn!(
-                peer = peer.0,
-                "ignores a node that runs an earlier release, which lacks level 2; start it with this one"
-            );
-        }
-    }
-
     /// Passes the waiting notices to `send`, each as a datagram.
     pub fn send(&mut self, mut send: impl FnMut(SocketAddr, &[u8])) {
         self.notices.drain(..).for_each(|(to, notice)| send(to, &notice.encode()));

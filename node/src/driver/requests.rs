@@ -6,18 +6,16 @@ use super::groups::Groups;
 use super::host::Host;
 use super::pending_writes::{Intake, Write};
 use super::restores::{Call, Restores};
-use super::service::{self, Subject, renumbered};
+use super::service::{self, Subject};
 use super::status;
 use crate::kv::mvcc::Entry;
 use crate::protocol::{Body, GroupId, Index};
 use crate::throttle::Lack;
 use crate::wire::{
     CLIENT, Dropped, Frame, Packer, Packet, Reply, Request, RequestBody, Response, ResponseBody,
-    SMALL_REQUEST_BYTES_MAX, Token,
+    SMALL_REQUEST_BYTES_MAX,
 };
-use quorate_client::wire::{
-    ClusterId, Format, INQUIRY, Received, TimeLeft, WriteState, challenge_in, flip_number,
-};
+use quorate_client::wire::{ClusterId, TimeLeft, WriteState, challenge};
 use std::net::SocketAddr;
 use tracing::debug;
 
@@ -27,11 +25,10 @@ struct Source {
     place: usize,
     /// The number of known addresses before this packet.
     client_count: usize,
-    is_renumbered: bool,
     /// Whether writes that need space must be refused.
     is_full: bool,
-    /// The format of the packet, until the members were announced.
-    unannounced: Option<Format>,
+    /// The digest of the members in the packet, until the members were announced.
+    unannounced: Option<u32>,
 }
 
 /// A response that needs no replica, and the group that it names.
@@ -48,43 +45,22 @@ impl Driver {
     ) -> bool {
         let cluster_id = self.cluster_id();
         let client_count = self.clients.count();
-        let format = match packet.format {
-            Format::Four { cluster_id: theirs, .. } if ClusterId::differ(cluster_id, theirs) => {
-                return false;
-            }
-            Format::Three if packet.token != Some(Token::OFFER) => Format::Three,
-            _ => Format::of(cluster_id),
-        };
-        let Some(place) = self.admit(packet, received, (format, secret)) else { return true };
+        if ClusterId::differ(cluster_id, packet.cluster_id) {
+            return false;
+        }
+        let Some(place) = self.admit((packet, secret), received) else { return true };
 
-        // All nodes of a cluster must renumber alike, and those of format 3 do not.
-        let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
         let is_full =
             service::is_full(self.process.embedder.as_deref(), self.groups.at(0).replica());
-        let mut source = Source {
-            place,
-            client_count,
-            is_renumbered,
-            is_full,
-            unannounced: Some(packet.format),
-        };
-        let (_, mut responder) = self.clients.at(place);
-        responder.set_format(format, is_renumbered);
-        responder.set_keys(&self.gate.keyring.keys()[secret]);
+        let unannounced = Some(packet.members_digest);
+        let mut source = Source { place, client_count, is_full, unannounced };
+        let mut responder = self.clients.at(place);
+        responder.set_origin(cluster_id, &self.gate.keyring.keys()[secret]);
         let streamed = responder.receive(packet, self.received, &mut self.drops);
 
-        // Its requests are borrowed from it while they are handled.
-        let mut reassembly = self.clients.take_reassembly(place);
-        for frame in packet.frames() {
-            match reassembly.receive(packet.boot, frame) {
-                Ok(Received::Whole(frame)) => self.request(host, &mut source, frame, false),
-                Ok(Received::Fragment) => {}
-                Ok(Received::Gaps(missing)) => self.clients.at(place).1.report(&missing),
-                Ok(Received::Report(missing)) => self.clients.at(place).1.repair(&missing),
-                Err(reason) => self.drops.count(reason),
-            }
+        for frame in packet.messages() {
+            self.request(host, &mut source, frame, false);
         }
-        *self.clients.at(place).0 = reassembly;
         for frame in streamed.iter() {
             self.request(host, &mut source, frame, true);
         }
@@ -159,8 +135,8 @@ impl Driver {
                 caller.kind = Call::of_read(key);
                 self.read(host, source, caller, &request, key)
             }
-            RequestBody::Write(INQUIRY) => {
-                Some((group, self.state_of_write(caller, flip_number(number)).encode()))
+            RequestBody::Inquiry => {
+                Some((group, ResponseBody::State(self.state_of_write(caller, number))))
             }
             RequestBody::Write(bytes) => {
                 self.write(host, source, caller, (&request, time_left), bytes)
@@ -176,7 +152,7 @@ impl Driver {
             RequestBody::Status => Some((group, self.status(host, source.client_count))),
         };
         if let Some((group, body)) = response {
-            self.clients.at(source.place).1.give(Response { client, number, group, body });
+            self.clients.at(source.place).give(Response { client, number, group, body });
         }
     }
 
@@ -236,14 +212,12 @@ impl Driver {
             && self.pending_writes.caller(client, number).is_none()
         {
             if source.is_full || self.groups.at(at).refuses_puts() {
-                return Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }));
+                return Some((group, ResponseBody::NoRoom));
             }
             self.clients.refuse(caller, number, group, WriteState::Refused);
             return None;
         }
 
-        let renumbered = if source.is_renumbered { renumbered(bytes, client) } else { None };
-        let bytes = renumbered.as_deref().unwrap_or(bytes);
         match self.pending_writes.add(write, bytes, service::is_exempt(&entry), self.groups.now()) {
             Intake::Started(call) => {
                 self.groups.request(host, at, call, number, Body::Write(bytes))
@@ -270,8 +244,8 @@ impl Driver {
         if self.restores.refuses_at_once(self.groups.at(at).replica(), caller.client, caller.kind) {
             return Err((group, ResponseBody::Busy));
         }
-        if let Some(format) = source.unannounced.take() {
-            self.clients.at(source.place).1.announce(format, caller.client, group);
+        if let Some(digest) = source.unannounced.take() {
+            self.clients.at(source.place).announce(digest, caller.client, group);
         }
         Ok(at)
     }
@@ -308,22 +282,21 @@ impl Driver {
     }
 
     /// Verifies the address of a client's packet. Returns the place of the client, or none if the
-    /// packet is dropped. `format`, `secret`: those of a challenge.
+    /// packet is dropped. `secret`: the position of its secret.
     fn admit(
         &mut self,
-        packet: &Packet<'_>,
+        (packet, secret): (&Packet<'_>, usize),
         (received, from): (&[u8], SocketAddr),
-        (format, secret): (Format, usize),
     ) -> Option<usize> {
         // Above zero: see `Tokens::token`.
         let now_us = 1 + (self.received - self.process.started).as_micros() as u64;
-        let token_time = Token::OFFERS | now_us;
+        let origin = (self.process.boot, self.cluster_id());
         let Driver { gate, process, datagram_bytes, tokens, clients, .. } = self;
         let keys = &gate.keyring.keys()[secret];
         // The address may have had an earlier packer, whose packet numbers must not be used again.
         let fresh = || Packer::new(keys, CLIENT, process.boot, now_us, *datagram_bytes);
         let admitted = tokens
-            .verify(packet, from, token_time)
+            .verify(packet, from, now_us)
             .and_then(|token_us| clients.admit(from, (token_us, packet.number), fresh));
         let reason = match admitted {
             Ok(place) => return Some(place),
@@ -332,8 +305,8 @@ impl Driver {
         self.drops.count(reason);
         if reason == Dropped::Unverified {
             debug!(%from, "challenged a client at an address not verified yet");
-            let (token, mut datagram) = (tokens.token(from, token_time), Vec::new());
-            challenge_in(format, keys, process.boot, token, packet.number, &mut datagram);
+            let (token, mut datagram) = (tokens.token(from, now_us), Vec::new());
+            challenge(keys, origin, token, packet.number, &mut datagram);
             // A malformed request can be smaller than a challenge, which must not amplify it.
             if datagram.len() <= received.len() {
                 self.challenges.push((from, datagram));

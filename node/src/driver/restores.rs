@@ -5,10 +5,7 @@ use crate::config::Cluster;
 use crate::kv::mvcc::{self, Entry};
 use crate::kv::{Operation, Store};
 use crate::protocol::Replica;
-use std::collections::VecDeque;
 use tracing::warn;
-
-const OVERTAKEN_MAX: usize = 8;
 
 /// The kind of a request that waits for its replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,12 +26,6 @@ pub struct Restores {
     keys: Vec<Vec<u8>>,
     /// For each group, the result of [`mark::owner`], if it was needed since the replicas last acted.
     owners: Vec<Option<Option<u64>>>,
-    /// For each group, the owner that was found last.
-    last_owners: Vec<Option<u64>>,
-    /// The latest clients from which another attempt has taken a mark. They stay refused when that attempt has
-    /// finished, or they would add their keys to its own. For the `kv` of release 0.4, whose number does not show
-    /// that it restores.
-    overtaken: VecDeque<u64>,
     has_warned: bool,
 }
 
@@ -63,13 +54,7 @@ impl Call {
 impl Restores {
     pub fn new(cluster: &Cluster) -> Restores {
         let keys = mark::keys(cluster);
-        Restores {
-            owners: vec![None; keys.len()],
-            last_owners: vec![None; keys.len()],
-            overtaken: VecDeque::new(),
-            keys,
-            has_warned: false,
-        }
+        Restores { owners: vec![None; keys.len()], keys, has_warned: false }
     }
 
     /// Call this after the replicas have acted, because they may have set or removed a mark.
@@ -80,18 +65,15 @@ impl Restores {
     /// Whether a write must be refused, because it could make the keys of users look like those of a restore.
     /// The next restore would delete them. `replica`: that of the write's group, if this node has one.
     pub fn forbids(entry: &Entry<'_>, client: u64, replica: Option<&Replica<Store>>) -> bool {
-        match entry {
-            Entry::Level1(command) => match command.operation {
-                operation if mark::forbids(&operation, client) => true,
-                Operation::Put { key, .. } if mark::is_key(key) => replica.is_some_and(|replica| {
-                    let store = replica.machine();
-                    replica.status().leads.is_some()
-                        && store.key_count() > 0
-                        && mark::owner(store, key).is_none()
-                }),
-                _ => false,
-            },
-            Entry::Level2(command) => puts_mark(&command.operation),
+        let Entry::Level1(command) = entry else { return false };
+        match command.operation {
+            operation if mark::forbids(&operation, client) => true,
+            Operation::Put { key, .. } if mark::is_key(key) => replica.is_some_and(|replica| {
+                let store = replica.machine();
+                replica.status().leads.is_some()
+                    && store.key_count() > 0
+                    && mark::owner(store, key).is_none()
+            }),
             _ => false,
         }
     }
@@ -111,16 +93,9 @@ impl Restores {
         let group = replica.config().group.0 as usize;
         let Some(key) = self.keys.get(group) else { return false };
         let owner = *self.owners[group].get_or_insert_with(|| mark::owner(replica.machine(), key));
-        if let Some(earlier) = std::mem::replace(&mut self.last_owners[group], owner)
-            && owner.is_some_and(|owner| owner != earlier)
-            && !self.overtaken.contains(&earlier)
-        {
-            self.overtaken.truncate(OVERTAKEN_MAX - 1);
-            self.overtaken.push_front(earlier);
-        }
         let lacks_mark =
             call == Call::Ordinary && mark::is_restorer(client) && owner != Some(client);
-        if lacks_mark || self.overtaken.contains(&client) {
+        if lacks_mark {
             return true;
         }
 
@@ -130,14 +105,5 @@ impl Restores {
             warn!("refuses clients, because {}", mark::UNFINISHED);
         }
         is_refused
-    }
-}
-
-/// A member of release 0.4 passes such an operation on from its clients.
-fn puts_mark(operation: &mvcc::Operation<'_>) -> bool {
-    match operation {
-        mvcc::Operation::Txn(txn) => mark::is_put_by(txn),
-        mvcc::Operation::Checked(_, checked) => puts_mark(checked),
-        _ => false,
     }
 }

@@ -23,7 +23,7 @@ pub struct Sample {
     dropped_log_lines: usize,
     drops: Drops,
     unusual: Vec<(&'static str, u64)>,
-    requires_encryption: bool,
+    has_secret: bool,
     client_count: usize,
 }
 
@@ -107,7 +107,7 @@ impl Sample {
             dropped_log_lines: statistics.dropped_log_lines,
             drops: driver.drops,
             unusual: gate.unusual_counts(),
-            requires_encryption: gate.requires_encryption(),
+            has_secret: gate.has_secret(),
             client_count: driver.clients.count(),
         }
     }
@@ -188,8 +188,8 @@ impl Sample {
         let help = "Received datagrams that were not encrypted with the first secret.";
         let mut family = page.family(Kind::Counter, "quorate_unusual_datagrams_total", help);
         self.unusual.iter().for_each(|(kind, count)| family.add(&[("kind", kind)], count));
-        let help = "1 if the node drops unencrypted datagrams.";
-        page.gauge("quorate_requires_encryption", help, u8::from(self.requires_encryption));
+        let help = "1 if the node encrypts its datagrams with a secret.";
+        page.gauge("quorate_requires_encryption", help, u8::from(self.has_secret));
     }
 }
 

@@ -1,4 +1,4 @@
-//! The nodes and clients that do not use encryption with the first secret, for the status.
+//! The nodes and clients that do not use the first secret, for the status.
 
 use crate::protocol::NodeId;
 use quorate_client::status::{Datagrams, Sender};
@@ -13,10 +13,6 @@ const LISTED_MAX: usize = 8;
 /// How a datagram differs from those that this node sends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unusual {
-    /// It is not encrypted, and was accepted.
-    Unencrypted,
-    /// It is not encrypted, and was dropped for that.
-    Refused,
     /// It was made with the second secret.
     SecondSecret,
     /// It was made with none of the secrets, or damaged.
@@ -41,20 +37,17 @@ pub struct Senders {
 
 impl Unusual {
     /// All kinds, with their names in the metrics.
-    const ALL: [(Unusual, &str); 4] = [
-        (Unusual::Unencrypted, "unencrypted"),
-        (Unusual::Refused, "refused"),
-        (Unusual::SecondSecret, "second_secret"),
-        (Unusual::UnknownSecret, "unknown_secret"),
-    ];
+    const ALL: [(Unusual, &str); 2] =
+        [(Unusual::SecondSecret, "second_secret"), (Unusual::UnknownSecret, "unknown_secret")];
 }
 
 impl Senders {
-    /// Records an authentic datagram, with all that is unusual about it. It replaces the sender's earlier
-    /// ones.
-    pub fn see(&mut self, origin: Origin, kinds: impl IntoIterator<Item = Unusual>, now: Instant) {
+    /// Records an authentic datagram, with what is unusual about it. It replaces the sender's earlier ones.
+    pub fn see(&mut self, origin: Origin, kind: Option<Unusual>, now: Instant) {
         self.recent.retain(|(other, _, at)| *other != origin && now < *at + RECENT);
-        kinds.into_iter().for_each(|kind| self.add(origin, kind, now));
+        if let Some(kind) = kind {
+            self.add(origin, kind, now);
+        }
     }
 
     /// Records one unusual datagram, and keeps the sender's entries of other kinds.
@@ -75,9 +68,10 @@ impl Senders {
         self.recent.retain(|(_, of, _)| *of != kind);
     }
 
-    /// Returns the name and the count of each kind.
+    /// Returns the name and the count of each kind. The manual names two more, which no longer occur.
     pub fn counts(&self) -> Vec<(&'static str, u64)> {
-        Unusual::ALL.map(|(kind, name)| (name, self.counts[kind as usize])).into()
+        let counted = Unusual::ALL.map(|(kind, name)| (name, self.counts[kind as usize]));
+        [[("unencrypted", 0), ("refused", 0)], counted].concat()
     }
 
     /// Returns the count and the recent senders of a kind.
@@ -103,11 +97,11 @@ mod tests {
         let (mut senders, now, node) =
             (Senders::default(), Instant::now(), Origin::Node(NodeId(2)));
         let listed = |senders: &Senders, kind, now| senders.report(kind, now).senders.len();
-        senders.see(node, [Unusual::Unencrypted, Unusual::SecondSecret], now);
+        senders.see(node, Some(Unusual::SecondSecret), now);
         for port in 0..100 {
             senders.see(
                 Origin::Address(([10, 0, 0, 1], port).into()),
-                [Unusual::UnknownSecret],
+                Some(Unusual::UnknownSecret),
                 now,
             );
         }
@@ -119,9 +113,9 @@ mod tests {
         );
         assert_eq!(listed(&senders, Unusual::UnknownSecret, now), LISTED_MAX);
         assert_eq!(listed(&senders, Unusual::UnknownSecret, now + RECENT), 0);
-        senders.see(node, [Unusual::SecondSecret], now);
+        senders.see(node, None, now);
         assert_eq!(
-            senders.report(Unusual::Unencrypted, now),
+            senders.report(Unusual::SecondSecret, now),
             Datagrams { count: 1, senders: vec![] }
         );
     }

@@ -7,22 +7,7 @@ use crate::kv::Store;
 use crate::kv::mvcc::{self, Entry, PART_BYTES_MAX, Receipt, TimerQuery};
 use crate::placement::Table;
 use crate::protocol::{DiskId, GroupId, Malformed, Member, Replica, Roster};
-use crate::wire::{Command, Operation, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
-
-/// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
-///
-/// Such a client cannot name its cluster. If it has a session from an earlier life of the cluster, another
-/// client may own that session now, and the store would take the commands of one for retries of the other.
-/// With distant numbers, the one with the lower numbers loses the session instead, and opens another.
-pub fn renumbered(entry: &[u8], client: u64) -> Option<Vec<u8>> {
-    let mut command = Command::decode(entry).ok().filter(|it| it.session != SessionId::NONE)?;
-    let offset = client >> 1;
-    command.number = command.number.saturating_add(offset);
-    command.acknowledged = command.acknowledged.saturating_add(offset);
-    let mut renumbered = Vec::with_capacity(entry.len());
-    command.encode(&mut renumbered);
-    Some(renumbered)
-}
+use crate::wire::{Operation, PAIR_BYTES_MAX, Reply, ResponseBody};
 
 /// Returns the response with a reply of the store. Only level 2 has values that no message can hold.
 pub fn response(reply: Reply) -> ResponseBody {

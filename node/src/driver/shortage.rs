@@ -6,39 +6,17 @@
 //! A voter that withdraws hands over the lead, and falls behind. Its reads and watches fail as unavailable, so
 //! clients move to other nodes.
 //!
-//! A node announces a shortage again and again, and its end once. It sends a message to a group that no cluster has.
+//! A node announces a shortage again and again, and its end once.
 
-use crate::protocol::{Ballot, GroupId, Intake, Message, NodeId};
+use crate::protocol::{Intake, NodeId};
+use crate::wire::Shortage;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The group of announcements.
-pub const GROUP: GroupId = GroupId(u32::MAX);
 /// The time between two announcements, unless heartbeats are rarer.
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The time for which an announcement holds, besides two election timeouts.
 const LIFETIME: Duration = Duration::from_secs(1);
-
-/// Each shortage with the round and the priority of its announcement. Release 0.8 reads only the round.
-const CODES: [(Shortage, (u64, u8)); 4] = [
-    (Shortage::Waiting, (0, 1)),
-    (Shortage::Full, (1, 0)),
-    (Shortage::Outgrown, (2, 0)),
-    (Shortage::Exhausted, (1, 1)),
-];
-
-/// Why a node has no room for more data, from the mildest to the worst.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Shortage {
-    /// It is still freeing or measuring its disk.
-    Waiting,
-    /// Its disk has room only for deletions.
-    Full,
-    /// The data is too large for its memory. Only deletions end that, so the group refuses puts.
-    Outgrown,
-    /// It can take no entry: its reserve is used up, or what it has missed does not fit.
-    Exhausted,
-}
 
 /// The shortages of this node and of its peers.
 #[derive(Clone)]
@@ -94,29 +72,25 @@ impl Shortages {
     }
 
     /// Takes the announcement of a peer. Returns whether it is news.
-    pub fn receive(&mut self, peer: NodeId, message: &Message, now: Instant) -> bool {
-        let Message::Nack { promised } = message else { return false };
+    pub fn receive(&mut self, peer: NodeId, shortage: Option<Shortage>, now: Instant) -> bool {
         let before = self.of_peer(peer, now);
-        match CODES.iter().find(|(_, code)| *code == (promised.round, promised.priority)) {
-            Some((shortage, _)) => self.of_peers.insert(peer, (*shortage, now + self.lifetime)),
+        match shortage {
+            Some(shortage) => self.of_peers.insert(peer, (shortage, now + self.lifetime)),
             None => self.of_peers.remove(&peer),
         };
         self.of_peer(peer, now) != before
     }
 
-    /// Returns the announcement for all peers, if one is due.
-    pub fn announcement(&mut self, now: Instant) -> Option<Message> {
+    /// Whether [`Shortages::own`] must be announced to all peers now.
+    pub fn start_announcement(&mut self, now: Instant) -> bool {
         let is_due = match self.announced {
             Some((shortage, time)) => self.own != Some(shortage) || now >= time + INTERVAL,
             None => self.own.is_some(),
         };
-        if !is_due {
-            return None;
+        if is_due {
+            self.announced = self.own.map(|shortage| (shortage, now));
         }
-        self.announced = self.own.map(|shortage| (shortage, now));
-        let code = CODES.iter().find(|(shortage, _)| Some(*shortage) == self.own);
-        let (round, priority) = code.map_or((0, 0), |(_, code)| *code);
-        Some(Message::Nack { promised: Ballot { round, priority, ..Ballot::NONE } })
+        is_due
     }
 }
 
@@ -205,14 +179,15 @@ mod tests {
     fn shortage_is_known_until_its_end_is_announced_or_its_node_is_silent() {
         let (start, peer) = (Instant::now(), NodeId(2));
         let [mut sender, mut receiver] = [(); 2].map(|()| Shortages::new(Duration::ZERO));
-        assert_eq!(sender.announcement(start), None);
+        assert!(!sender.start_announcement(start));
         for own in [Some(Full), None, Some(Waiting), Some(Exhausted), Some(Outgrown)] {
             sender.own = own;
-            assert!(receiver.receive(peer, &sender.announcement(start).unwrap(), start));
+            assert!(sender.start_announcement(start));
+            assert!(receiver.receive(peer, own, start));
             assert_eq!(receiver.of_peer(peer, start), own);
-            assert_eq!(sender.announcement(start), None);
+            assert!(!sender.start_announcement(start));
         }
-        assert!(sender.announcement(start + INTERVAL).is_some());
+        assert!(sender.start_announcement(start + INTERVAL));
         assert_eq!(receiver.of_peer(peer, start + LIFETIME), None);
     }
 }

@@ -12,7 +12,7 @@ use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine};
 use crate::throttle::Pressure;
 use crate::wire::MESSAGE_BYTES_MAX;
 use quorate_client::status::{Log, Replica, Status, Syncs};
-use quorate_client::wire::Format;
+use quorate_client::wire::FORMAT;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -58,8 +58,8 @@ pub fn report(driver: &Driver, host: &dyn Host, client_count: usize) -> String {
         node: node.0,
         boot: DiskId::starts(*boot),
         cluster_id: admission.cluster_id().map(|id| id.to_string()),
-        wire_format: Format::LATEST,
-        level_max: Some(LEVEL_MAX),
+        wire_format: FORMAT,
+        level_max: LEVEL_MAX,
         front: process.embedder.as_ref().map(|it| it.describe()).unwrap_or_default(),
         disk: admission.disk().to_string(),
         disks: disks.collect(),
@@ -76,7 +76,7 @@ pub fn report(driver: &Driver, host: &dyn Host, client_count: usize) -> String {
         packets_out: traffic.sent,
         packets_unsent: traffic.unsent,
         drops: drops.chain([(BY_KERNEL.to_owned(), host.kernel_drops())]).collect(),
-        encryption: Some(driver.gate.report(groups.now())),
+        encryption: driver.gate.report(groups.now()),
         log: Log { segments: size.segments, bytes: size.size_bytes },
         sync: sync_times.map(|it| Syncs {
             count: it.count,
@@ -178,7 +178,7 @@ fn of_group(group: &Group, pressure: Pressure, host: &dyn Host) -> Replica {
         keys: store.key_count(),
         sessions: store.session_count(),
         suspects: status.suspects.iter().map(|node| node.0).collect(),
-        votes: Some(replica.votes()),
+        votes: replica.votes(),
     }
 }
 

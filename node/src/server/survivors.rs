@@ -56,7 +56,7 @@ pub fn listed(survivors: &Survivors) -> String {
 mod tests {
     use super::*;
     use crate::protocol::{Ballot, DiskId, Envelope, GroupId, Message, NodeId};
-    use crate::wire::{DATAGRAM_BYTES, Keys, Packer};
+    use crate::wire::{ClusterId, DATAGRAM_BYTES, Keys, PeerLink};
     use std::net::UdpSocket;
 
     #[test]
@@ -69,13 +69,14 @@ mod tests {
             message: Message::Prepare { ballot: Ballot::default() },
         };
         let keys = Keys::new(&[], 1, envelope.from, [envelope.to]);
-        let mut packer = Packer::new(&keys, envelope.to, 1, 0, DATAGRAM_BYTES);
-        packer.message(&envelope).expect("it is small");
+        let mut link = PeerLink::new(&keys, envelope.to, 1, DATAGRAM_BYTES);
+        link.set_cluster_id(ClusterId::new(7));
+        link.message(&envelope);
 
         let address = quorate_client::loopback::free_addresses(1).expect("an address")[0];
         let mut founder = Socket::bind(address).expect("it is free");
         let survivor = UdpSocket::bind("127.0.0.1:0").expect("a port");
-        for run in packer.seal(1) {
+        for run in link.transmit(Instant::now(), 1) {
             survivor.send_to(run.contents, address).expect("loopback");
         }
         founder.wait(Duration::from_secs(60)).expect("it arrives");

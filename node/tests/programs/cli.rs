@@ -65,10 +65,7 @@ fn init_needs_a_number_of_nodes_and_a_directory() {
         replication: None,
         base_port: None,
     };
-    assert_eq!(
-        plan.command,
-        Some(NodeCommand::Init { init: init.clone(), allow_unencrypted: false })
-    );
+    assert_eq!(plan.command, Some(NodeCommand::Init(init.clone())));
     let line =
         "quorate-node init --nodes 5 --dir d --groups 8 --replication 3 --base-port 7001 --name x";
     let init = config::Init {
@@ -79,10 +76,7 @@ fn init_needs_a_number_of_nodes_and_a_directory() {
         name: "x".to_owned(),
         ..init
     };
-    assert_eq!(
-        node(words(line)).expect("valid").command,
-        Some(NodeCommand::Init { init, allow_unencrypted: false })
-    );
+    assert_eq!(node(words(line)).expect("valid").command, Some(NodeCommand::Init(init)));
 }
 
 #[test]

@@ -69,6 +69,7 @@ fn init_writes_the_requested_cluster() {
   "secret_file": "cluster.secret",
   "partitions": 8,
   "replication": 3,
+  "encryption": "required",
   "nodes": [
     {"id": 1, "address": "127.0.0.1:7001"},
     {"id": 2, "address": "127.0.0.1:7002"},

@@ -20,7 +20,7 @@ mod values;
 use std::io::{BufRead, BufReader, Write};
 use std::net::UdpSocket;
 use std::path::Path;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use quorate_client::client::{Client, Cluster, Done, Outcome, Request};
@@ -29,6 +29,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::descriptors::closed_pipe;
+use crate::fixture::{Process, edit};
 
 /// Creates a cluster file for `nodes` nodes in a temporary directory.
 fn cluster(nodes: u16) -> TempDir {
@@ -36,37 +37,16 @@ fn cluster(nodes: u16) -> TempDir {
 }
 
 fn cluster_of_groups(nodes: u16, groups: u16) -> TempDir {
-    cluster_with_flags(nodes, groups, &[])
-}
-
-/// As [`cluster_of_groups`], with further flags of `init`.
-fn cluster_with_flags(nodes: u16, groups: u16, flags: &[&str]) -> TempDir {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut init = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
-    init.args(["init", "--nodes", &nodes.to_string(), "--groups", &groups.to_string()]);
-    init.arg("--dir").arg(dir.path()).args(flags);
-    assert!(init.output().expect("it runs").status.success());
-    crate::addresses::make_private(dir.path());
+    crate::fixture::init(dir.path(), nodes, groups.into());
     dir
 }
 
 /// As [`cluster`]. `timing`: as in the cluster file.
 fn cluster_with_timing(nodes: u16, timing: Value) -> TempDir {
     let dir = cluster(nodes);
-    let (mut file, _) = cluster_file(dir.path());
-    file["timing"] = timing;
-    std::fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    edit(dir.path(), |file| file["timing"] = timing);
     dir
-}
-
-/// A process that ends with the test.
-struct Process(Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 /// Formats and starts node 1.
@@ -88,7 +68,7 @@ fn format_and_start(dir: &Path, file: &str, id: &str) -> Process {
     launch(dir, file, id, &[])
 }
 
-/// Starts a node. After that, its log is not read, which must not disturb the node.
+/// Starts a node.
 fn launch(dir: &Path, file: &str, id: &str, flags: &[&str]) -> Process {
     launch_by(Command::new(env!("CARGO_BIN_EXE_quorate-node")), dir, (file, id), flags)
 }
@@ -102,17 +82,7 @@ fn launch_by(
 ) -> Process {
     command.args(["--id", id, "--cluster"]).arg(dir.join(file)).arg("--data");
     command.arg(dir.join("data").join(id)).args(flags);
-    command.stdin(Stdio::null()).stderr(Stdio::piped());
-    let mut node = Process(command.spawn().expect("it runs"));
-    let lines = BufReader::new(node.0.stderr.take().expect("it is piped")).lines();
-    let mut log = Vec::new();
-    for line in lines.map_while(Result::ok) {
-        if line.contains("started") {
-            return node;
-        }
-        log.push(line);
-    }
-    panic!("the node ended at once: {log:?}");
+    Process::start(&mut command)
 }
 
 fn kv(dir: &Path, words: &[&str]) -> Command {
@@ -251,8 +221,8 @@ fn exit_code_is_that_of_the_command_even_if_the_output_is_closed() {
 
 /// Returns the first line that a command logs while it waits, and ends it.
 fn waiting(mut command: Command) -> String {
-    let mut child = Process(command.stderr(Stdio::piped()).spawn().expect("it runs"));
-    let log = BufReader::new(child.0.stderr.take().expect("it is piped"));
+    let mut child = Process::of(command.stderr(Stdio::piped()).spawn().expect("it runs"));
+    let log = BufReader::new(child.child.stderr.take().expect("it is piped"));
     log.lines().next().expect("it logs").expect("text")
 }
 
@@ -287,8 +257,8 @@ fn addition_names_a_wrong_id_while_it_waits() {
     let address = free_address();
     let _five = launch(dir.path(), "cluster.json", "5", &["--listen", &address]);
     let mut add = kv(dir.path(), &["--timeout-ms", "60000", "member", "add", &address]);
-    let mut add = Process(add.stderr(Stdio::piped()).spawn().expect("it runs"));
-    let mut log = BufReader::new(add.0.stderr.take().expect("it is piped")).lines();
+    let mut add = Process::of(add.stderr(Stdio::piped()).spawn().expect("it runs"));
+    let mut log = BufReader::new(add.child.stderr.take().expect("it is piped")).lines();
     assert!(log.any(|line| line.expect("text").contains("a node with another --id runs")));
 }
 
@@ -528,12 +498,12 @@ fn addition_and_removal_of_one_node_do_not_both_succeed_in_different_groups() {
     let _two = launch(dir.path(), "cluster.json", "2", &["--listen", &address]);
     let member =
         |words: &[&str]| kv(dir.path(), &[&["--timeout-ms", "60000", "member"], words].concat());
-    let mut add = Process(member(&["add", &address]).spawn().expect("it runs"));
+    let mut add = Process::of(member(&["add", &address]).spawn().expect("it runs"));
     let list = || ran(member(&["list"])).1;
-    let mut is_adding = || add.0.try_wait().expect("it is our child").is_none();
+    let mut is_adding = || add.child.try_wait().expect("it is our child").is_none();
     while is_adding() && list().matches("2 voters").count() < 2 {}
     let is_removed = ran(member(&["remove", "2"])).0 == Some(0);
-    let is_added = add.0.wait().expect("it is our child").success();
+    let is_added = add.child.wait().expect("it is our child").success();
     assert!(!(is_added && is_removed && list().contains("n2")), "{}", list());
 }
 
@@ -566,11 +536,11 @@ fn leader_can_be_moved_to_a_node_that_restarts() {
     let why = "kv: no other node leads 1 group, such as group 0; see kv status\n";
     assert_eq!((code, error.as_str()), (Some(1), why));
     let mut mover = kv(dir.path(), &["leader", "move", "2", "--timeout-ms", "60000"]);
-    let mut mover = Process(mover.stdout(Stdio::null()).spawn().expect("it runs"));
+    let mut mover = Process::of(mover.stdout(Stdio::null()).spawn().expect("it runs"));
     // For longer than a running node takes to reply.
     assert_eq!(ran(kv(dir.path(), &["status", "2", "--timeout-ms", "1500"])).0, Some(2));
     let _two = launch(dir.path(), "cluster.json", "2", &[]);
-    assert!(mover.0.wait().expect("it ends").success());
+    assert!(mover.child.wait().expect("it ends").success());
 }
 
 #[test]
@@ -640,12 +610,12 @@ fn long_wait_for_a_voter_continues_during_an_election() {
     };
     let timeout_ms = "12000";
     let mut list = kv(dir.path(), &["member", "list", "--wait", "--timeout-ms", timeout_ms]);
-    let mut list = Process(list.stdout(Stdio::null()).spawn().expect("it runs"));
+    let mut list = Process::of(list.stdout(Stdio::null()).spawn().expect("it runs"));
     stays_down("3", timeout_ms);
     drop(two);
     stays_down("2", "1000");
     let _restarted = ["2", "3"].map(|id| launch(dir.path(), "cluster.json", id, &[]));
-    assert_eq!(list.0.wait().expect("it ends").code(), Some(0));
+    assert_eq!(list.child.wait().expect("it ends").code(), Some(0));
 }
 
 #[test]

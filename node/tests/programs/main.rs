@@ -1,10 +1,10 @@
 //! The programs `quorate-node` and `kv`. One test program, because each takes seconds to link.
 
-#[path = "../shared/addresses.rs"]
-mod addresses;
 mod cli;
 mod descriptors;
 mod examples;
+#[path = "../shared/fixture.rs"]
+mod fixture;
 mod init;
 mod kv;
 mod metrics;

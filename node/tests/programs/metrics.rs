@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
-use crate::addresses;
+use crate::fixture;
 use crate::scrape::{Node, Page, connect, exchange, promtool};
 
 fn command(dir: &Path, words: &str) -> Command {
@@ -26,7 +26,7 @@ fn cluster(init: &str, formatted: u16) -> tempfile::TempDir {
         assert!(output.status.success(), "{output:?}");
     };
     run(format!("init --dir . {init}"));
-    addresses::make_private(dir.path());
+    fixture::make_private(dir.path());
     (1..=formatted).for_each(|id| run(format!("format {}", flags(id))));
     dir
 }

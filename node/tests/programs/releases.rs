@@ -1,5 +1,4 @@
-//! What users have from a release keeps working: its data, its command lines, and the keys of its
-//! JSON. `../releases/README.md` describes the samples.
+//! The data of each release opens, and the JSON of `kv` keeps its keys. `../releases/README.md` describes the samples.
 
 mod directories;
 mod level_2;
@@ -38,27 +37,11 @@ fn keys(json: &Value, path: &str) -> BTreeSet<String> {
     }
 }
 
-fn assert_flags_are_accepted(release: &str) {
-    for line in pinned(release, "flags.txt").lines() {
-        let mut words = line.split(' ');
-        let mut command = Command::new(match words.next() {
-            Some("kv") => env!("CARGO_BIN_EXE_kv"),
-            _ => env!("CARGO_BIN_EXE_quorate-node"),
-        });
-        // An unknown flag or value before `--help` is still an error. Commands that write refuse `--help`
-        // beside other arguments, so their lines are complete, and fail only for lack of the cluster file.
-        let is_complete = line.contains("missing.json");
-        command.args(words).args((!is_complete).then_some("--help"));
-        let output = command.output().expect("it runs");
-        let is_accepted = output.status.success() || text(&output).contains("missing.json: No");
-        assert!(is_accepted, "{line}: {}", text(&output));
-    }
-}
-
-fn assert_kv_prints_its_keys(release: &str) {
-    let sample = Sample::of(release);
+#[test]
+fn kv_has_its_exit_codes_and_json_keys() {
+    let sample = Sample::of("2fa2947");
     let _nodes = [1, 2, 3].map(|id| sample.start(id));
-    for line in pinned(release, "kv.tsv").lines() {
+    for line in include_str!("kv/json-keys.tsv").lines() {
         let [words, code, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
             panic!("expected three columns: {line}");
         };
@@ -73,41 +56,6 @@ fn assert_kv_prints_its_keys(release: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn flags_of_each_release_are_accepted() {
-    assert_flags_are_accepted("d4d5065");
-    assert_flags_are_accepted("e7f1d74");
-    assert_flags_are_accepted("7925483");
-    assert_flags_are_accepted("6e8fbaa");
-    assert_flags_are_accepted("07bcf0e");
-    assert_flags_are_accepted("2fa2947");
-}
-
-#[test]
-#[ignore = "slow"]
-fn kv_has_the_exit_codes_and_json_keys_of_2fa2947() {
-    assert_kv_prints_its_keys("2fa2947");
-}
-
-#[test]
-fn kv_has_the_exit_codes_and_json_keys_of_6e8fbaa() {
-    assert_kv_prints_its_keys("6e8fbaa");
-}
-
-#[test]
-#[ignore = "slow"]
-fn kv_has_the_exit_codes_and_json_keys_of_e7f1d74() {
-    assert_kv_prints_its_keys("e7f1d74");
-}
-
-#[test]
-#[ignore = "slow"]
-fn kv_has_the_exit_codes_and_json_keys_of_7925483() {
-    assert_kv_prints_its_keys("7925483");
-    assert_kv_prints_its_keys("7925483/level-2");
-}
-
-#[test]
-#[ignore = "slow"]
 fn directories_of_each_release_serve_their_keys_also_after_a_restart() {
     for release in WITH_BACKUPS {
         let sample = Sample::of(release);
@@ -116,31 +64,6 @@ fn directories_of_each_release_serve_their_keys_also_after_a_restart() {
             sample.assert_serves_all_keys();
         }
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn kv_has_the_exit_codes_and_json_keys_of_d4d5065() {
-    assert_kv_prints_its_keys("d4d5065");
-}
-
-#[test]
-#[ignore = "slow"]
-fn server_runs_under_its_old_name_and_warns_that_it_writes_no_trace() {
-    let sample = Sample::of("d4d5065");
-    let link = sample.path("node");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_quorate-node"), &link).expect("it is ours");
-    let words = |id| format!("--id {id} --cluster cluster.json --data n{id} --trace steps");
-    let _nodes = [1, 2].map(|id| sample.spawn(sample.command(&link, &words(id)), id));
-    sample.assert_serves_all_keys();
-    assert!(sample.log(1).contains("--trace writes nothing to steps"), "{}", sample.log(1));
-    assert!(!sample.path("steps").exists());
-
-    let init = sample.command(&link, "init --nodes 3 --partitions 4 --dir new").output();
-    assert!(init.expect("it runs").status.success());
-    let (cluster, _) =
-        quorate_client::client::Cluster::load(&sample.path("new/cluster.json")).expect("valid");
-    assert_eq!(cluster.group_count, 4);
 }
 
 #[test]

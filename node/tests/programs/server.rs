@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use quorate_client::config::Cluster;
 
-use crate::addresses;
+use crate::fixture;
 
 /// Creates a cluster of one node in a temporary directory, and formats the node.
 fn cluster() -> tempfile::TempDir {
@@ -15,7 +15,7 @@ fn cluster() -> tempfile::TempDir {
     let init = ["init", "--nodes", "1", "--dir"];
     let made = Command::new(env!("CARGO_BIN_EXE_quorate-node")).args(init).arg(dir.path()).output();
     assert!(made.expect("it runs").status.success());
-    addresses::make_private(dir.path());
+    fixture::make_private(dir.path());
     let mut format = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
     format.args(["format", "--id", "1", "--cluster"]).arg(dir.path().join("cluster.json"));
     let formatted = format.arg("--data").arg(dir.path().join("data")).output();

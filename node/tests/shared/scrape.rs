@@ -4,34 +4,21 @@
 //! that of `node` first, because the test of `quorate-etcd` is compiled with it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
+use crate::fixture::Process;
+
 const OF_BOTH_PROGRAMS: &str = include_str!("../../metrics.txt");
-/// The names and types of the metrics of the releases: of `quorate-node`, and of `quorate-etcd`.
-const RELEASED: [&str; 2] = [
-    concat!(
-        include_str!("../releases/7925483/metrics.txt"),
-        include_str!("../releases/6e8fbaa/metrics.txt"),
-        include_str!("../releases/2fa2947/metrics.txt"),
-        include_str!("../releases/0.6/metrics.txt"),
-        include_str!("../releases/0.8/metrics.txt")
-    ),
-    concat!(
-        include_str!("../releases/7925483/level-2/metrics.txt"),
-        include_str!("../releases/6e8fbaa/metrics-etcd.txt"),
-        include_str!("../releases/2fa2947/metrics-etcd.txt")
-    ),
-];
 const RULES: &str = include_str!("../../../scripts/alerts.yml");
 const DEADLINE: Duration = Duration::from_secs(120);
 
-/// A running node, which is killed when this is dropped.
+/// A running node.
 pub struct Node {
-    child: Child,
+    _process: Process,
     /// The addresses in its log, up to that of the metrics.
     pub addresses: Vec<String>,
 }
@@ -45,17 +32,12 @@ type Families<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>;
 impl Node {
     /// Starts a node with `--metrics` at a free port.
     pub fn start(command: &mut Command) -> Node {
-        command.args(["--metrics", "127.0.0.1:0"]).stdin(Stdio::null()).stderr(Stdio::piped());
-        let mut node = Node { child: command.spawn().expect("it runs"), addresses: Vec::new() };
-        let mut log = BufReader::new(node.child.stderr.take().expect("it is piped"));
-        let mut text = String::new();
-        while !text.contains("serves metrics") {
-            assert!(log.read_line(&mut text).expect("text") > 0, "the node ended:\n{text}");
-        }
-        thread::spawn(move || io::copy(&mut log, &mut io::sink()));
-        let urls = text.split_whitespace().filter_map(|word| word.strip_prefix("url=http://"));
-        node.addresses = urls.map(str::to_owned).collect();
-        node
+        let mut process = Process::launch(command.args(["--metrics", "127.0.0.1:0"]));
+        let last = process.await_line("serves metrics");
+        let log = process.log();
+        let start = &log[..log.find(&last).expect("it is there") + last.len()];
+        let urls = start.split_whitespace().filter_map(|word| word.strip_prefix("url=http://"));
+        Node { addresses: urls.map(str::to_owned).collect(), _process: process }
     }
 
     /// Scrapes until `is_reached`.
@@ -73,13 +55,6 @@ impl Node {
             assert!(Instant::now() < deadline, "{response}");
             thread::sleep(Duration::from_millis(20));
         }
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -116,9 +91,6 @@ impl Page {
         assert!(!rules.is_empty());
         for rule in rules.iter().filter(|rule| has_front || !rule.starts_with("QuorateEtcd")) {
             check_rule(rule, &families);
-        }
-        for released in RELEASED[usize::from(has_front)].lines() {
-            assert!(self.0.contains(&format!("# TYPE {released}\n")), "{released} is gone");
         }
         promtool(&["check", "metrics"], &self.0);
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 
-use quorate_client::wire::{Keyring, NodeId, Vote, votes, votes_in};
+use quorate_client::wire::{Keyring, NodeId, Vote, votes};
 
 use super::link::{Endpoint, Link};
 use crate::lock::lock;
@@ -27,7 +27,7 @@ impl Secrets {
     }
 }
 
-/// Decrypts datagrams as their receivers do. Without their secret, it reads only unencrypted ones.
+/// Decrypts datagrams as their receivers do. Without their secret, it finds no votes.
 #[derive(Default)]
 pub(super) struct Observer {
     pub secrets: Secrets,
@@ -45,7 +45,7 @@ impl Observer {
             keyring.add(from);
             let mut frames = Vec::new();
             let opened = keyring.open(datagram, &mut frames);
-            opened.ok().map(|(packet, _)| votes_in(&packet).collect())
+            opened.ok().map(|(packet, _)| votes(&packet).collect())
         };
         if let Some(votes) = self.keyrings.get_mut(&to).and_then(read) {
             return votes;
@@ -57,6 +57,6 @@ impl Observer {
                 return votes;
             }
         }
-        votes(datagram).collect()
+        Vec::new()
     }
 }

@@ -61,6 +61,7 @@ fn text(
     let cluster = json!({
         "cluster": "checked",
         "secret_file": secret_file,
+        "encryption": "required",
         "partitions": config.partitions,
         "limits": config.limits,
         "nodes": nodes,

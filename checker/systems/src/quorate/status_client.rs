@@ -35,6 +35,6 @@ impl StatusClient {
 }
 
 fn replica(of: status::Replica) -> Replica {
-    let (group, leads, votes) = (of.group.into(), of.leads(), of.votes());
+    let (group, leads, votes) = (of.group.into(), of.leads(), of.votes);
     Replica { group, leads, votes, ballot: of.ballot, applied: of.applied, digest: of.digest }
 }

@@ -236,7 +236,6 @@ impl Plan {
             only_fault: None,
             settings: Settings {
                 space_interval: Duration::from_millis(logarithmic(random, 20..1_000)),
-                uses_streams: random.u8(0..3) > 0,
                 loaded_bytes: logarithmic(&mut Rng::with_seed(random.get_seed()), 20..20_000),
                 reserve_bytes: AMPLE_RESERVE_BYTES,
                 ..Settings::default()
@@ -379,7 +378,6 @@ impl Plan {
         let queue_bytes = self.datagram_bytes * random.usize(4..8);
         let bottleneck = Bottleneck { rate_mbit: logarithmic(random, 10..200), queue_bytes };
         self.bottleneck = Some(bottleneck);
-        self.settings.uses_streams = true;
         self.faults.push((Fault::Bandwidth, random.u32(1..8)));
         if self.level_2.is_some() {
             return self;

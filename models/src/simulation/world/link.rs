@@ -151,10 +151,6 @@ impl Transport for Link {
         self.real.is_downloading(now)
     }
 
-    fn has_congestion_control(&self, leader: Option<NodeId>) -> bool {
-        self.real.has_congestion_control(leader)
-    }
-
     fn next_timer(&self) -> Option<Instant> {
         self.real.next_timer()
     }

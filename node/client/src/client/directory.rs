@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::wire::{ClusterId, Format, NodeId, Reply, ResponseBody, members_digest};
+use crate::wire::{ClusterId, NodeId, Packer, Reply, ResponseBody, members_digest};
 
 /// After this time without a packet, the client tries another address of the node.
 const SILENCE_MAX: Duration = Duration::from_millis(200);
@@ -82,16 +82,15 @@ impl Directory {
         entry.pinned.or(entry.addresses.front().copied())
     }
 
-    /// Returns format 4 for a request to a node.
-    pub fn format(&self, node: NodeId) -> Format {
-        let members = self.nodes.get(&node).map_or(0, |entry| entry.digest);
-        Format::Four { cluster_id: self.cluster_id, members }
+    /// Lets the packets to a node say what this client knows of the cluster.
+    pub fn set_header(&self, node: NodeId, packer: &mut Packer) {
+        packer.set_cluster(self.cluster_id, self.nodes.get(&node).map_or(0, |entry| entry.digest));
     }
 
     /// Handles an authentic packet of a node. Returns false if it must be dropped, because the node belongs
     /// to another life of the cluster.
-    pub fn screen(&mut self, node: NodeId, format: Format) -> bool {
-        let is_ours = !ClusterId::differ(self.cluster_id, format.cluster_id());
+    pub fn screen(&mut self, node: NodeId, cluster_id: Option<ClusterId>) -> bool {
+        let is_ours = !ClusterId::differ(self.cluster_id, cluster_id);
         if let Some(entry) = self.nodes.get_mut(&node).filter(|_| is_ours) {
             entry.awaited_since = None;
         }
@@ -102,7 +101,7 @@ impl Directory {
     /// of the datagram.
     pub fn learn(
         &mut self,
-        (node, source, format): (NodeId, SocketAddr, Format),
+        (node, source, cluster_id): (NodeId, SocketAddr, Option<ClusterId>),
         body: &ResponseBody,
         now: Instant,
     ) {
@@ -125,7 +124,7 @@ impl Directory {
         match body {
             // Any node redirects, even one that was forgotten long ago. Only a leader has results.
             ResponseBody::Reply(Reply::Malformed) => {}
-            ResponseBody::Reply(_) => self.cluster_id = self.cluster_id.or(format.cluster_id()),
+            ResponseBody::Reply(_) => self.cluster_id = self.cluster_id.or(cluster_id),
             ResponseBody::Joined { nodes, .. } => {
                 entry.digest = members_digest(nodes);
                 for (node, address) in nodes {
@@ -190,7 +189,7 @@ mod tests {
         directory.set_written(NODE, vec![address(1)], now);
         directory.set_written(NodeId(2), vec![address(9)], now);
         let joined = ResponseBody::Joined { leader: Some(NODE), nodes: vec![(NODE, address(2))] };
-        directory.learn((NodeId(2), address(9), Format::Three), &joined, now);
+        directory.learn((NodeId(2), address(9), None), &joined, now);
         directory
     }
 
@@ -201,8 +200,8 @@ mod tests {
         let mut send = |step: u32| {
             let to = directory.select(NODE, now + step * STEP).expect("it has two");
             if let Some(body) = reply(to) {
-                assert!(directory.screen(NODE, Format::Three));
-                directory.learn((NODE, to, Format::Three), &body, now + step * STEP);
+                assert!(directory.screen(NODE, None));
+                directory.learn((NODE, to, None), &body, now + step * STEP);
             }
             to
         };
@@ -224,10 +223,10 @@ mod tests {
     fn first_result_fixes_the_cluster_but_a_redirect_does_not() {
         let now = Instant::now();
         let mut directory = moved(now);
-        let [old, new] = [7, 8].map(|number| Format::of(ClusterId::new(number)));
+        let [old, new] = [7, 8].map(ClusterId::new);
         directory.learn((NODE, address(1), old), &ResponseBody::Redirect(None), now);
         directory.learn((NODE, address(1), new), &ResponseBody::Reply(Reply::Put), now);
-        let formats = [old, Format::Three, new, Format::of(None)];
-        assert_eq!(formats.map(|it| directory.screen(NODE, it)), [false, false, true, true]);
+        let ids = [old, Some(ClusterId::UNNAMED), new, None];
+        assert_eq!(ids.map(|it| directory.screen(NODE, it)), [false, false, true, true]);
     }
 }

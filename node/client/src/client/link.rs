@@ -1,4 +1,4 @@
-//! The state of a client's link to each node: format, token, stream.
+//! The state of a client's link to each node: secret, token, stream.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,19 +9,11 @@ use super::endpoint::{Endpoint, Udp};
 use super::secrets::{Refreshed, Secrets, TRIAL};
 use super::transport::{Event, Transport, Upload, Way};
 use crate::config::{Cluster, Secret, is_unresolved};
-use crate::protocol::DiskId;
 use crate::socket::{Socket, Traffic};
-use crate::wire::reassembly::Received;
-use crate::wire::stream::Stream;
-use crate::wire::time_left::TimeLeft;
 use crate::wire::{
-    Dropped, Format, Frame, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet,
-    PacketKind, Reassembly, Request, RequestBody, ResponseBody, Token, Window,
+    Dropped, Frame, Mismatch, NodeId, Notice, Packer, Packet, PacketKind, Request, RequestBody,
+    ResponseBody, Stream, TimeLeft, Token, Window, format_of,
 };
-
-/// The largest number of incomplete replies kept for each node: those that arrive at the same time,
-/// and copies.
-const PARTIAL_MAX: usize = 64;
 
 /// A stream takes further requests while it holds less than this many congestion windows. A request cannot be taken
 /// back from a stream, so a longer queue would deliver requests after their deadlines.
@@ -33,9 +25,6 @@ const SILENCE_MAX: Duration = Duration::from_secs(1);
 
 /// After this time of requests without a result, the client reads its cluster file again.
 const LOST_MAX: Duration = Duration::from_secs(1);
-
-/// Bytes of a datagram that a request needs besides its key or command, rounded up.
-const OVERHEAD_BYTES: usize = 128;
 
 /// The links of a client to all nodes. They share one socket, so replies to earlier attempts
 /// arrive, too.
@@ -63,8 +52,8 @@ struct Peer {
     node: NodeId,
     /// The address of the packed requests; none if the node has no address yet.
     address: Option<SocketAddr>,
-    /// The token of the node, and whether the node uses format 4.
-    token: Option<(Token, bool)>,
+    /// The token of the node. Without one, the stream carries nothing.
+    token: Option<Token>,
     /// The number of the first packet with this token.
     token_since: u64,
     /// When the last packet of this node arrived.
@@ -79,8 +68,7 @@ struct Peer {
     stream: Stream<u64>,
     /// Whether the latest request may have followed a loss. It is then sent without segmentation offload.
     is_after_loss: bool,
-    reassembly: Reassembly,
-    /// The packets of the node. Their copies must not cause the same repair again.
+    /// The packets of the node. The stream must get each only once.
     window: Window,
 }
 
@@ -201,7 +189,7 @@ impl<E: Endpoint> Transport for Link<E> {
         let Err(at) = self.peers.binary_search_by_key(&node, |peer| peer.node) else { return };
         self.secrets.keyring.add(node);
         let (first, keys) = (self.first_packet, &self.secrets.keyring.keys()[0]);
-        let mut peer = Peer {
+        let peer = Peer {
             node,
             address: None,
             token: None,
@@ -212,10 +200,8 @@ impl<E: Endpoint> Transport for Link<E> {
             packer: Packer::new(keys, node, self.boot, first, self.datagram_bytes),
             stream: Stream::new(self.datagram_bytes),
             is_after_loss: false,
-            reassembly: Reassembly::new(PARTIAL_MAX * MESSAGE_BYTES_MAX, PARTIAL_MAX),
             window: Window::default(),
         };
-        peer.present(None);
         self.peers.insert(at, peer);
     }
 
@@ -243,34 +229,14 @@ impl<E: Endpoint> Transport for Link<E> {
         if address.is_none() {
             return false;
         }
-        if matches!(peer.token, Some((_, true))) || self.secrets.require_encryption() {
-            peer.packer.set_format(self.directory.format(node));
-        }
-        // A packet without a token only gets a challenge. It may be unencrypted, so it has no key or value.
-        let body = if peer.token.is_some() { request.body } else { RequestBody::Status };
-        let request = &Request { body, ..*request };
+        self.directory.set_header(node, &mut peer.packer);
         peer.is_after_loss = way.is_after_loss;
-        if peer.has_stream() {
-            return peer.stream_request(request, way);
+        if peer.token.is_none() {
+            // A packet without a token only gets a challenge, so the smallest request will do.
+            peer.packer.request(&Request { body: RequestBody::Status, ..*request });
+            return false;
         }
-        let size_bytes = match body {
-            RequestBody::Write(bytes)
-            | RequestBody::Read(bytes)
-            | RequestBody::Members(bytes)
-            | RequestBody::Route(bytes)
-            | RequestBody::Page { from: bytes, .. } => bytes.len(),
-            RequestBody::Status | RequestBody::HandOver(_) => 0,
-        };
-        // Small requests share datagrams.
-        let is_long = size_bytes > self.datagram_bytes - OVERHEAD_BYTES;
-        if is_long {
-            peer.send_packed(&mut self.endpoint);
-        }
-        peer.packer.request(request).expect("submit checked the sizes");
-        if is_long {
-            peer.send_packed(&mut self.endpoint);
-        }
-        peer.token.is_some()
+        peer.stream_request(request, way)
     }
 
     fn has_room(&self, node: NodeId) -> bool {
@@ -294,20 +260,16 @@ impl<E: Endpoint> Transport for Link<E> {
         self.peers.iter().any(|peer| peer.stream.is_arriving(SILENCE_MAX, now))
     }
 
-    fn has_congestion_control(&self, leader: Option<NodeId>) -> bool {
-        leader.and_then(|leader| self.peer(leader)).is_some_and(Peer::has_stream)
-    }
-
     fn next_timer(&self) -> Option<Instant> {
-        let streaming = self.peers.iter().filter(|peer| peer.has_stream());
+        let streaming = self.peers.iter().filter(|peer| peer.token.is_some());
         streaming.filter_map(|peer| peer.stream.next_timer()).min()
     }
 
     fn flush(&mut self) {
         for peer in &mut self.peers {
-            if !peer.stream.is_idle() && peer.has_stream() {
+            if !peer.stream.is_idle() && peer.token.is_some() {
                 let now = self.endpoint.now();
-                peer.packer.set_format(self.directory.format(peer.node));
+                self.directory.set_header(peer.node, &mut peer.packer);
                 // The program may not call the client again for a long time.
                 peer.stream.acknowledge(&mut peer.packer, now);
                 peer.stream.transmit(&mut peer.packer, now);
@@ -320,11 +282,9 @@ impl<E: Endpoint> Transport for Link<E> {
         let Link { endpoint, secrets, frames, peers, client, directory, lost_since, boot, .. } =
             self;
         let (mut joined, mut refusing) = (Vec::new(), Vec::new());
-        let requires_encryption = secrets.require_encryption();
         // The tag identifies the node, not the source address.
         endpoint.receive(|datagram, source, received| {
             let (packet, secret) = match secrets.keyring.open(datagram, frames) {
-                Ok((packet, _)) if requires_encryption && packet.format == Format::Three => return,
                 Ok(opened) => opened,
                 Err(reason) => {
                     let refusal = refusal((datagram, source), reason, *boot, peers);
@@ -338,7 +298,7 @@ impl<E: Endpoint> Transport for Link<E> {
                         .for_each(|(node, it)| take(node, Event::Refusal(it)));
                 }
             };
-            if !directory.screen(packet.source, packet.format) {
+            if !directory.screen(packet.source, packet.cluster_id) {
                 return take(packet.source, Event::Refusal(Mismatch::ClusterId));
             }
             let at = peers.binary_search_by_key(&packet.source, |peer| peer.node);
@@ -352,10 +312,7 @@ impl<E: Endpoint> Transport for Link<E> {
             // datagram. Only the first challenge for packets with the same token causes a retry.
             let with_token = peer.token_since..peer.packer.next_number();
             if packet.kind == PacketKind::Challenge && with_token.contains(&packet.number) {
-                let has_format_4 = packet.format != Format::Three;
-                // A node that refuses a token of format 3 may have been upgraded. It gets the offer again.
-                let token = packet.token.filter(|_| has_format_4 || peer.token.is_none());
-                peer.present(token.map(|token| (token, has_format_4)));
+                peer.present(packet.token);
                 take(peer.node, Event::Challenge);
             }
             let node = peer.node;
@@ -364,7 +321,7 @@ impl<E: Endpoint> Transport for Link<E> {
                 if response.client != *client {
                     return;
                 }
-                directory.learn((node, source, packet.format), &response.body, now);
+                directory.learn((node, source, packet.cluster_id), &response.body, now);
                 match &response.body {
                     ResponseBody::Joined { nodes, .. } => {
                         joined.extend(nodes.iter().map(|it| it.0))
@@ -390,20 +347,12 @@ impl<E: Endpoint> Transport for Link<E> {
 }
 
 impl Peer {
-    /// Uses this token from the next packet on. Without one, and unless encryption is required, packets
-    /// have format 3, which the nodes of all releases read, and offer format 4.
-    fn present(&mut self, token: Option<(Token, bool)>) {
+    /// Uses this token from the next packet on.
+    fn present(&mut self, token: Option<Token>) {
         (self.token, self.token_since) = (token, self.packer.next_number());
-        self.packer.set_format(Format::Three);
-        self.packer.present(token.map_or(Token::OFFER, |(token, _)| token));
-        self.packer.set_has_stream(self.has_stream());
+        self.packer.present(token.unwrap_or(Token::NONE));
         // With another token, the node starts another stream, too. It would take an old request twice.
         self.stream.restart();
-    }
-
-    /// Whether the node has offered streams with the token in use.
-    fn has_stream(&self) -> bool {
-        self.token.is_some_and(|(token, has_format_4)| has_format_4 && token.offers_streams())
     }
 
     fn has_room(&self) -> bool {
@@ -417,10 +366,9 @@ impl Peer {
 
     /// Packs a request, or queues it in the stream. Returns false if that is full.
     fn stream_request(&mut self, request: &Request<'_>, way: Way) -> bool {
-        let is_read = self.token.is_some_and(|(token, _)| token.reads_time_left());
         let time_left = match way.time_left {
-            Some(time) if is_read => TimeLeft::of(time.saturating_sub(self.stream.delay())),
-            _ => TimeLeft::UNKNOWN,
+            Some(time) => TimeLeft::of(time.saturating_sub(self.stream.delay())),
+            None => TimeLeft::UNKNOWN,
         };
         if !way.is_streamed {
             self.stream
@@ -436,31 +384,14 @@ impl Peer {
 
     /// Passes the messages that a packet of the node completes to `take`.
     fn receive(&mut self, packet: &Packet<'_>, now: Instant, mut take: impl FnMut(Frame<'_>)) {
-        let is_first_copy = self.is_first_copy(packet);
-        // Without a token, a packet may be unencrypted, and the node would ignore it.
-        let may_repair = is_first_copy && self.token.is_some();
-        for frame in packet.frames() {
-            match self.reassembly.receive(packet.boot, frame) {
-                Ok(Received::Whole(whole)) => take(whole),
-                Ok(Received::Gaps(missing)) if may_repair => self.packer.report(&missing),
-                Ok(Received::Report(missing)) if may_repair => self.packer.repair(&missing),
-                _ => {}
-            }
-        }
+        packet.messages().for_each(&mut take);
+        let is_first_copy = packet.kind == PacketKind::Response
+            && self.window.admit_of_node(packet.boot, packet.number);
         if is_first_copy && self.stream.receive(packet, now).is_ok() {
             while let Some(frame) = self.stream.next_message() {
                 take(frame);
             }
         }
-    }
-
-    /// Whether this is a packet with responses that has not arrived before.
-    fn is_first_copy(&mut self, packet: &Packet<'_>) -> bool {
-        // Boots of different disks have no order. The node may have been replaced.
-        if DiskId::of_boot(packet.boot) != DiskId::of_boot(self.window.boot()) {
-            self.window = Window::default();
-        }
-        packet.kind == PacketKind::Response && self.window.admit(packet.boot, packet.number)
     }
 
     fn send_packed(&mut self, endpoint: &mut impl Endpoint) {
@@ -483,7 +414,7 @@ fn refusal(
     if let Ok(notice) = Notice::decode(datagram) {
         return (notice.boot == boot).then_some((notice.node, notice.mismatch));
     }
-    let is_packet = reason == Dropped::Version && Format::number_of(datagram).is_some();
+    let is_packet = reason == Dropped::Version && format_of(datagram).is_some();
     let peer = peers.iter().find(|peer| is_packet && peer.address == Some(source))?;
     Some((peer.node, Mismatch::Version))
 }

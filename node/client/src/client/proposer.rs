@@ -39,8 +39,7 @@ pub struct Sizes {
     pub small_bytes_max: usize,
     /// Larger operations are sent in parts of this size.
     pub part_bytes: usize,
-    /// The most bytes of larger operations and parts in flight. A node of an earlier release gets one part
-    /// at a time, which fits the default buffer of a socket.
+    /// The most bytes of larger operations and parts in flight.
     pub window_bytes: usize,
     /// The number of results that the store remembers for a session.
     pub results_max: u64,
@@ -444,8 +443,6 @@ impl<T: Transport> Proposer<T> {
     /// Sends the next parts of the oldest operations, so that few parts wait in the store for their join.
     fn fill_window(&mut self, now: Instant) {
         let part_bytes = self.sizes.part_bytes;
-        let is_controlled = self.link.has_congestion_control(self.requests.first_leader());
-        let window_bytes = if is_controlled { self.sizes.window_bytes } else { part_bytes };
         while let Some(&id) = self.waiting.front() {
             let Some(large) = self.large.get_mut(&id).filter(|large| large.has_unsent(part_bytes))
             else {
@@ -458,7 +455,7 @@ impl<T: Transport> Proposer<T> {
             }
             let (at, is_whole) = (large.parts.len(), large.operation.len() <= part_bytes);
             let part = large.operation.chunks(part_bytes).nth(at).expect("one is unsent");
-            if self.sent_bytes + part.len() > window_bytes {
+            if self.sent_bytes + part.len() > self.sizes.window_bytes {
                 return;
             }
             let sent = Sent { large: id, part: (!is_whole).then_some(at), size_bytes: part.len() };

@@ -294,15 +294,11 @@ impl Kind {
             }
             // Nodes may have different limits: a node that received an earlier copy may have
             // accepted it.
-            (_, ResponseBody::TooLarge { size_bytes_max: 0 }) if is_first => {
-                Outcome::Fail(Failure::NoRoom)
-            }
+            (_, ResponseBody::NoRoom) if is_first => Outcome::Fail(Failure::NoRoom),
             (_, ResponseBody::TooLarge { size_bytes_max }) if is_first => {
                 Outcome::Fail(Failure::TooLarge { size_bytes_max: size_bytes_max as usize })
             }
-            (_, ResponseBody::TooLarge { size_bytes_max: 0 }) => {
-                Outcome::Indeterminate(Cause::NoRoom)
-            }
+            (_, ResponseBody::NoRoom) => Outcome::Indeterminate(Cause::NoRoom),
             _ => Outcome::Indeterminate(Cause::UnexpectedReply),
         };
         Meaning::Outcome(outcome)

@@ -20,7 +20,6 @@ use super::sessions::{Sessions, Ticket, WINDOW};
 use super::transport::{Event, Transport};
 use crate::config::{Cluster, Limits};
 use crate::placement::Table;
-use crate::wire::inquiry::{WriteState, flip_number};
 use crate::wire::{Command, GroupId, Mismatch, NodeId, Response, ResponseBody, SessionId};
 use pending::Pending;
 use retries::Retries;
@@ -84,7 +83,7 @@ pub(super) struct Requests {
     /// Places of the requests to send.
     to_send: VecDeque<usize>,
     completions: VecDeque<Completion>,
-    /// The tags of the commands of level 2 that were reported as [`WriteState::Delivered`].
+    /// The tags of the commands of level 2 that were reported as [delivered](crate::wire::WriteState::Delivered).
     pub delivered: VecDeque<u64>,
     /// Whether the caller sends a stream of writes through a throttle, which decides which of them are too late.
     pub is_throttled: bool,
@@ -177,11 +176,6 @@ impl Requests {
 
     pub fn table(&self) -> &Table {
         &self.table
-    }
-
-    /// Returns the node that sent the latest reply of the first group.
-    pub fn first_leader(&self) -> Option<NodeId> {
-        self.groups[0].leader
     }
 
     /// Returns the earliest time at which [`Requests::check_time`] has something to do.
@@ -279,8 +273,8 @@ impl Requests {
         };
         self.responded = Some(now);
         self.refusals.remove(&from);
-        if let Some(state) = WriteState::decode(response.number, &response.body) {
-            return self.handle_state(from, flip_number(response.number), state, now);
+        if let ResponseBody::State(state) = response.body {
+            return self.handle_state(from, response.number, state, now);
         }
         let ResponseBody::Joined { nodes, .. } = &response.body else {
             return self.pass_to_search(from, response, now);

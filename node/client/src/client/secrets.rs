@@ -39,11 +39,6 @@ impl Secrets {
         Secrets { keyring, latest: secret.cloned(), read: now, overlap_ends: None }
     }
 
-    /// Whether the client must neither send nor accept unencrypted packets.
-    pub fn require_encryption(&self) -> bool {
-        self.latest.as_ref().is_some_and(Secret::requires_encryption)
-    }
-
     /// Reads the file again if that is due.
     /// `is_refused`: whether a node has just refused a secret.
     pub fn refresh(&mut self, is_refused: bool, now: Instant) -> Refreshed {

@@ -6,12 +6,12 @@ use std::net::UdpSocket;
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::*;
 use crate::wire::{
-    self, CLIENT, Command, DATAGRAM_BYTES_MAX, Keys, PAIR_BYTES_MAX, Packer, Packet, Reassembly,
-    Reply, RequestBody, Response, ResponseBody, SessionId, Token, Tokens, challenge,
+    self, CLIENT, Command, DATAGRAM_BYTES_MAX, Keyring, PAIR_BYTES_MAX, Packer, Reply, RequestBody,
+    Response, ResponseBody, SessionId, Stream, Token, Tokens, challenge,
 };
 
 /// Scripts count requests, so a client must not repeat one only because a node waits for a core.
@@ -86,29 +86,38 @@ fn serve(
     lost: usize,
     sender: &mpsc::Sender<Received>,
 ) {
-    let keys = Keys::new(&[], cluster, id, []);
+    let mut keyring = Keyring::new([], cluster, id);
+    let keys = keyring.keys()[0].clone();
     let tokens = Tokens::new([id.0 as u8; 32]);
     let mut packer = Packer::new(&keys, CLIENT, 1, 0, wire::DATAGRAM_BYTES);
-    let mut reassembly = Reassembly::default();
-    let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
+    let mut stream = Stream::new(wire::DATAGRAM_BYTES);
+    let (mut datagram, mut frames) = (vec![0; DATAGRAM_BYTES_MAX], Vec::new());
     let (mut requests, mut received) = (0, 0);
     while let Ok((size_bytes, address)) = socket.recv_from(&mut datagram) {
         received += 1;
         if received % lost == 0 {
             continue;
         }
-        let packet = Packet::open(&datagram[..size_bytes], &keys).expect("clients send packets");
-        if tokens.verify(&packet, address, 0).is_err() {
+        let (packet, _) =
+            keyring.open(&datagram[..size_bytes], &mut frames).expect("clients send packets");
+        if tokens.verify(&packet, address, 1).is_err() {
             let mut reply = Vec::new();
-            challenge(&keys, 1, tokens.token(address, 0), packet.number, &mut reply);
+            challenge(&keys, (1, None), tokens.token(address, 1), packet.number, &mut reply);
             socket.send_to(&reply, address).expect("loopback");
             continue;
         }
-        for frame in packet.frames() {
-            let Some(whole) = reassembly.whole(packet.boot, frame).expect("sound") else {
+        stream.receive(&packet, Instant::now()).expect("sound");
+        let streamed = stream.take_messages();
+        for frame in packet.messages().chain(streamed.iter()) {
+            let (wire::Request { client, number, group, body }, _) =
+                frame.timed_request().expect("sound");
+            if body == RequestBody::Inquiry {
+                let body = ResponseBody::State(wire::WriteState::Unknown);
+                stream
+                    .response(&mut packer, &Response { client, number, group, body }, ())
+                    .expect("small");
                 continue;
-            };
-            let wire::Request { client, number, group, body } = whole.request().expect("sound");
+            }
             let (request, acknowledged) = as_text(body);
             let body = script(id.0, requests, &request);
             let received = Received { node: id.0, datagram: received, request, acknowledged };
@@ -116,10 +125,14 @@ fn serve(
                 return;
             }
             if let Some(body) = body {
-                packer.response(&Response { client, number, group, body }).expect("small");
+                stream
+                    .response(&mut packer, &Response { client, number, group, body }, ())
+                    .expect("small");
             }
             requests += 1;
         }
+        stream.acknowledge(&mut packer, Instant::now());
+        stream.transmit(&mut packer, Instant::now());
         for run in packer.seal(1) {
             socket.send_to(run.contents, address).expect("loopback");
         }
@@ -311,21 +324,21 @@ fn challenge_forged_by_another_client_is_ignored() {
     assert_eq!(pipeline.poll(Duration::ZERO), None);
 
     // Every client can derive these keys.
-    let keys = Keys::new(&[], cluster.tag(), NodeId(1), []);
-    let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
+    let mut keyring = Keyring::new([], cluster.tag(), NodeId(1));
+    let (mut datagram, mut frames) = (vec![0; DATAGRAM_BYTES_MAX], Vec::new());
     let (size_bytes, client) = node.recv_from(&mut datagram).expect("loopback");
-    let number = Packet::open(&datagram[..size_bytes], &keys).expect("a request").number;
-    let [token, forged] = [1, 2].map(|key| Tokens::new([key; 32]).token(client, 0));
+    let number = keyring.open(&datagram[..size_bytes], &mut frames).expect("a request").0.number;
+    let [token, forged] = [1, 2].map(|key| Tokens::new([key; 32]).token(client, 1));
     for (token, number) in [(token, number), (forged, 0), (forged, u64::MAX)] {
         let mut sent = Vec::new();
-        challenge(&keys, 1, token, number, &mut sent);
+        challenge(&keyring.keys()[0], (1, None), token, number, &mut sent);
         node.send_to(&sent, client).expect("loopback");
     }
     node.set_nonblocking(true).expect("sockets can");
     let presented = loop {
         assert_eq!(pipeline.poll(Duration::from_millis(1)), None);
         let Ok((size_bytes, _)) = node.recv_from(&mut datagram) else { continue };
-        let packet = Packet::open(&datagram[..size_bytes], &keys).expect("a request");
+        let packet = keyring.open(&datagram[..size_bytes], &mut frames).expect("a request").0;
         if packet.token != Some(Token::NONE) {
             break packet.token;
         }

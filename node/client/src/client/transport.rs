@@ -22,7 +22,7 @@ pub enum Event {
 /// How a request must be sent.
 #[derive(Clone, Copy)]
 pub struct Way {
-    /// Whether it counts against the congestion window, if the node has a stream.
+    /// Whether it counts against the congestion window.
     pub is_streamed: bool,
     /// Whether a request was repeated lately, perhaps because the path damages batches.
     pub is_after_loss: bool,
@@ -68,11 +68,6 @@ pub trait Transport {
     /// Whether a large reply is arriving.
     fn is_downloading(&self, _now: Instant) -> bool {
         false
-    }
-
-    /// Whether streamed requests to the leader are known to adapt to the path. Those to earlier releases do not.
-    fn has_congestion_control(&self, _leader: Option<NodeId>) -> bool {
-        true
     }
 
     /// Returns when [`Transport::flush`] has more to send, unless a datagram arrives before.

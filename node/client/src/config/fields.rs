@@ -38,10 +38,10 @@ struct Written {
     limits: Object<Limits>,
 }
 
-/// Whether datagrams may be unencrypted, for programs of release 0.1.
+/// Nodes and clients always encrypt. But without a secret, anyone knows the keys, and `Required` refuses that.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Encryption {
+enum Encryption {
     #[default]
     Optional,
     Required,
@@ -92,17 +92,13 @@ impl Cluster {
     /// Parses a cluster file. `file`: its path, for messages and to find the secret beside it.
     /// Resolves its host names, which may take seconds.
     pub fn parse(file: &Path, text: &[u8]) -> Result<Cluster, Error> {
-        let (mut cluster, hosts, _) = Cluster::parse_written(file, text)?;
+        let (mut cluster, hosts) = Cluster::parse_written(file, text)?;
         cluster.resolve(&hosts, None)?;
         Ok(cluster)
     }
 
-    /// As [`Cluster::parse`], but resolves no name. Also returns the addresses as they are written, and
-    /// the field `encryption`.
-    pub(super) fn parse_written(
-        file: &Path,
-        text: &[u8],
-    ) -> Result<(Cluster, Hosts, Encryption), Error> {
+    /// As [`Cluster::parse`], but resolves no name. Also returns the addresses as they are written.
+    pub(super) fn parse_written(file: &Path, text: &[u8]) -> Result<(Cluster, Hosts), Error> {
         let text = super::text::utf8(text);
         let mut json = serde_json::Deserializer::from_slice(&text);
         let written = serde_path_to_error::deserialize(&mut json)
@@ -111,9 +107,9 @@ impl Cluster {
                 Ok(()) => Ok(written),
                 Err(error) => Err((String::new(), error)),
             });
-        let Object(written) = written.map_err(|(path, error)| unreadable(file, &path, &error))?;
-        let Written { encryption, .. } = written;
-        if encryption == Encryption::Required && written.secret_file.is_none() {
+        let Object::<Written>(written) =
+            written.map_err(|(path, error)| unreadable(file, &path, &error))?;
+        if written.encryption == Encryption::Required && written.secret_file.is_none() {
             return Err(Error::new(
                 file,
                 "encryption",
@@ -121,7 +117,7 @@ impl Cluster {
                 ADD_SECRET,
             ));
         }
-        check(file, written).map(|(cluster, hosts)| (cluster, hosts, encryption))
+        check(file, written)
     }
 
     /// Checks the address of a node that joins, by the rules for the addresses in the file.

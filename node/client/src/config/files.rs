@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use super::cluster::Cluster;
 use super::error::Error;
-use super::fields::Encryption;
 use super::hosts::Hosts;
 use super::secret::{Holder, Secret};
 
@@ -30,24 +29,23 @@ impl Cluster {
     /// Reads a cluster file for a node, and the secret of the nodes if the file names one. Without
     /// a secret all addresses are loopback, and the node must bind only its loopback address.
     pub fn load_for_node(file: &Path) -> Result<(Cluster, Option<Secret>), Error> {
-        let (mut cluster, hosts, encryption) = Cluster::read(file)?;
+        let (mut cluster, hosts) = Cluster::read(file)?;
         cluster.resolve(&hosts, None)?;
-        let secret = cluster.secret(encryption, Holder::Nodes)?;
+        let secret = cluster.secret(Holder::Nodes)?;
         Ok((cluster, secret))
     }
 
-    fn secret(&self, encryption: Encryption, holder: Holder) -> Result<Option<Secret>, Error> {
+    fn secret(&self, holder: Holder) -> Result<Option<Secret>, Error> {
         let Some(of_nodes) = &self.secret_file else { return Ok(None) };
         let mut secret = match holder {
             Holder::Nodes => Secret::read(of_nodes, &self.file, holder)?,
             Holder::Clients => of_clients(of_nodes, &self.file)?,
         };
-        secret.requires_encryption = encryption == Encryption::Required;
         secret.origin = std::path::absolute(of_nodes).ok();
         Ok(Some(secret))
     }
 
-    fn read(file: &Path) -> Result<(Cluster, Hosts, Encryption), Error> {
+    fn read(file: &Path) -> Result<(Cluster, Hosts), Error> {
         let text = fs::read(file).map_err(|error| {
             let remedy = "name another with --cluster, or make one with `quorate-node init`";
             Error::new(file, "", error, remedy)
@@ -60,28 +58,28 @@ impl Cluster {
 impl Cluster {
     /// As [`Cluster::load`], but waits for host names for at most `timeout`.
     pub fn load_within(file: &Path, timeout: Duration) -> Result<(Cluster, Option<Secret>), Error> {
-        let (mut cluster, hosts, encryption) = Cluster::read(file)?;
+        let (mut cluster, hosts) = Cluster::read(file)?;
         cluster.resolve(&hosts, Some(timeout))?;
         if cluster.all_nodes().all(|node| super::is_unresolved(node.address)) {
             return Err(cluster.unresolved(cluster.nodes[0].id, ""));
         }
-        let secret = cluster.secret(encryption, Holder::Clients)?;
+        let secret = cluster.secret(Holder::Clients)?;
         Ok((cluster, secret))
     }
 
-    /// Reads the secrets of the nodes again, with the field `encryption` of the cluster file. Resolves no
-    /// name. Fails if the file now describes another cluster, or has no secret.
+    /// Reads the secrets of the nodes again. Resolves no name.
+    /// Fails if the file now describes another cluster, or has no secret.
     pub fn reload_for_node(&self) -> Result<Secret, Error> {
         let refuse = |found| Error::new(&self.file, "", found, "correct it, or restart the node");
         // A pipe cannot be read twice.
         if !self.file.is_file() {
             return Err(refuse("is not a regular file"));
         }
-        let (cluster, _, encryption) = Cluster::read(&self.file)?;
+        let (cluster, _) = Cluster::read(&self.file)?;
         if cluster.tag() != self.tag() {
             return Err(refuse("has another name, other founders or other groups"));
         }
-        cluster.secret(encryption, Holder::Nodes)?.ok_or_else(|| refuse("has no secret_file"))
+        cluster.secret(Holder::Nodes)?.ok_or_else(|| refuse("has no secret_file"))
     }
 }
 

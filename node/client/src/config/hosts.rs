@@ -323,10 +323,7 @@ fn read(file: &Path, tag: u64) -> Hosts {
     // A pipe cannot be read twice.
     let text = file.is_file().then(|| fs::read(file).ok()).flatten();
     let parsed = text.and_then(|text| Cluster::parse_written(file, &text).ok());
-    parsed
-        .filter(|(cluster, ..)| cluster.tag() == tag)
-        .map(|(_, hosts, _)| hosts)
-        .unwrap_or_default()
+    parsed.filter(|(cluster, ..)| cluster.tag() == tag).map(|(_, hosts)| hosts).unwrap_or_default()
 }
 
 #[cfg(test)]

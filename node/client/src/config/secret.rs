@@ -19,8 +19,6 @@ pub struct Secret {
     holder: Holder,
     /// Another secret that nodes accept, during a change.
     second: Option<[u8; Secret::SIZE_BYTES]>,
-    /// Whether the cluster file forbids unencrypted datagrams.
-    pub(super) requires_encryption: bool,
     /// The `secret_file` of the cluster file, if the secret was found through it.
     pub(super) origin: Option<PathBuf>,
     /// Whether this secret of the clients follows `origin` itself, whatever `client.secret` has.
@@ -46,14 +44,7 @@ impl Secret {
     pub const SIZE_BYTES: usize = 32;
 
     fn of(bytes: [u8; Secret::SIZE_BYTES], holder: Holder) -> Secret {
-        Secret {
-            bytes,
-            holder,
-            second: None,
-            requires_encryption: false,
-            origin: None,
-            follows_nodes: false,
-        }
+        Secret { bytes, holder, second: None, origin: None, follows_nodes: false }
     }
 
     /// Returns the secret of the clients that is now in the place of this one; none if it cannot be read.
@@ -162,11 +153,6 @@ impl Secret {
     /// Returns this secret with another second one.
     pub fn with_second(&self, second: Option<&Secret>) -> Secret {
         Secret { second: second.map(|second| second.bytes), ..self.clone() }
-    }
-
-    /// Whether the cluster file that names this secret forbids unencrypted datagrams.
-    pub fn requires_encryption(&self) -> bool {
-        self.requires_encryption
     }
 
     /// As [`Secret::for_clients`], for a client within a node. It follows a change of the nodes' secret, even

@@ -1,7 +1,7 @@
-//! Encrypts the packets of format 4 with AES-256-GCM. `docs/internals/wire.md` explains why no nonce repeats.
+//! Encrypts packets with AES-256-GCM. `docs/internals/wire.md` explains why no nonce repeats.
 
 use super::TAG_BYTES;
-use super::format::{Format, NONCE_BYTES};
+use super::header::{HEADER_BYTES, NONCE_BYTES};
 use super::keys::Key;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use std::time::UNIX_EPOCH;
@@ -73,7 +73,7 @@ impl Cipher {
 
     /// Encrypts the frames of a packet, and fills in its nonce and its tag.
     pub fn seal(&self, packet: &mut [u8], nonces: &mut Nonces) {
-        let (header, rest) = packet.split_at_mut(Format::of(None).header_bytes());
+        let (header, rest) = packet.split_at_mut(HEADER_BYTES);
         let (frames, tag) =
             rest.split_last_chunk_mut::<TAG_BYTES>().expect("there is space for a tag");
         let nonce = nonces.next();

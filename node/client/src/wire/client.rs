@@ -2,6 +2,7 @@
 
 use super::CLIENT;
 use super::frame::{Frame, Head, kind};
+use super::inquiry::{self, INQUIRY, WriteState};
 use super::time_left::TimeLeft;
 use crate::bytes::Reader;
 use crate::command::Reply;
@@ -16,6 +17,7 @@ pub struct Request<'a> {
     /// A random number that identifies the client; large enough to be unique.
     pub client: u64,
     /// The number of the request, which the response repeats. A retry may have another number.
+    /// It is below 2^63.
     pub number: u64,
     /// The group that holds the key, according to the client.
     pub group: GroupId,
@@ -28,6 +30,8 @@ pub struct Request<'a> {
 pub enum RequestBody<'a> {
     /// Append this encoded [`Command`](super::Command) to the log of the group.
     Write(&'a [u8]),
+    /// Get the state of the write that has the number of this request.
+    Inquiry,
     /// Read the value of this key.
     Read(&'a [u8]),
     /// Get the status of the node. The group is ignored.
@@ -92,9 +96,13 @@ pub enum ResponseBody {
     Busy,
     /// The request exceeds a limit. It was not and will not be executed.
     TooLarge {
-        /// The limit that the request exceeds.
+        /// The limit that the request exceeds; above zero.
         size_bytes_max: u32,
     },
+    /// The store has reached its quota, or its nodes lack room. The write was not executed.
+    NoRoom,
+    /// The state of the write that has the number of this response. It is not its result.
+    State(WriteState),
     /// The status of the node, or the members of a group, as JSON.
     Status(Arc<str>),
 }
@@ -114,8 +122,10 @@ impl Request<'_> {
     /// Appends the request to `bytes`, as the content of a frame. Returns the frame's kind and
     /// flags.
     pub(super) fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
-        let to = Writer(bytes).u64(self.client).u64(self.number);
+        let mark = if self.body == RequestBody::Inquiry { inquiry::MARK } else { 0 };
+        let to = Writer(bytes).u64(self.client).u64(self.number | mark);
         let (kind, _) = match self.body {
+            RequestBody::Inquiry => (kind::WRITE, to.bytes(INQUIRY)),
             RequestBody::Write(entry) => (kind::WRITE, to.bytes(entry)),
             RequestBody::Read(key) => (kind::READ, to.bytes(key)),
             RequestBody::Status => (kind::STATUS, to),
@@ -132,7 +142,8 @@ impl Response {
     /// Appends the response to `bytes`, as the content of a frame. Returns the frame's kind and
     /// flags.
     pub(super) fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
-        let to = Writer(bytes).u64(self.client).u64(self.number);
+        let mark = if matches!(self.body, ResponseBody::State(_)) { inquiry::MARK } else { 0 };
+        let to = Writer(bytes).u64(self.client).u64(self.number | mark);
         let (kind, _) = match &self.body {
             ResponseBody::Reply(reply) => {
                 reply.encode(to.0);
@@ -152,6 +163,11 @@ impl Response {
             }
             ResponseBody::Busy => (kind::BUSY, to),
             ResponseBody::TooLarge { size_bytes_max } => (kind::TOO_LARGE, to.u32(*size_bytes_max)),
+            ResponseBody::NoRoom => (kind::TOO_LARGE, to.u32(0)),
+            ResponseBody::State(state) => {
+                let (kind, content) = state.encode();
+                (kind, to.bytes(content))
+            }
             ResponseBody::Status(json) => (kind::STATUS_REPORT, to.bytes(json.as_bytes())),
         };
         (kind, 0)
@@ -163,8 +179,10 @@ impl<'a> Frame<'a> {
     pub fn request(&self) -> Result<Request<'a>, Malformed> {
         let Head { kind, flags, group } = self.head;
         let mut from = Reader(self.content);
-        let (client, number) = (from.u64()?, from.u64()?);
+        let (client, number, is_marked) = take_numbers(&mut from)?;
         let body = match kind {
+            kind::WRITE if is_marked && from.rest() == INQUIRY => RequestBody::Inquiry,
+            _ if is_marked => return Err(Malformed),
             kind::WRITE => RequestBody::Write(from.rest()),
             kind::READ => RequestBody::Read(from.rest()),
             kind::STATUS => RequestBody::Status,
@@ -193,8 +211,11 @@ impl<'a> Frame<'a> {
     pub fn response(&self) -> Result<Response, Malformed> {
         let Head { kind, flags, group } = self.head;
         let mut from = Reader(self.content);
-        let (client, number) = (from.u64()?, from.u64()?);
+        let (client, number, is_marked) = take_numbers(&mut from)?;
         let body = match kind {
+            _ if is_marked => {
+                ResponseBody::State(WriteState::decode(kind, from.rest()).ok_or(Malformed)?)
+            }
             kind::REPLY => ResponseBody::Reply(Reply::decode(from.rest())?),
             kind::REDIRECT => ResponseBody::Redirect(node(&mut from)?),
             kind::JOINED => {
@@ -213,7 +234,10 @@ impl<'a> Frame<'a> {
             }
             kind::WRONG_GROUP => ResponseBody::WrongGroup { table_version: from.u64()? },
             kind::BUSY => ResponseBody::Busy,
-            kind::TOO_LARGE => ResponseBody::TooLarge { size_bytes_max: from.u32()? },
+            kind::TOO_LARGE => match from.u32()? {
+                0 => ResponseBody::NoRoom,
+                size_bytes_max => ResponseBody::TooLarge { size_bytes_max },
+            },
             kind::STATUS_REPORT => ResponseBody::Status(text(from.rest())?.into()),
             _ => return Err(Malformed),
         };
@@ -230,6 +254,12 @@ pub fn members_digest(nodes: &[(NodeId, SocketAddr)]) -> u32 {
         let member = format!("{} {} {};", node.0, address.ip(), address.port());
         crc32c::crc32c_append(digest, member.as_bytes())
     })
+}
+
+/// Reads the numbers of the client and of its request, and whether the second has the mark of an inquiry.
+fn take_numbers(from: &mut Reader<'_>) -> Result<(u64, u64, bool), Malformed> {
+    let (client, number) = (from.u64()?, from.u64()?);
+    Ok((client, number & !inquiry::MARK, number & inquiry::MARK != 0))
 }
 
 /// Reads a node, or none, which is encoded as [`CLIENT`].

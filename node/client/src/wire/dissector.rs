@@ -9,13 +9,13 @@ use quorate_core::oracle::entry_text;
 
 use super::frame::kind;
 use super::greeting::Greeting;
-use super::packet::Unopened;
-use super::reassembly::Received;
+use super::header::Claims;
 use super::stream::Stream;
 use super::stream::frames::{Ack, Segment};
 use super::{
     CLIENT, Command, DATAGRAM_BYTES, Frame, GroupId, Keyring, Malformed, NodeId, Notice, Packet,
-    PacketKind, Reassembly, Request, RequestBody, Response, ResponseBody, client_secret,
+    PacketKind, PeerMessage, Request, RequestBody, Response, ResponseBody, Shortage, WriteState,
+    client_secret,
 };
 use crate::bytes::Text;
 use crate::kv::Store;
@@ -52,7 +52,7 @@ pub struct Dissector {
     /// By the receiver.
     keyrings: BTreeMap<NodeId, Keyring>,
     /// The incomplete messages, by the addresses of their sender and their receiver.
-    flows: BTreeMap<(SocketAddr, SocketAddr), (Reassembly, Stream<()>)>,
+    flows: BTreeMap<(SocketAddr, SocketAddr), Stream<()>>,
 }
 
 impl Dissector {
@@ -88,13 +88,13 @@ impl Dissector {
     }
 
     fn open<'a>(&mut self, datagram: &'a [u8], frames: &'a mut Vec<u8>) -> Option<Packet<'a>> {
-        let receiver = Unopened::claimed_destination(datagram)?;
+        let (Claims { source, destination: receiver, .. }, _) = Claims::read(datagram).ok()?;
         let keyring = self.keyrings.entry(receiver).or_insert_with(|| {
             let secret =
                 if receiver == CLIENT { client_secret(&self.secret) } else { self.secret.clone() };
             Keyring::new([&secret[..]], self.cluster, receiver)
         });
-        keyring.add(Unopened::claimed_source(datagram)?);
+        keyring.add(source);
         keyring.open(datagram, frames).ok().map(|(packet, _)| packet)
     }
 
@@ -118,18 +118,14 @@ impl Dissector {
             return Ok(vec![Importance::Background.of(text)]);
         }
 
-        let new_flow = || (Reassembly::default(), Stream::new(DATAGRAM_BYTES));
-        let (reassembly, stream) = self.flows.entry((from, to)).or_insert_with(new_flow);
+        let stream = self.flows.entry((from, to)).or_insert_with(|| Stream::new(DATAGRAM_BYTES));
         let mut parts = Vec::new();
         for frame in packet.frames() {
-            parts.push(match reassembly.receive(packet.boot, frame).map_err(|_| Malformed)? {
-                Received::Whole(whole) => of_whole(whole, packet)?,
-                _ => Importance::Background.of(transport_text(frame)?),
-            });
+            parts.push(of_frame(frame, packet)?);
         }
         stream.receive(packet, Instant::now()).map_err(|_| Malformed)?;
-        while let Some(whole) = stream.next_message() {
-            parts.push(of_whole(whole, packet)?);
+        while let Some(frame) = stream.next_message() {
+            parts.push(of_frame(frame, packet)?);
         }
         Ok(parts)
     }
@@ -141,28 +137,37 @@ impl Importance {
     }
 }
 
-fn transport_text(frame: Frame<'_>) -> Result<String, Malformed> {
-    Ok(match frame.head.kind {
-        kind::SEGMENT => {
+fn of_frame(frame: Frame<'_>, packet: &Packet<'_>) -> Result<Dissection, Malformed> {
+    let mut part = match (frame.head.kind, packet.kind) {
+        (kind::SEGMENT, _) => {
             let Segment { offset, bytes, .. } = Segment::decode(frame)?;
-            format!("stream bytes {offset}..{}", offset + bytes.len() as u64)
+            Importance::Background
+                .of(format!("stream bytes {offset}..{}", offset + bytes.len() as u64))
         }
-        kind::ACK => format!("stream ack ..{}", Ack::decode(frame)?.complete),
-        kind::MISSING => String::from("request for missing fragments"),
-        _ => String::from("fragment of a large message"),
-    })
-}
-
-fn of_whole(frame: Frame<'_>, packet: &Packet<'_>) -> Result<Dissection, Malformed> {
-    let mut part = match packet.kind {
-        PacketKind::Request => of_request(frame.timed_request()?.0),
-        PacketKind::Response => of_response(frame.response()?),
-        _ => of_message(&frame.envelope(packet)?.message),
+        (kind::ACK, _) => {
+            Importance::Background.of(format!("stream ack ..{}", Ack::decode(frame)?.complete))
+        }
+        (_, PacketKind::Request) => of_request(frame.timed_request()?.0),
+        (_, PacketKind::Response) => of_response(frame.response()?),
+        _ => match frame.peer_message(packet)? {
+            PeerMessage::Replica(envelope) => of_message(&envelope.message),
+            PeerMessage::Shortage(shortage) => return Ok(of_shortage(shortage)),
+        },
     };
     if frame.head.group != GroupId(0) {
         part.text = format!("group {}: {}", frame.head.group.0, part.text);
     }
     Ok(part)
+}
+
+fn of_shortage(shortage: Option<Shortage>) -> Dissection {
+    Importance::Usual.of(match shortage {
+        None => "has room again",
+        Some(Shortage::Waiting) => "lacks room: frees or measures its disk",
+        Some(Shortage::Full) => "lacks room: takes only deletions",
+        Some(Shortage::Outgrown) => "lacks room: the data exceeds its memory",
+        Some(Shortage::Exhausted) => "lacks room: takes no entries",
+    })
 }
 
 fn of_message(message: &Message) -> Dissection {
@@ -196,6 +201,7 @@ fn of_request(Request { number, body, .. }: Request<'_>) -> Dissection {
     let text = match body {
         RequestBody::Status => return Importance::Background.of("request for the status"),
         RequestBody::Write(entry) => of_entry(entry),
+        RequestBody::Inquiry => String::from("state of this write"),
         RequestBody::Read(key) => format!("get {}", Text(key)),
         RequestBody::Route(key) => format!("route {}", Text(key)),
         RequestBody::Members([]) => String::from("list the members"),
@@ -218,6 +224,14 @@ fn of_response(Response { number, body, .. }: Response) -> Dissection {
         ResponseBody::WrongGroup { .. } => String::from("wrong group"),
         ResponseBody::Busy => String::from("busy"),
         ResponseBody::TooLarge { size_bytes_max } => format!("larger than {size_bytes_max} B"),
+        ResponseBody::NoRoom => String::from("no room"),
+        ResponseBody::State(state) => String::from(match state {
+            WriteState::Pending => "the write is pending",
+            WriteState::Refused => "the write is refused",
+            WriteState::Unknown => "the write is unknown",
+            WriteState::Late => "the write is too late",
+            WriteState::Delivered => "the write has reached a quorum",
+        }),
     };
     Importance::Usual.of(format!("reply {number}: {text}"))
 }
@@ -243,20 +257,24 @@ fn texts_in(bytes: &[u8]) -> String {
 mod tests {
     use super::*;
     use crate::protocol::{Ballot, DiskId, Entries, Index};
-    use crate::wire::{Envelope, Format, Keys, Operation, Packer, SessionId};
+    use crate::wire::{Envelope, Keys, Operation, PeerLink, SessionId};
 
     const SECRET: &[u8] = b"secret";
 
+    fn sent(send: impl FnOnce(&mut PeerLink)) -> Vec<Vec<u8>> {
+        let keys = Keys::new(SECRET, 7, NodeId(1), [NodeId(2)]);
+        let mut link = PeerLink::new(&keys, NodeId(2), 1, DATAGRAM_BYTES);
+        send(&mut link);
+        link.transmit(Instant::now(), 1).map(|run| run.contents.to_vec()).collect()
+    }
+
     fn datagrams(messages: Vec<Message>) -> Vec<Vec<u8>> {
         let [from, to] = [1, 2].map(NodeId);
-        let mut packer = Packer::new(&Keys::new(SECRET, 7, from, [to]), to, 1, 0, DATAGRAM_BYTES);
-        packer.set_format(Format::of(None));
-        for message in messages {
-            packer
-                .message(&Envelope { group: GroupId(0), from, disk: DiskId(0), to, message })
-                .expect("it fits");
-        }
-        packer.seal(1).flat_map(|run| run.datagrams()).map(<[u8]>::to_vec).collect()
+        sent(|link| {
+            for message in messages {
+                link.message(&Envelope { group: GroupId(0), from, disk: DiskId(0), to, message });
+            }
+        })
     }
 
     fn dissect(datagrams: &[Vec<u8>]) -> Dissection {
@@ -283,15 +301,26 @@ mod tests {
     #[test]
     fn datagram_is_as_important_as_its_most_important_message() {
         let both = datagrams(vec![accept(b"v\x1b"), Message::Prepare { ballot: Ballot::NONE }]);
-        let text = r"accept b- 5..6, decided 2 [s3#4 put k=v\u{1b}]; prepare b-";
+        let text =
+            r"prepare b-; accept b- 5..6, decided 2 [s3#4 put k=v\u{1b}]; stream bytes 0..77";
         assert_eq!(dissect(&both), Importance::Notable.of(text));
     }
 
     #[test]
     fn large_message_shows_in_its_last_datagram() {
-        let fragments = datagrams(vec![accept(&[b'x'; 3_000])]);
-        assert_eq!(dissect(&fragments[..1]).importance, Importance::Background);
-        assert!(dissect(&fragments).text.ends_with("xx..(3000 bytes)]"));
+        let segments = datagrams(vec![accept(&[b'x'; 3_000])]);
+        assert_eq!(dissect(&segments[..1]).importance, Importance::Background);
+        assert!(dissect(&segments).text.contains("xx..(3000 bytes)]"));
+    }
+
+    #[test]
+    fn shortage_is_not_shown_as_a_refused_election() {
+        let announced = |shortage| dissect(&sent(|link| link.announce(shortage)));
+        assert_eq!(
+            announced(Some(Shortage::Full)),
+            Importance::Usual.of("lacks room: takes only deletions")
+        );
+        assert_eq!(announced(None), Importance::Usual.of("has room again"));
     }
 
     #[test]

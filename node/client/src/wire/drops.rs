@@ -5,8 +5,7 @@ use crate::protocol::Malformed;
 /// The reasons for dropping a datagram or frame, in the order of checking.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Dropped {
-    /// The magic number or the major version is wrong, the packet lacks required encryption, or its
-    /// sender is too old for the cluster's feature level.
+    /// The magic number or the format is wrong, or the sender is of a release that is too old.
     Version,
     /// The packet is for another cluster.
     Cluster,

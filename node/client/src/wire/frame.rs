@@ -1,14 +1,12 @@
-//! A frame of a packet: a message or a fragment of one.
+//! A frame of a packet: a message, a part of a stream, or a token.
 
-use super::{FRAME_HEADER_BYTES, TAG_BYTES};
+use super::{Dropped, FRAME_HEADER_BYTES, PacketKind, TAG_BYTES};
 use crate::bytes::Reader;
 use crate::fields::Writer;
 use crate::protocol::{GroupId, Malformed};
 
 /// The kinds of frames; see the table in [`wire`](super).
 pub(super) mod kind {
-    pub const FRAGMENT: u8 = 0;
-
     pub const PREPARE: u8 = 1;
     pub const PROMISE: u8 = 2;
     pub const HELLO: u8 = 3;
@@ -26,7 +24,6 @@ pub(super) mod kind {
     pub const HEARTBEAT: u8 = 15;
     pub const HEARTBEAT_REPLY: u8 = 16;
     pub const INTRODUCTION: u8 = 17;
-    pub const MISSING: u8 = 18;
     pub const LEAD: u8 = 19;
     pub const PROBE: u8 = 20;
     pub const ECHO: u8 = 21;
@@ -68,38 +65,48 @@ pub struct Token(pub(super) [u8; TAG_BYTES]);
 impl Token {
     /// Stands for a missing token.
     pub const NONE: Token = Token([0; TAG_BYTES]);
-    /// Stands for a missing token, and offers format 4. A node that knows the format uses it for its
-    /// challenge; to any other, this is an invalid token.
-    pub const OFFER: Token = Token(*b"\0\0\0\0\0\0\0\0format 4");
-    /// The header of a token frame.
-    pub(super) const HEAD: Head = Head { kind: kind::TOKEN, flags: 0, group: GroupId(0) };
 
-    /// The header of the token frame of a client that has a stream.
-    pub(super) const HEAD_WITH_STREAM: Head = Head { flags: 1, ..Token::HEAD };
-    /// A node that has streams sets this bit in the time of its tokens. Earlier clients never read a token.
-    pub const OFFERS_STREAMS: u64 = 1 << 62;
+    /// The bits that a node sets in the time of its tokens. One before release 0.8 lacks some.
+    pub(super) const MARKS_OF_NODE: u64 = 3 << 61;
+    /// The flag of the frame in which a client returns a token. One before release 0.5 lacks it.
+    const MARK_OF_CLIENT: u8 = 1;
 
-    /// A node that reads the [time left](super::time_left) in writes sets this bit, too.
-    pub const READS_TIME_LEFT: u64 = 1 << 61;
-    /// All such bits.
-    pub const OFFERS: u64 = Token::OFFERS_STREAMS | Token::READS_TIME_LEFT;
-
-    pub(crate) fn reads_time_left(&self) -> bool {
-        Reader(&self.0).u64().is_ok_and(|time| time & Token::READS_TIME_LEFT != 0)
+    /// Returns the time of creation, with the marks.
+    pub(super) fn marked_time(&self) -> u64 {
+        u64::from_le_bytes(*self.0.first_chunk().expect("a token has 16 bytes"))
     }
 
-    /// Whether the node that made this token has streams.
-    pub(crate) fn offers_streams(&self) -> bool {
-        Reader(&self.0).u64().is_ok_and(|time| time & Token::OFFERS_STREAMS != 0)
+    /// Appends the token frame of a packet of this kind to `bytes`.
+    pub(super) fn put(&self, packet: PacketKind, bytes: &mut Vec<u8>) {
+        let head = Head { kind: kind::TOKEN, flags: self.flags(packet), group: GroupId(0) };
+        head.put(&self.0, bytes);
     }
 
-    /// Appends a token frame to `bytes`.
-    pub(super) fn put(&self, bytes: &mut Vec<u8>) {
-        Token::HEAD.put(&self.0, bytes);
+    /// Reads what [`Token::put`] wrote.
+    pub(super) fn take(packet: PacketKind, from: &mut Reader<'_>) -> Result<Token, Dropped> {
+        let Frame { head, content } = Frame::take(from)?;
+        let token = Token(content.try_into().map_err(|_| Malformed)?);
+        let flags = token.flags(packet);
+        if head.kind != kind::TOKEN || head.group != GroupId(0) || head.flags & !flags != 0 {
+            return Err(Dropped::Malformed);
+        }
+
+        let has_marks = match packet {
+            PacketKind::Challenge => {
+                token.marked_time() & Token::MARKS_OF_NODE == Token::MARKS_OF_NODE
+            }
+            _ => head.flags == flags,
+        };
+        if has_marks { Ok(token) } else { Err(Dropped::Version) }
+    }
+
+    fn flags(&self, packet: PacketKind) -> u8 {
+        let is_returned = packet == PacketKind::Request && self.marked_time() != 0;
+        if is_returned { Token::MARK_OF_CLIENT } else { 0 }
     }
 }
 
-/// A frame of a packet, or a message reassembled from fragments. Borrows its content.
+/// A frame of a packet, or a message of a stream. Borrows its content.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Frame<'a> {
     pub(super) head: Head,
@@ -148,6 +155,11 @@ impl Head {
 }
 
 impl<'a> Frame<'a> {
+    /// Whether it is a segment or an acknowledgement.
+    pub(super) fn is_of_stream(&self) -> bool {
+        matches!(self.head.kind, kind::SEGMENT | kind::ACK)
+    }
+
     /// Reads the next frame of a packet.
     pub(super) fn take(from: &mut Reader<'a>) -> Result<Frame<'a>, Malformed> {
         let size_bytes = from.u16()?;

@@ -2,28 +2,24 @@
 //! so they have no packet numbers.
 
 use super::cipher::Nonces;
-use super::format::Format;
 use super::frame::{Head, kind};
+use super::header::{Header, PacketKind};
 use super::keys::Keys;
-use super::packet::{Header, Packet, PacketKind, Sealer};
-use super::{Introduction, TAG_BYTES};
+use super::packet::{Packet, Sealer};
+use super::{ClusterId, Introduction, TAG_BYTES};
 use crate::bytes::Reader;
 use crate::fields::Writer;
 use crate::protocol::{GroupId, Malformed, NodeId};
 use std::net::{Ipv6Addr, SocketAddr};
-
-/// The packet number of an introduction in format 3 from a node that also has format 4. A receiver with
-/// format 4 drops it, because it gets the introduction in that format. Release 0.1 ignores the number.
-pub const DUPLICATE: u64 = 4;
 
 /// A message between two nodes, outside their groups.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Greeting {
     /// Facts about data directories.
     Introduction(Introduction),
-    /// A test of an address of the receiver. Only in format 4.
+    /// A test of an address of the receiver.
     Probe(Probe),
-    /// The reply to a probe, which it repeats. Only in format 4.
+    /// The reply to a probe, which it repeats.
     Echo(Probe),
 }
 
@@ -39,18 +35,17 @@ pub struct Probe {
 }
 
 impl Greeting {
-    /// Replaces `datagram` with a packet for `to`. `number`: zero, or `DUPLICATE`.
-    /// Panics if `keys` has no key for `to`.
+    /// Replaces `datagram` with a packet for `to`. Panics if `keys` has no key for `to`.
     pub fn encode(
         self,
         keys: &Keys,
         to: NodeId,
-        (format, boot, number): (Format, u64, u64),
+        (boot, cluster_id): (u64, Option<ClusterId>),
         datagram: &mut Vec<u8>,
     ) {
-        let (kind, source, cluster) = (PacketKind::Introduction, keys.node, keys.cluster);
         datagram.clear();
-        Header { kind, source, destination: to, cluster, boot, format }.put(datagram);
+        Header { cluster_id, ..Header::new(PacketKind::Introduction, keys, to, boot) }
+            .put(datagram);
         let mut content = Vec::new();
         let (kind, flags) = match self {
             Greeting::Introduction(introduction) => introduction.put(&mut content),
@@ -59,7 +54,7 @@ impl Greeting {
         };
         Head { kind, flags, group: GroupId(0) }.put(&content, datagram);
         Writer(datagram).bytes(&[0; TAG_BYTES]);
-        Sealer::new(keys, to, boot).seal(datagram, number, &mut Nonces::new());
+        Sealer::new(keys, to, boot).seal(datagram, 0, &mut Nonces::new());
     }
 
     /// Decodes a greeting. Fails unless it is the only frame of the packet.

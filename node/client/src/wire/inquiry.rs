@@ -1,17 +1,27 @@
 //! How a client learns what has become of a write, without sending it again.
 //!
-//! An inquiry is an ordinary request, and a state is an ordinary response. Both have the number of the write with its
-//! highest bit flipped. So a client of release 0.5 ignores a state, and such a node calls every write unknown.
+//! An inquiry and a state have no kinds of frames of their own. They borrow those of other requests and responses,
+//! and differ from them by the highest bit of their number. The other bits are the number of the write.
 
-use super::{Reply, ResponseBody};
+use super::frame::kind;
 
-/// Sent in place of a command, this requests the state of a write.
-pub const INQUIRY: &[u8] = b"\0inquiry";
+/// The bit in the number of an inquiry or a state.
+pub(super) const MARK: u64 = 1 << 63;
 
-const FLIPPED_BIT: u64 = 1 << 63;
+/// The content of an inquiry, in a frame of the kind *write*.
+pub(super) const INQUIRY: &[u8] = b"\0inquiry";
+
+/// Each state with the kind and the content of its frame.
+const FRAMES: [(WriteState, u8, &[u8]); 5] = [
+    (WriteState::Pending, kind::BUSY, &[]),
+    (WriteState::Refused, kind::TOO_LARGE, &[0, 0, 0, 0]),
+    (WriteState::Late, kind::TOO_LARGE, &[1, 0, 0, 0]),
+    (WriteState::Delivered, kind::TOO_LARGE, &[2, 0, 0, 0]),
+    (WriteState::Unknown, kind::REPLY, &[11]),
+];
 
 /// The state of a write at one node.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum WriteState {
     /// The node holds the write, and will respond to it.
     Pending,
@@ -26,50 +36,15 @@ pub enum WriteState {
 }
 
 impl WriteState {
-    /// Returns the response that stands for this state.
-    pub fn encode(self) -> ResponseBody {
-        match self {
-            WriteState::Pending => ResponseBody::Busy,
-            WriteState::Refused => ResponseBody::TooLarge { size_bytes_max: 0 },
-            WriteState::Late => ResponseBody::TooLarge { size_bytes_max: 1 },
-            WriteState::Delivered => ResponseBody::TooLarge { size_bytes_max: 2 },
-            WriteState::Unknown => ResponseBody::Reply(Reply::Malformed),
-        }
+    /// Returns the kind and the content of the frame for this state.
+    pub(super) fn encode(self) -> (u8, &'static [u8]) {
+        let (_, kind, content) =
+            FRAMES.iter().find(|(state, ..)| *state == self).expect("each state has a frame");
+        (*kind, content)
     }
 
-    /// Returns the state in a response to a client of this library, whose own numbers never have the highest bit.
-    pub fn decode(number: u64, body: &ResponseBody) -> Option<WriteState> {
-        if number & FLIPPED_BIT == 0 {
-            return None;
-        }
-        let states = [
-            WriteState::Pending,
-            WriteState::Refused,
-            WriteState::Unknown,
-            WriteState::Late,
-            WriteState::Delivered,
-        ];
-        states.into_iter().find(|state| state.encode() == *body)
-    }
-}
-
-/// Converts between the number of a write, and that of its inquiries and states.
-pub fn flip_number(number: u64) -> u64 {
-    number ^ FLIPPED_BIT
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn states_for_writes_with_a_time_keep_their_encoding() {
-        let state = |size_bytes_max| {
-            WriteState::decode(flip_number(7), &ResponseBody::TooLarge { size_bytes_max })
-        };
-        assert_eq!(
-            [1, 2, 3].map(state),
-            [Some(WriteState::Late), Some(WriteState::Delivered), None]
-        );
+    /// Returns the state in a frame whose number has the [`MARK`].
+    pub(super) fn decode(kind: u8, content: &[u8]) -> Option<WriteState> {
+        FRAMES.iter().map(|(state, ..)| *state).find(|state| state.encode() == (kind, content))
     }
 }

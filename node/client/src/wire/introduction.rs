@@ -1,11 +1,7 @@
 //! Introductions: packets in which nodes exchange the numbers and versions of their data directories.
 //! See `node::identity`.
 
-use super::format::Format;
 use super::frame::kind;
-use super::greeting::Greeting;
-use super::keys::Keys;
-use super::packet::Packet;
 use crate::bytes::Reader;
 use crate::fields::{Writer, flag};
 use crate::protocol::DiskId;
@@ -78,22 +74,6 @@ pub enum Relay {
 }
 
 impl Introduction {
-    /// Replaces `datagram` with a packet for `to`, in format 3. Its number is zero: introductions may be
-    /// repeated and reordered, because a recorded disk never changes, and its version never
-    /// decreases.
-    /// Panics if `keys` has no key for `to`.
-    pub fn encode(self, keys: &Keys, to: NodeId, boot: u64, datagram: &mut Vec<u8>) {
-        Greeting::Introduction(self).encode(keys, to, (Format::Three, boot, 0), datagram);
-    }
-
-    /// Decodes an introduction. Fails unless it is the only frame of the packet.
-    pub fn decode(packet: &Packet<'_>) -> Result<Introduction, Malformed> {
-        match Greeting::decode(packet)? {
-            Greeting::Introduction(introduction) => Ok(introduction),
-            Greeting::Probe(_) | Greeting::Echo(_) => Err(Malformed),
-        }
-    }
-
     /// Appends the introduction to `content`, as the content of a frame. Returns the frame's kind and
     /// flags.
     pub(super) fn put(self, content: &mut Vec<u8>) -> (u8, u8) {

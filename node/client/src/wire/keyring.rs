@@ -1,4 +1,4 @@
-//! The keys of all secrets that a node or client accepts. Opens packets of every format.
+//! The keys of all secrets that a node or client accepts. Opens packets.
 //!
 //! During a change of the secrets, a node's `cluster.secret` has two secrets, one on each line, and
 //! the node accepts both. It sends to other nodes with the secret on the first line, and replies to
@@ -6,8 +6,9 @@
 //! receiver tries both.
 
 use super::cipher::{Cipher, Series};
+use super::header::{Claims, format_of};
 use super::packet::Unopened;
-use super::{Dropped, Format, Keys, Packet};
+use super::{Dropped, Keys, Packet, offer};
 use crate::protocol::NodeId;
 
 /// The number of bits of a place among the kept ciphers. A cipher takes about 600 bytes, and a
@@ -63,26 +64,28 @@ impl Keyring {
         &self.keys
     }
 
-    /// As [`Packet::open`], for every format and secret. Also returns the position of the packet's secret.
+    /// Verifies and decodes a datagram. Fails unless it is an authentic packet for us; any other gets at most
+    /// a notice. A node's packet must then pass its [`PeerLink`](super::PeerLink), and a request
+    /// [`Tokens::verify`](super::Tokens::verify). Also returns the position of the packet's secret.
     /// `frames`: memory for the decrypted frames.
     pub fn open<'a>(
         &mut self,
         datagram: &'a [u8],
         frames: &'a mut Vec<u8>,
     ) -> Result<(Packet<'a>, usize), Dropped> {
-        let unopened = Unopened::read(datagram, &self.keys[0])?;
-        if unopened.format == Format::Three {
-            let secret = self.keys.iter().position(|keys| unopened.has_tag_of(keys));
-            let secret = secret.ok_or(Dropped::Tag)?;
-            return Ok((unopened.with_frames(unopened.clear_frames())?, secret));
+        if format_of(datagram) == Some(offer::FORMAT) {
+            return offer::open(datagram, &self.keys);
         }
+        let unopened = Unopened::read(datagram)?;
+        unopened.claims.check_ends(&self.keys[0])?;
         let secret = self.decrypt(&unopened, frames).ok_or(Dropped::Tag)?;
         Ok((unopened.with_frames(frames)?, secret))
     }
 
-    /// As [`Packet::unknown_source`], for every format and secret.
+    /// Returns the sender of a datagram that was dropped because its source is unknown, if the sender proves
+    /// that it is a node of this cluster.
     pub fn unknown_source(&self, datagram: &[u8]) -> Option<NodeId> {
-        let source = Unopened::claimed_source(datagram)?;
+        let source = Claims::read(datagram).ok()?.0.source;
         let keys = self.keys.iter().map(|keys| keys.only(source)).collect();
         let mut only = Keyring { keys, recent: Vec::new() };
         only.open(datagram, &mut Vec::new()).ok().map(|_| source)
@@ -90,7 +93,8 @@ impl Keyring {
 
     /// Decrypts the frames of a packet. Returns the position of its secret; none unless it is authentic.
     fn decrypt(&mut self, packet: &Unopened<'_>, frames: &mut Vec<u8>) -> Option<usize> {
-        let (source, series) = (packet.source, Series::of(packet.boot, packet.number));
+        let Claims { source, boot, number, .. } = packet.claims;
+        let series = Series::of(boot, number);
         let mixed = series.boot ^ series.index ^ u64::from(source.0) << 48;
         let place = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - PLACE_BITS);
         let kept = self.recent.get_mut(place as usize);

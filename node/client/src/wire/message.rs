@@ -3,11 +3,11 @@
 use super::CLIENT;
 use super::frame::{Frame, kind};
 use super::packet::Packet;
+use super::shortage::{self, Shortage};
 use crate::bytes::Reader;
 use crate::fields::{Writer, entries, flag};
 use crate::kv::mvcc::{Command, Upgrade};
 use crate::protocol::{DiskId, Entries, Envelope, Malformed, Message};
-use std::ops::Range;
 
 /// Flag: this part is the last of a reply.
 const LAST: u8 = 1;
@@ -91,17 +91,29 @@ pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
     (kind, flags)
 }
 
+/// What a node sends to another in a frame.
+#[derive(Clone, PartialEq, Debug)]
+pub enum PeerMessage {
+    /// A message of a replica.
+    Replica(Envelope),
+    /// The shortage that the sender has now, if any.
+    Shortage(Option<Shortage>),
+}
+
 impl Frame<'_> {
     /// Decodes a message between nodes. `packet`: the packet with the frame or with its last
-    /// fragment. The replica checks the indexes in the message.
-    pub fn envelope(&self, packet: &Packet<'_>) -> Result<Envelope, Malformed> {
+    /// segment. The replica checks the indexes in the message.
+    pub fn peer_message(&self, packet: &Packet<'_>) -> Result<PeerMessage, Malformed> {
         let (from, to) = (packet.source, packet.destination);
         if from == CLIENT || to == CLIENT {
             return Err(Malformed);
         }
+        if self.head == shortage::HEAD {
+            return shortage::decode(self.content).map(PeerMessage::Shortage);
+        }
         let message = decode(self.head.kind, self.head.flags, self.content)?;
         let disk = DiskId::of_boot(packet.boot);
-        Ok(Envelope { group: self.head.group, from, disk, to, message })
+        Ok(PeerMessage::Replica(Envelope { group: self.head.group, from, disk, to, message }))
     }
 }
 
@@ -203,14 +215,4 @@ pub(crate) fn decode(kind: u8, flags: u8, content: &[u8]) -> Result<Message, Mal
 /// Returns the flags for the levels that a program needs for these entries.
 fn levels(entries: &Entries) -> u8 {
     flag(Upgrade::is_among(entries), UPGRADES) | flag(Command::has_level_3(entries), LEVEL_3)
-}
-
-/// Returns the range of a message's bytes that may differ between two attempts to send it. They are
-/// among the first `FRAGMENT_BYTES_MIN` bytes, so they always arrive in one fragment.
-pub(super) fn varying(kind: u8) -> Range<usize> {
-    match kind {
-        // The decided index, after the ballot and the index of the first entry.
-        kind::ACCEPT => 19..27,
-        _ => 0..0,
-    }
 }

@@ -5,9 +5,8 @@
 //! silence: no outcome depends on it. It repeats the boot number of the refused packet, which is random,
 //! so only a sender that sees that packet can forge it. Its layout stays the same in all later formats.
 
-use super::format::{COMMON_BYTES, Format, MAGIC};
-use super::frame::Token;
-use super::{Dropped, FRAME_HEADER_BYTES, PacketKind};
+use super::header::{Claims, FORMAT, MAGIC};
+use super::{Dropped, PacketKind, offer};
 use crate::bytes::Reader;
 use crate::fields::Writer;
 use crate::protocol::{Malformed, NodeId};
@@ -21,7 +20,7 @@ const SIZE_BYTES: usize = 16;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Mismatch {
-    /// The two ends have no wire format in common.
+    /// The releases of the two ends are too far apart.
     Version = 1,
     /// The cluster files differ in the name of the cluster, its founders or its groups.
     ClusterFile,
@@ -31,8 +30,6 @@ pub enum Mismatch {
     Secret,
     /// The cluster was formatted again, so the two ends belong to different clusters.
     ClusterId,
-    /// The receiver requires encryption, and the sender does not encrypt.
-    Encryption,
 }
 
 /// The refusal of a packet.
@@ -48,23 +45,24 @@ pub struct Notice {
 
 impl Mismatch {
     /// All mismatches, in the order of their numbers.
-    pub(crate) const ALL: [Mismatch; 6] = [
+    pub(crate) const ALL: [Mismatch; 5] = [
         Mismatch::Version,
         Mismatch::ClusterFile,
         Mismatch::Address,
         Mismatch::Secret,
         Mismatch::ClusterId,
-        Mismatch::Encryption,
     ];
 }
 
+#[doc(hidden)]
 impl Mismatch {
     /// Returns the name of the mismatch in a node's log, and its remedy.
     pub fn explain(self) -> (&'static str, &'static str) {
         match self {
             Mismatch::Version => (
                 "version",
-                "check that both run the same version: this one reads wire formats 3 and 4",
+                "this release talks only to 0.8 and 0.9; upgrade one release at a time, through 0.8, or \
+                 stop all nodes and upgrade them and their clients together",
             ),
             Mismatch::ClusterFile => ("cluster", "check that both have the same cluster file"),
             Mismatch::Address => ("destination", "check the addresses in its cluster file"),
@@ -77,13 +75,7 @@ impl Mismatch {
                 "the two belong to different clusters with the same files, because a founder was \
                  formatted again. If that was a mistake, stop the formatted node: the others have \
                  the keys. Otherwise stop the node that is left from before, and keep its data \
-                 directory; to use it again, start it with a new, empty one. A node of an earlier \
-                 release must be upgraded first",
-            ),
-            Mismatch::Encryption => (
-                "unencrypted",
-                "this node requires encryption: upgrade the sender. Removing \"encryption\" from \
-                 the cluster file would let it send keys and values in the clear",
+                 directory; to use it again, start it with a new, empty one.",
             ),
         }
     }
@@ -105,21 +97,18 @@ impl Notice {
     /// datagram is a reply itself: two programs must not refuse each other's replies without end. A notice
     /// is smaller than the datagram.
     pub fn about(datagram: &[u8], mismatch: Mismatch) -> Option<Notice> {
-        let (header, rest) = datagram.split_first_chunk::<COMMON_BYTES>()?;
-        let kinds = [PacketKind::Node, PacketKind::Request, PacketKind::Introduction];
-        let token = rest.get(FRAME_HEADER_BYTES..).and_then(<[u8]>::first_chunk);
-        let reads_notices =
-            Format::number_of(header)? >= Format::LATEST || token == Some(&Token::OFFER.0);
-        let mut from = Reader(&header[8..]);
-        let (node, _, boot) = (from.node().ok()?, from.u64(), from.u64().ok()?);
-        let is_question = kinds.iter().any(|kind| *kind as u8 == header[4]);
-        (reads_notices && is_question).then_some(Notice { mismatch, node, boot })
+        let (claims, _) = Claims::read(datagram).ok()?;
+        let reads_notices = claims.format >= FORMAT || offer::is_offer(datagram);
+        let questions = [PacketKind::Node, PacketKind::Request, PacketKind::Introduction];
+        let is_question = questions.iter().any(|kind| *kind as u8 == claims.kind);
+        let notice = Notice { mismatch, node: claims.destination, boot: claims.boot };
+        (reads_notices && is_question).then_some(notice)
     }
 
     /// Returns the datagram of the notice.
     pub fn encode(self) -> Vec<u8> {
         let mut datagram = Vec::with_capacity(SIZE_BYTES);
-        let to = Writer(&mut datagram).bytes(&MAGIC).u8(Format::LATEST).u8(KIND);
+        let to = Writer(&mut datagram).bytes(&MAGIC).u8(FORMAT).u8(KIND);
         to.u8(self.mismatch as u8).node(self.node).u64(self.boot);
         datagram
     }
@@ -141,7 +130,8 @@ impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Mismatch::Version => {
-                "the nodes use another wire format; use a client of the same release as the nodes"
+                "the nodes run a release that this client cannot talk to; use a client of their release, \
+                 and upgrade both one release at a time"
             }
             Mismatch::ClusterFile => {
                 "the nodes belong to a cluster with another name, other founders or other groups; \
@@ -157,7 +147,6 @@ impl fmt::Display for Mismatch {
                 "the cluster was formatted again after this client had used it, so its data may be \
                  older; start the client again"
             }
-            Mismatch::Encryption => "the nodes require encryption; use a client of the same release as the nodes",
         })
     }
 }
@@ -167,12 +156,11 @@ mod tests {
     use super::*;
     use crate::wire::{CLIENT, GroupId, Keys, Packer, Request, RequestBody};
 
-    fn request(prepare: impl FnOnce(&mut Packer)) -> Vec<u8> {
+    fn request() -> Vec<u8> {
         let keys = Keys::new(b"", 7, CLIENT, [NodeId(2)]);
         let mut packer = Packer::new(&keys, NodeId(2), 99, 0, 1200);
-        prepare(&mut packer);
         let status = Request { client: 1, number: 1, group: GroupId(0), body: RequestBody::Status };
-        packer.request(&status).expect("small");
+        packer.request(&status);
         packer.seal(1).next().expect("one datagram").contents.to_vec()
     }
 
@@ -180,9 +168,8 @@ mod tests {
     fn only_a_sender_that_knows_format_4_gets_a_notice() {
         let expected = Some(Notice { mismatch: Mismatch::Secret, node: NodeId(2), boot: 99 });
         let about = |datagram: Vec<u8>| Notice::about(&datagram, Mismatch::Secret);
-        assert_eq!(about(request(|_| {})), None);
-        assert_eq!(about(request(|packer| packer.present(Token::OFFER))), expected);
-        assert_eq!(about(request(|packer| packer.set_format(Format::of(None)))), expected);
+        let in_format = |format| [&request()[..3], &[format], &request()[4..]].concat();
+        assert_eq!([3, 4, 5].map(in_format).map(about), [None, expected, expected]);
     }
 
     #[test]

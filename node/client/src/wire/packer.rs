@@ -1,5 +1,5 @@
-//! Packs messages for one peer into datagrams: as many into each as fit, large messages in
-//! fragments.
+//! Packs messages for one peer into datagrams: as many into each as fit. A larger message needs a
+//! [`Stream`](super::Stream).
 //!
 //! ```text
 //! bytes   [header frame frame .. tag][header frame .. tag][header frame ..
@@ -7,21 +7,17 @@
 //! ```
 
 use super::cipher::Nonces;
-use super::client::{Request, Response};
-use super::format::Format;
-use super::frame::{Frame, Head, Token, kind};
+use super::client::Request;
+use super::frame::{Frame, Head, Token};
+use super::header::{HEADER_BYTES, Header, PacketKind};
 use super::keys::Keys;
-use super::packet::{Header, PacketKind, Sealer};
-use super::repair::{Large, Missing, Sent};
+use super::packet::Sealer;
 use super::{
-    DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, FRAGMENT_BYTES_MIN, FRAGMENT_HEADER_BYTES,
-    FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, TAG_BYTES, TOKEN_FRAME_BYTES, first_word, message,
+    ClusterId, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX,
+    TAG_BYTES, TOKEN_FRAME_BYTES,
 };
-use crate::fields::Writer;
-use crate::protocol::{Envelope, GroupId, NodeId};
+use crate::protocol::{GroupId, NodeId};
 use std::fmt;
-use std::mem::take;
-use std::ops::Range;
 
 /// Packs messages from us to one peer; for a client, to one of its addresses. Reuses its buffers,
 /// so that it rarely allocates.
@@ -31,8 +27,6 @@ pub struct Packer {
     header: Header,
     sealer: Sealer,
     token: Token,
-    /// Whether the token frames say that this client has a stream.
-    has_stream: bool,
     datagram_bytes: usize,
     /// The number of the next packet.
     number: u64,
@@ -42,8 +36,6 @@ pub struct Packer {
     ends: Vec<usize>,
     /// A message that did not fit into the open packet, until it is packed elsewhere.
     aside: Vec<u8>,
-    /// Messages that the peer may report as incomplete.
-    sent: Sent,
     /// Whether `seal` has returned the packets, so that the next message may overwrite them.
     sealed: bool,
 }
@@ -66,7 +58,7 @@ pub struct TooLarge {
 }
 
 impl Packer {
-    /// Creates a packer for `to`, with datagrams of at most `datagram_bytes`, in format 3.
+    /// Creates a packer for `to`, with datagrams of at most `datagram_bytes`.
     /// `boot`: our number of starts; for a client, a random number.
     /// `number`: higher than that of any packet sent to this receiver in this boot. Zero for the
     /// first packer; if an earlier one was dropped, use the microseconds since the start.
@@ -74,44 +66,53 @@ impl Packer {
     /// `_MAX`.
     pub fn new(keys: &Keys, to: NodeId, boot: u64, number: u64, datagram_bytes: usize) -> Packer {
         assert!((DATAGRAM_BYTES_MIN..=DATAGRAM_BYTES_MAX).contains(&datagram_bytes));
-        let (source, cluster) = (keys.node, keys.cluster);
-        let kind = PacketKind::between(source, to);
         Packer {
-            header: Header { kind, source, destination: to, cluster, boot, format: Format::Three },
+            header: Header::new(PacketKind::between(keys.node, to), keys, to, boot),
             sealer: Sealer::new(keys, to, boot),
             token: Token::NONE,
-            has_stream: false,
             datagram_bytes,
             number,
             bytes: Vec::new(),
             ends: Vec::new(),
             aside: Vec::new(),
-            sent: Sent::default(),
             sealed: false,
         }
     }
 
     /// Sends `token` with all later packets. For clients, which received it in a challenge.
     pub fn present(&mut self, token: Token) {
+        if !self.sealed {
+            self.end_packet();
+        }
         self.token = token;
     }
 
-    /// Packs a message to another node. Panics if it has another source or destination than this
-    /// packer.
-    pub fn message(&mut self, envelope: &Envelope) -> Result<(), TooLarge> {
-        let Envelope { group, from, to, message, .. } = envelope;
-        assert_eq!((*from, *to), (self.header.source, self.header.destination), "misdirected");
-        self.pack(PacketKind::Node, *group, |bytes| message::encode(message, bytes))
+    /// Packs a client's request. Panics unless it fits a datagram.
+    pub fn request(&mut self, request: &Request<'_>) {
+        self.small_frame(request.group, |bytes| request.encode(bytes));
     }
 
-    /// Packs a client's request. Panics if we are not a client.
-    pub fn request(&mut self, request: &Request<'_>) -> Result<(), TooLarge> {
-        self.pack(PacketKind::Request, request.group, |bytes| request.encode(bytes))
+    /// Gives later packets at least this number.
+    pub fn skip_to(&mut self, number: u64) {
+        self.number = self.number.max(number);
     }
 
-    /// Packs a response to a client. Panics if the peer is not a client.
-    pub fn response(&mut self, response: &Response) -> Result<(), TooLarge> {
-        self.pack(PacketKind::Response, response.group, |bytes| response.encode(bytes))
+    /// Sets these [fields](super::Packet) of all packets that are opened from now on.
+    pub fn set_cluster(&mut self, cluster_id: Option<ClusterId>, members_digest: u32) {
+        let differs =
+            (cluster_id, members_digest) != (self.header.cluster_id, self.header.members_digest);
+        if differs && !self.sealed {
+            self.end_packet();
+        }
+        self.header = Header { cluster_id, members_digest, ..self.header };
+    }
+
+    /// Uses the secret of `keys` for all packets that are not sealed yet. Panics as [`Packer::new`].
+    pub fn set_keys(&mut self, keys: &Keys) {
+        let sealer = Sealer::new(keys, self.header.destination, self.header.boot);
+        if sealer.key != self.sealer.key {
+            self.sealer = sealer;
+        }
     }
 
     /// Frees large buffers. To be called after the sealed packets were sent.
@@ -151,19 +152,6 @@ impl Packer {
         Runs { bytes: &self.bytes, start: 0, ends: &self.ends, datagrams_max }
     }
 
-    fn pack(
-        &mut self,
-        kind: PacketKind,
-        group: GroupId,
-        encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
-    ) -> Result<(), TooLarge> {
-        assert_eq!(kind, self.header.kind, "not for this peer");
-        if let Some(Frame { head, .. }) = self.pack_if_small(group, encode)? {
-            self.cut(head);
-        }
-        Ok(())
-    }
-
     /// Packs a message that fits a datagram. Returns any other one. `encode` appends its content, and returns
     /// its kind and flags.
     pub(super) fn pack_if_small(
@@ -198,15 +186,19 @@ impl Packer {
         Ok(None)
     }
 
-    /// Packs a frame of a stream, which must fit a datagram.
-    pub(super) fn small_frame(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8)) {
-        let packed = self.pack_if_small(GroupId(0), encode);
-        assert!(matches!(packed, Ok(None)), "the frames of a stream fit a datagram");
+    /// Packs a frame. Panics unless it fits a datagram.
+    pub(super) fn small_frame(
+        &mut self,
+        group: GroupId,
+        encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
+    ) {
+        let packed = self.pack_if_small(group, encode);
+        assert!(matches!(packed, Ok(None)), "a large message needs a stream");
     }
 
-    /// As [`Packer::small_frame`], and then closes the packet. Returns its number.
+    /// Packs a frame of a stream, and then closes the packet. Returns its number.
     pub(super) fn last_frame(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8)) -> u64 {
-        self.small_frame(encode);
+        self.small_frame(GroupId(0), encode);
         let number = self.open_number();
         self.close();
         number
@@ -232,52 +224,6 @@ impl Packer {
         if self.sealed { self.number } else { self.number + self.ends.len() as u64 }
     }
 
-    /// Sets whether later packets say that this client has a stream. An earlier release would drop them.
-    pub(crate) fn set_has_stream(&mut self, has_stream: bool) {
-        self.has_stream = has_stream;
-    }
-
-    /// Packs the message in `aside` in fragments.
-    fn cut(&mut self, whole: Head) {
-        // The number is a hash of the content, so that fragments of several attempts complete each
-        // other: of a hundred fragments, some are lost in each attempt.
-        let mut hash = blake3::Hasher::new();
-        let varying = message::varying(whole.kind);
-        hash.update(&whole.encode(0)).update(&self.aside[..varying.start]);
-        hash.update(&self.aside[varying.end..]);
-        let number = first_word(&hash);
-        let message = Large { number, head: whole, content: take(&mut self.aside) };
-        self.fragments(&message, 0..message.content.len());
-        self.aside = self.sent.keep(message);
-    }
-
-    /// Packs a part of a message in fragments, starting in the open packet.
-    fn fragments(&mut self, message: &Large, part: Range<usize>) {
-        let Large { number, head: whole, content } = message;
-        let head = Head { kind: kind::FRAGMENT, ..*whole };
-        let mut offset = part.start;
-        while offset < part.end {
-            let end = self.start() + self.datagram_bytes - TAG_BYTES;
-            let taken = self.bytes.len() + FRAME_HEADER_BYTES + FRAGMENT_HEADER_BYTES;
-            let least = (content.len() - offset).min(FRAGMENT_BYTES_MIN);
-            let (room, left) = (end.saturating_sub(taken), (part.end - offset).max(least));
-            if room < least {
-                self.close();
-                self.open();
-                continue;
-            }
-            let piece = &content[offset..offset + room.min(left)];
-            Writer(&mut self.bytes)
-                .bytes(&head.encode(FRAGMENT_HEADER_BYTES + piece.len()))
-                .u64(*number)
-                .u32(offset as u32)
-                .u32(content.len() as u32)
-                .u8(whole.kind)
-                .bytes(piece);
-            offset += piece.len();
-        }
-    }
-
     /// Opens a packet unless one is open.
     fn resume(&mut self) {
         if self.sealed {
@@ -295,8 +241,7 @@ impl Packer {
 
     /// Returns the size of what precedes the first message in a packet.
     fn prologue(&self) -> usize {
-        let Header { kind, format, .. } = self.header;
-        format.header_bytes() + if kind.has_token() { TOKEN_FRAME_BYTES } else { 0 }
+        HEADER_BYTES + if self.header.kind.has_token() { TOKEN_FRAME_BYTES } else { 0 }
     }
 
     fn has_frames(&self) -> bool {
@@ -306,8 +251,7 @@ impl Packer {
     fn open(&mut self) {
         self.header.put(&mut self.bytes);
         if self.header.kind.has_token() {
-            let head = if self.has_stream { Token::HEAD_WITH_STREAM } else { Token::HEAD };
-            head.put(&self.token.0, &mut self.bytes);
+            self.token.put(self.header.kind, &mut self.bytes);
         }
     }
 
@@ -328,62 +272,6 @@ impl Packer {
         self.bytes.clear();
         self.ends.clear();
         self.sealed = false;
-    }
-}
-
-impl Packer {
-    /// Packs a report for the peer: which parts of one of its messages did not arrive.
-    pub fn report(&mut self, missing: &Missing) {
-        self.pack(self.header.kind, missing.group, |bytes| missing.encode(bytes))
-            .expect("a report fits into a datagram");
-    }
-
-    /// Packs the parts that the peer reported missing, if the message is still known.
-    pub fn repair(&mut self, missing: &Missing) {
-        let Some(message) = self.sent.take(missing.number) else { return };
-        let end = message.content.len();
-        // A node must accept each sent request at most once. So one byte of it is never sent again: the
-        // last but one, which arrives with the fragment that causes the first report.
-        if self.header.kind != PacketKind::Request || !missing.covers(end - 2) {
-            self.resume();
-            for part in missing.parts.iter().filter(|part| part.end < end) {
-                self.fragments(&message, part.clone());
-            }
-            // The last byte lets the receiver notice if parts are lost again.
-            self.fragments(&message, end - 1..end);
-        }
-        self.aside = self.sent.keep(message);
-    }
-
-    /// Gives later packets at least this number.
-    pub fn skip_to(&mut self, number: u64) {
-        self.number = self.number.max(number);
-    }
-
-    /// Returns the size of the messages that are kept for repairs.
-    pub fn kept_bytes(&self) -> usize {
-        self.sent.size_bytes()
-    }
-
-    /// Frees the messages that are kept for repairs.
-    pub fn forget_kept(&mut self) {
-        self.sent = Sent::default();
-    }
-
-    /// Uses `format` for all messages that are packed from now on.
-    pub fn set_format(&mut self, format: Format) {
-        if format != self.header.format && !self.sealed {
-            self.end_packet();
-        }
-        self.header.format = format;
-    }
-
-    /// Uses the secret of `keys` for all packets that are not sealed yet. Panics as [`Packer::new`].
-    pub fn set_keys(&mut self, keys: &Keys) {
-        let sealer = Sealer::new(keys, self.header.destination, self.header.boot);
-        if sealer.key != self.sealer.key {
-            self.sealer = sealer;
-        }
     }
 }
 
@@ -438,7 +326,7 @@ impl std::error::Error for TooLarge {}
 mod tests {
     use super::*;
     use crate::random::Random;
-    use crate::wire::{CLIENT, DATAGRAM_BYTES, ResponseBody};
+    use crate::wire::{CLIENT, DATAGRAM_BYTES, Response, ResponseBody};
 
     fn node() -> Packer {
         let keys = Keys::new(b"", 0, NodeId(1), []);
@@ -447,7 +335,10 @@ mod tests {
 
     fn pack(packer: &mut Packer, size_bytes: usize) -> Result<(), TooLarge> {
         let (group, body) = (GroupId(0), ResponseBody::Status("x".repeat(size_bytes).into()));
-        packer.response(&Response { client: 1, number: 2, group, body })
+        let response = Response { client: 1, number: 2, group, body };
+        packer
+            .pack_if_small(group, |bytes| response.encode(bytes))
+            .map(|large| assert_eq!(large, None))
     }
 
     #[test]
@@ -469,7 +360,7 @@ mod tests {
         let mut capacities = (0, 0, 0);
         for round in 0..400 {
             let count = if round % 100 == 0 { 40 } else { random.below(40) };
-            (0..count).for_each(|_| pack(&mut packer, 5_000).unwrap());
+            (0..count).for_each(|_| pack(&mut packer, 1_000).unwrap());
             (0..count).for_each(|_| pack(&mut packer, random.below(100) as usize).unwrap());
             let _ = packer.seal(64).count();
             let now = (packer.bytes.capacity(), packer.ends.capacity(), packer.aside.capacity());
@@ -483,9 +374,9 @@ mod tests {
         let mut random = Random::seeded();
         for _ in 0..300 {
             let mut packer = node();
-            let large = random.below(2) == 0;
+            let are_equal = random.below(2) == 0;
             for _ in 0..random.below(60) {
-                let size_bytes = random.below(if large { 9_000 } else { 1_100 });
+                let size_bytes = if are_equal { 1_000 } else { random.below(1_100) };
                 pack(&mut packer, size_bytes as usize).unwrap();
             }
             let one_by_one: Vec<_> = packer.clone().seal(1).map(|r| r.contents.to_vec()).collect();

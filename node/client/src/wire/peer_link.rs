@@ -6,12 +6,11 @@
 //! | entries and pieces of snapshots | the stream, whatever their size |
 //! | a decision | the stream, if its entries wait there |
 //! | heartbeats, votes and all others | a datagram, at once |
-//!
-//! A node of a release before 0.5 has no stream. It gets large messages in fragments.
 
 use super::frame::kind;
 use super::stream::Stream;
-use super::{Dropped, Drops, Format, Inbox, Keys, Packer, Packet, Run, message};
+use super::{ClusterId, Dropped, Drops, Keys, Packer, Packet, PeerMessage, Run, Shortage, Window};
+use super::{message, shortage};
 use crate::protocol::{Envelope, GroupId, Index, Message, NodeId, Replica, StateMachine};
 use std::time::{Duration, Instant};
 
@@ -32,17 +31,11 @@ const TRANSFER_PAUSE_MAX: Duration = Duration::from_millis(200);
 /// The datagrams from and to another node.
 #[derive(Clone)]
 pub struct PeerLink {
-    own: NodeId,
     peer: NodeId,
     packer: Packer,
-    inbox: Inbox,
+    /// The packets of the peer.
+    window: Window,
     stream: Stream<(GroupId, Queued)>,
-    /// Whether the latest packet of the peer has offered streams.
-    has_stream: bool,
-    /// False only in the simulator, to treat the peer as one without streams.
-    pub uses_streams: bool,
-    /// The latest encrypted format. The stream never uses another one, whatever a late packet has.
-    stream_format: Option<Format>,
     /// When the burst in the stream was queued, and the times that the last two have taken.
     burst_start: Option<Instant>,
     burst_times: [Duration; 2],
@@ -64,14 +57,10 @@ impl PeerLink {
     /// Creates the link to `peer`. See [`Packer::new`].
     pub fn new(keys: &Keys, peer: NodeId, boot: u64, datagram_bytes: usize) -> PeerLink {
         PeerLink {
-            own: keys.node,
             peer,
             packer: Packer::new(keys, peer, boot, 0, datagram_bytes),
-            inbox: Inbox::default(),
+            window: Window::default(),
             stream: Stream::new(datagram_bytes),
-            has_stream: false,
-            uses_streams: true,
-            stream_format: None,
             burst_start: None,
             burst_times: [Duration::ZERO; 2],
         }
@@ -82,27 +71,22 @@ impl PeerLink {
         self.packer.set_keys(keys);
     }
 
-    /// Uses `format` for all messages from now on.
-    pub fn set_format(&mut self, format: Format) {
-        let format = format.offering_streams(self.own);
-        self.packer.set_format(format);
-        if format != Format::Three {
-            self.stream_format = Some(format);
-        }
+    /// Names this cluster in all packets from now on.
+    pub fn set_cluster_id(&mut self, cluster_id: Option<ClusterId>) {
+        self.packer.set_cluster(cluster_id, 0);
     }
 
-    /// Handles an authentic packet of the peer, and appends its messages to `envelopes`.
+    /// Handles an authentic packet of the peer, and appends its messages to `messages`.
     pub fn receive(
         &mut self,
         packet: &Packet<'_>,
         now: Instant,
         drops: &mut Drops,
-        envelopes: &mut Vec<Envelope>,
+        messages: &mut Vec<PeerMessage>,
     ) {
-        if !self.inbox.admit(packet) {
+        if !self.window.admit_of_node(packet.boot, packet.number) {
             return drops.count(Dropped::Replayed);
         }
-        self.has_stream = self.uses_streams && packet.offers_streams();
         if let Err(reason) = self.stream.receive(packet, now) {
             drops.count(reason);
         }
@@ -113,28 +97,29 @@ impl PeerLink {
             self.burst_times = [self.burst_times[1], now - start];
         }
 
-        let mut malformed = 0;
         let mut add = |decoded| match decoded {
-            Ok(envelope) => envelopes.push(envelope),
-            Err(_) => malformed += 1,
+            Ok(message) => messages.push(message),
+            Err(_) => drops.count(Dropped::Malformed),
         };
-        self.inbox.reassemble(packet, drops, |frame| add(frame.envelope(packet)));
-        while let Some(frame) = self.stream.next_message() {
-            add(frame.envelope(packet));
+        for frame in packet.messages() {
+            add(frame.peer_message(packet));
         }
-        (0..malformed).for_each(|_| drops.count(Dropped::Malformed));
-        envelopes.retain(|envelope| !self.is_being_answered(envelope));
+        while let Some(frame) = self.stream.next_message() {
+            add(frame.peer_message(packet));
+        }
+        messages.retain(|message| !self.is_being_answered(message));
 
-        self.set_format(packet.format);
-        self.inbox.repair(&mut self.packer);
+        // The acknowledgements must name the cluster, even if no replica has sent a message yet.
+        self.set_cluster_id(packet.cluster_id);
+    }
+
+    /// Packs the announcement of our shortage, or of its end.
+    pub fn announce(&mut self, shortage: Option<Shortage>) {
+        self.packer.small_frame(shortage::HEAD.group, |bytes| shortage::encode(shortage, bytes));
     }
 
     /// Packs or queues a message of a replica.
     pub fn message(&mut self, envelope: &Envelope) {
-        const IS_LIMITED: &str = "replicas limit the size of messages";
-        if !self.has_stream {
-            return self.packer.message(envelope).expect(IS_LIMITED);
-        }
         let group = envelope.group;
         let delivered = self.without_queued_entries(envelope);
         let message = delivered.as_ref().unwrap_or(&envelope.message);
@@ -149,17 +134,18 @@ impl PeerLink {
             _ => (Queued::Other, false),
         };
 
-        let encode = |bytes: &mut Vec<u8>| message::encode(message, bytes);
         if !is_ordered {
-            self.stream.send(&mut self.packer, group, (group, queued), encode).expect(IS_LIMITED);
+            self.stream
+                .message(&mut self.packer, group, message, (group, queued))
+                .expect("replicas limit the size of messages");
         } else if self.stream.queued_bytes() < QUEUED_BYTES_MAX {
-            self.stream.push(group, (group, queued), encode);
+            self.stream.push(group, (group, queued), |bytes| message::encode(message, bytes));
         }
     }
 
     /// Times the link with many copies of a message that has no effect, unless the last burst is still on its way.
     pub fn send_burst(&mut self, envelope: &Envelope, now: Instant) {
-        if !self.has_stream || self.burst_start.is_some() {
+        if self.burst_start.is_some() {
             return;
         }
         self.burst_start = Some(now);
@@ -183,9 +169,6 @@ impl PeerLink {
         now: Instant,
         datagrams_max: usize,
     ) -> impl Iterator<Item = Run<'_>> {
-        if let Some(format) = self.stream_format {
-            self.packer.set_format(format);
-        }
         self.stream.transmit(&mut self.packer, now);
         self.packer.seal(if self.stream.allows_offload() { datagrams_max } else { 1 })
     }
@@ -208,7 +191,7 @@ impl PeerLink {
     /// Reports to a replica which of its messages are still on their way over this link, however slow it is. Call
     /// this before each retransmission tick.
     pub fn note_transit<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
-        replica.set_reliable(self.peer, self.has_stream);
+        replica.set_reliable(self.peer, true);
         let first = self.first_queued_entry(replica.config().group);
         replica.set_entries_in_transit(self.peer, first);
         if self.stream.is_arriving(PULL_PAUSE_MAX, now)
@@ -231,13 +214,14 @@ impl PeerLink {
         }
     }
 
-    /// Returns the size that the reply to a pull of the peer should have; zero if the path is unknown.
+    /// Returns the size that the reply to a pull of the peer should have.
     pub fn pull_bytes(&self) -> usize {
-        if self.has_stream { WINDOWS_PER_PULL * self.stream.window_bytes() } else { 0 }
+        WINDOWS_PER_PULL * self.stream.window_bytes()
     }
 
     /// Whether a message repeats a pull whose reply is still in the stream.
-    fn is_being_answered(&self, envelope: &Envelope) -> bool {
+    fn is_being_answered(&self, message: &PeerMessage) -> bool {
+        let PeerMessage::Replica(envelope) = message else { return false };
         let is_pull = match envelope.message {
             Message::Pull { from, end, .. } => from != end,
             Message::SnapshotPull { .. } => true,
@@ -264,64 +248,5 @@ impl PeerLink {
             (queued_group, Queued::Accept(index)) if queued_group == group => Some(index),
             _ => None,
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::protocol::{Ballot, DiskId, Entries};
-    use crate::wire::{ClusterId, DATAGRAM_BYTES, Keyring, Token};
-
-    /// Release 0.5 recognises streams by these three marks.
-    #[test]
-    fn offers_of_streams_keep_their_encoding() {
-        let of_node = Format::of(None).offering_streams(NodeId(3));
-        assert_eq!(of_node, Format::Four { cluster_id: None, members: 3 });
-        assert_eq!(Token::HEAD_WITH_STREAM.flags, 1);
-        assert!(Token(*b"\0\0\0\0\0\0\0\x40any tag.").offers_streams());
-    }
-
-    #[test]
-    fn late_packet_of_format_3_leaves_the_stream_encrypted() {
-        let now = Instant::now();
-        let [one, two] = [1, 2].map(NodeId);
-        let keyring = |own, peer| {
-            let mut keyring = Keyring::new([&b"secret"[..]], 7, own);
-            keyring.add(peer);
-            keyring
-        };
-        let mut own_keys = keyring(one, two);
-        let mut own = PeerLink::new(&own_keys.keys()[0], two, 1, DATAGRAM_BYTES);
-        let mut peer = PeerLink::new(&keyring(two, one).keys()[0], one, 1, DATAGRAM_BYTES);
-        let envelope = |from, to, message| Envelope {
-            group: GroupId(0),
-            from,
-            disk: DiskId::of_boot(1),
-            to,
-            message,
-        };
-        let mut deliver = |own: &mut PeerLink, format| {
-            peer.set_format(format);
-            peer.message(&envelope(two, one, Message::Prepare { ballot: Ballot::NONE }));
-            let datagram = peer.transmit(now, 1).next().unwrap().contents.to_vec();
-            let mut frames = Vec::new();
-            let (packet, _) = own_keys.open(&datagram, &mut frames).unwrap();
-            own.receive(&packet, now, &mut Drops::default(), &mut Vec::new());
-        };
-
-        deliver(&mut own, Format::of(Some(ClusterId::UNNAMED)));
-        let entries = Entries::of([&[7; 5_000][..]]);
-        let accept = Message::Accept {
-            ballot: Ballot::NONE,
-            index: Index::ZERO,
-            entries,
-            decided: Index::ZERO,
-        };
-        own.message(&envelope(one, two, accept));
-        deliver(&mut own, Format::Three);
-        let formats =
-            Vec::from_iter(own.transmit(now, 1).map(|run| Format::number_of(run.contents)));
-        assert_eq!(formats, [Some(4); 5]);
     }
 }

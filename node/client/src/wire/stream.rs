@@ -54,15 +54,15 @@ mod tests;
 
 use super::frame::{Frame, Head, OwnedFrames, kind};
 use super::time_left::TimeLeft;
-use super::{Dropped, Packer, Packet, Request, Response, TooLarge};
-use crate::protocol::{DiskId, GroupId};
+use super::{Dropped, Packer, Packet, Request, Response, TooLarge, message};
+use crate::protocol::{DiskId, GroupId, Message};
 use frames::{Ack, Segment};
 use receiver::Receiver;
 use sender::Sender;
 use std::time::{Duration, Instant};
 
 /// The most bytes between the first one that is not acknowledged and the last one sent. It bounds the
-/// memory of a receiver. One of release 0.5 keeps half as much behind a gap; the rest counts as lost.
+/// memory of a receiver.
 const SPAN_BYTES_MAX: u64 = 2 << 20;
 /// The most segments in that span.
 const SEGMENTS_MAX: usize = 4096;
@@ -115,6 +115,17 @@ impl<Label> Stream<Label> {
         self.send(packer, response.group, label, |bytes| response.encode(bytes))
     }
 
+    /// As [`Stream::request`], for a message of a replica.
+    pub fn message(
+        &mut self,
+        packer: &mut Packer,
+        group: GroupId,
+        message: &Message,
+        label: Label,
+    ) -> Result<bool, TooLarge> {
+        self.send(packer, group, label, |bytes| message::encode(message, bytes))
+    }
+
     /// Queues a request, however small.
     pub fn queue_request(&mut self, request: &Request<'_>, time_left: TimeLeft, label: Label) {
         self.push(request.group, label, |bytes| (request.encode(bytes).0, time_left.0));
@@ -151,10 +162,8 @@ impl<Label> Stream<Label> {
         self.sender.note_packet_of_peer();
         if let Some(boot) = self.boot.filter(|boot| *boot != packet.boot) {
             // A replaced node may still send heartbeats, beside its successor with another disk.
-            let is_of_stream =
-                |frame: Frame<'_>| matches!(frame.head.kind, kind::SEGMENT | kind::ACK);
             if DiskId::of_boot(boot) != DiskId::of_boot(packet.boot)
-                && !packet.frames().any(is_of_stream)
+                && !packet.frames().any(|frame| frame.is_of_stream())
             {
                 return Ok(());
             }
@@ -297,7 +306,7 @@ impl<Label> Stream<Label> {
     }
 
     /// Packs a message if it fits a datagram, and otherwise queues it. Returns whether it was queued.
-    pub(super) fn send(
+    fn send(
         &mut self,
         packer: &mut Packer,
         group: GroupId,
@@ -327,7 +336,7 @@ impl<Label> Stream<Label> {
 
     fn pack_ack(&mut self, packer: &mut Packer, now: Instant) {
         if let Some(ack) = self.receiver.take_ack(now) {
-            packer.small_frame(|bytes| ack.encode(bytes));
+            packer.small_frame(GroupId(0), |bytes| ack.encode(bytes));
         }
     }
 }

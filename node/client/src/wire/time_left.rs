@@ -1,5 +1,5 @@
-//! The time for which a client still waits for a write. It travels in the flags of the request's frame, and only to a
-//! node that has offered that in its token. Each byte is a valid time, so none can exceed about a minute.
+//! The time for which a client still waits for a write. It travels in the flags of the request's frame.
+//! Each byte is a valid time, so none can exceed about a minute.
 
 use std::time::Duration;
 
@@ -27,7 +27,6 @@ impl TimeLeft {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Token;
     use super::*;
 
     #[test]
@@ -43,7 +42,6 @@ mod tests {
 
     #[test]
     fn times_keep_their_encoding() {
-        assert!(Token(*b"\0\0\0\0\0\0\0\x20any tag.").reads_time_left());
         let samples = [(0, None), (0xa0, Some(1_024)), (0xc3, Some(4_864)), (0xff, Some(63_488))];
         for (flags, ms) in samples {
             assert_eq!(TimeLeft(flags).duration(), ms.map(Duration::from_millis));

@@ -2,11 +2,11 @@
 //! gets the token.
 
 use super::cipher::Nonces;
-use super::format::Format;
 use super::frame::Token;
+use super::header::{Header, PacketKind};
 use super::keys::{self, Key, Keys};
-use super::packet::{Header, Packet, PacketKind, Sealer};
-use super::{CLIENT, Dropped, TAG_BYTES};
+use super::packet::{Packet, Sealer};
+use super::{CLIENT, ClusterId, Dropped, TAG_BYTES};
 use std::net::SocketAddr;
 
 /// Creates and verifies tokens without storing them.
@@ -29,15 +29,16 @@ impl Tokens {
     /// Creates the token for an address. `now_us`: microseconds on a monotonic clock, above zero.
     pub fn token(&self, address: SocketAddr, now_us: u64) -> Token {
         let (ip, port) = (address.ip().to_canonical(), address.port().to_le_bytes());
+        let time = (now_us | Token::MARKS_OF_NODE).to_le_bytes();
         let mut bytes = [0; 26];
         bytes[..16].copy_from_slice(&match ip {
             std::net::IpAddr::V4(ip) => ip.to_ipv6_mapped().octets(),
             std::net::IpAddr::V6(ip) => ip.octets(),
         });
         bytes[16..18].copy_from_slice(&port);
-        bytes[18..].copy_from_slice(&now_us.to_le_bytes());
+        bytes[18..].copy_from_slice(&time);
         let mut token = keys::tag(&self.key, &bytes);
-        token[..8].copy_from_slice(&now_us.to_le_bytes());
+        token[..8].copy_from_slice(&time);
         Token(token)
     }
 
@@ -50,7 +51,7 @@ impl Tokens {
         now_us: u64,
     ) -> Result<u64, Dropped> {
         let token = packet.token.unwrap_or_default();
-        let made_us = u64::from_le_bytes(*token.0.first_chunk().expect("a token has 16 bytes"));
+        let made_us = token.marked_time() & !Token::MARKS_OF_NODE;
         let is_ours = keys::equal(&token.0, &self.token(address, made_us).0);
         match is_ours && now_us.saturating_sub(made_us) <= Tokens::LIFETIME_US {
             true => Ok(made_us),
@@ -62,25 +63,17 @@ impl Tokens {
 /// Replaces `datagram` with a challenge to a client, which is never larger than a well-formed
 /// request. `refused`: the packet number of this request, which the challenge repeats, so that a
 /// client with a newer token can ignore it. Panics if `keys` are a client's.
-pub fn challenge(keys: &Keys, boot: u64, token: Token, refused: u64, datagram: &mut Vec<u8>) {
-    challenge_in(Format::Three, keys, boot, token, refused, datagram);
-}
-
-/// As [`challenge`], in any format.
-pub fn challenge_in(
-    format: Format,
+pub fn challenge(
     keys: &Keys,
-    boot: u64,
+    (boot, cluster_id): (u64, Option<ClusterId>),
     token: Token,
     refused: u64,
     datagram: &mut Vec<u8>,
 ) {
-    let (source, destination) = (keys.node, CLIENT);
-    assert_ne!(source, CLIENT, "clients do not challenge");
-    let kind = PacketKind::Challenge;
+    assert_ne!(keys.node, CLIENT, "clients do not challenge");
     datagram.clear();
-    Header { kind, source, destination, cluster: keys.cluster, boot, format }.put(datagram);
-    token.put(datagram);
+    Header { cluster_id, ..Header::new(PacketKind::Challenge, keys, CLIENT, boot) }.put(datagram);
+    token.put(PacketKind::Challenge, datagram);
     datagram.extend_from_slice(&[0; TAG_BYTES]);
     Sealer::new(keys, CLIENT, boot).seal(datagram, refused, &mut Nonces::new());
 }
@@ -89,7 +82,7 @@ pub fn challenge_in(
 mod tests {
     use super::*;
     use crate::protocol::{GroupId, NodeId};
-    use crate::wire::{DATAGRAM_BYTES, Packer, Request, RequestBody};
+    use crate::wire::{DATAGRAM_BYTES, Keyring, Packer, Request, RequestBody};
 
     const NODE: NodeId = NodeId(1);
 
@@ -98,13 +91,14 @@ mod tests {
         let mut packer = Packer::new(&keys, NODE, 0, 0, DATAGRAM_BYTES);
         packer.present(token);
         let (group, body) = (GroupId(0), RequestBody::Status);
-        packer.request(&Request { client: 0, number: 0, group, body }).unwrap();
+        packer.request(&Request { client: 0, number: 0, group, body });
         packer.seal(1).next().unwrap().contents.to_vec()
     }
 
     fn verified(tokens: &Tokens, token: Token, address: &str, now_us: u64) -> Option<u64> {
         let datagram = request(token);
-        let packet = Packet::open(&datagram, &Keys::new(b"", 0, NODE, [])).unwrap();
+        let mut frames = Vec::new();
+        let (packet, _) = Keyring::new([], 0, NODE).open(&datagram, &mut frames).unwrap();
         tokens.verify(&packet, address.parse().unwrap(), now_us).ok()
     }
 

@@ -1,6 +1,8 @@
 //! Detects packets that were received before: the anti-replay window of IPsec (RFC 4303, RFC 6479),
 //! extended by boot numbers to handle restarts.
 
+use crate::protocol::DiskId;
+
 const WORD_BITS: u64 = u64::BITS as u64;
 /// The number of words in the ring: one more than the width requires, because the window may start
 /// and end within a word.
@@ -49,6 +51,15 @@ impl Window {
         let is_new = *word & bit == 0;
         *word |= bit;
         is_new
+    }
+
+    /// As [`Window::admit`], for a packet of a node.
+    pub fn admit_of_node(&mut self, boot: u64, number: u64) -> bool {
+        // Boots of different disks have no order. The node may have been replaced.
+        if DiskId::of_boot(boot) != DiskId::of_boot(self.boot) {
+            *self = Window::default();
+        }
+        self.admit(boot, number)
     }
 }
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use quorate_client::wire::{ClusterId, DATAGRAM_BYTES, Drops, Format, Keyring, PeerLink};
+use quorate_client::wire::{ClusterId, DATAGRAM_BYTES, Drops, Keyring, PeerLink, PeerMessage};
 use quorate_core::kv::{Command, Operation, Store};
 use quorate_core::protocol::{
     Body, Config, GroupId, Input, Members, NodeId, Outcome, Output, Replica, Request, Synced, Timer,
@@ -26,21 +26,13 @@ struct Path {
     mbit_per_s: u64,
     /// A datagram that would wait for longer is lost.
     queue_us: u64,
-    /// Whether the nodes have streams, or send fragments as release 0.4 does.
-    has_streams: bool,
     /// The election timeout that the nodes have on this path.
     election_ticks: u32,
 }
 
 /// A local network. Its queue is the default receive buffer on Linux, 92 datagrams of 1,200 bytes.
-const LOCAL: Path = Path {
-    lost_percent: 0,
-    latency_us: 200,
-    mbit_per_s: 960,
-    queue_us: 920,
-    has_streams: true,
-    election_ticks: 4,
-};
+const LOCAL: Path =
+    Path { lost_percent: 0, latency_us: 200, mbit_per_s: 960, queue_us: 920, election_ticks: 4 };
 
 /// Node 1 leads. All datagrams to the last node pass through the lossy link.
 struct Cluster {
@@ -118,11 +110,7 @@ impl Cluster {
             ids().filter(|to| *to != id).for_each(|to| keyring.add(to));
             let link = |to: NodeId| {
                 let mut link = PeerLink::new(&keyring.keys()[0], to, 1, DATAGRAM_BYTES);
-                link.set_format(if path.has_streams {
-                    Format::of(ClusterId::new(7))
-                } else {
-                    Format::Three
-                });
+                link.set_cluster_id(ClusterId::new(7));
                 (usize::from(to.0) - 1, link)
             };
             let links = ids().filter(|to| *to != id).map(link).collect();
@@ -254,12 +242,17 @@ impl Cluster {
                     let mut frames = Vec::new();
                     let (packet, _) = keyring.open(&datagram, &mut frames).expect("it is ours");
                     let link = links.get_mut(&from).expect("it is a member");
-                    let mut envelopes = Vec::new();
+                    let mut messages = Vec::new();
                     let mut drops = Drops::default();
-                    link.receive(&packet, now, &mut drops, &mut envelopes);
+                    link.receive(&packet, now, &mut drops, &mut messages);
                     assert_eq!(drops, Drops::default());
                     replica.set_pull_bytes(link.pull_bytes());
-                    envelopes.into_iter().for_each(|e| self.step(at, Input::Message(e)));
+                    for message in messages {
+                        let PeerMessage::Replica(envelope) = message else {
+                            panic!("no node lacks room")
+                        };
+                        self.step(at, Input::Message(envelope));
+                    }
                     self.send(at);
                 }
             }
@@ -403,15 +396,6 @@ fn short_queue_rarely_causes_an_election() {
     }
     println!("elections or a low rate at {failed_latencies_us:?}");
     assert!(failed_latencies_us.len() <= 2);
-}
-
-/// The same check fails for the fragments of release 0.4, so it can fail.
-#[test]
-#[ignore = "slow"]
-fn fragments_stall_on_a_link_of_limited_rate() {
-    let (used, ..) =
-        use_of_link(Path { mbit_per_s: 20, queue_us: 10_000, has_streams: false, ..LOCAL });
-    assert!(used < 0.1, "{used}");
 }
 
 #[test]

@@ -3,5 +3,4 @@
 mod config;
 mod lossy_link;
 mod mutation;
-mod repairs;
 mod wire;

@@ -4,19 +4,25 @@
 
 mod encryption;
 mod golden;
+mod old_releases;
 mod properties;
 mod random;
 mod rules;
 mod samples;
 
+use std::time::{Duration, Instant};
+
 use quorate_client::wire::{
-    CLIENT, Frame, Keys, Malformed, NodeId, Packer, Packet, PacketKind, Request, RequestBody,
-    Response, ResponseBody, Run, client_secret,
+    CLIENT, DATAGRAM_BYTES, Dropped, Frame, Keyring, Keys, Malformed, NodeId, Packer, Packet,
+    PacketKind, PeerMessage, Request, RequestBody, Response, ResponseBody, Run, Stream, TimeLeft,
+    client_secret,
 };
-use quorate_core::protocol::{DiskId, Envelope, GroupId, Message};
+use quorate_core::protocol::{Envelope, GroupId, Message};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 
 const SECRET: &[u8] = b"a secret of this cluster";
 const CLUSTER: u64 = 0x1122_3344_5566_7788;
+const HEADER_BYTES: usize = 58;
 const GROUP: GroupId = GroupId(3);
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);
@@ -38,6 +44,7 @@ enum AnyRequest {
     Write(Vec<u8>),
     Read(Vec<u8>),
     Status,
+    Inquiry,
     Route(Vec<u8>),
     Members(Vec<u8>),
     HandOver(Option<NodeId>),
@@ -56,34 +63,38 @@ impl Any {
         }
     }
 
+    /// Packs a message that fits a datagram.
     fn pack(&self, packer: &mut Packer) {
+        let mut stream = Stream::new(DATAGRAM_BYTES);
+        self.send(&mut stream, packer);
+        assert_eq!(stream.queued_bytes(), 0, "it needs a stream");
+    }
+
+    fn send(&self, stream: &mut Stream<()>, packer: &mut Packer) {
         let ((client, number), group) = (NAMES, GROUP);
         match self {
-            Any::Node(message) => {
-                let message = message.clone();
-                packer.message(&Envelope {
-                    group,
-                    from: N1,
-                    disk: DiskId::FOUNDER,
-                    to: N2,
-                    message,
-                })
-            }
+            Any::Node(message) => stream.message(packer, group, message, ()),
             Any::Request(body) => {
                 let body = match body {
                     AnyRequest::Write(entry) => RequestBody::Write(entry),
                     AnyRequest::Read(key) => RequestBody::Read(key),
                     AnyRequest::Status => RequestBody::Status,
+                    AnyRequest::Inquiry => RequestBody::Inquiry,
                     AnyRequest::Route(key) => RequestBody::Route(key),
                     AnyRequest::Members(change) => RequestBody::Members(change),
                     AnyRequest::HandOver(to) => RequestBody::HandOver(*to),
                     AnyRequest::Page(index, from) => RequestBody::Page { index: *index, from },
                 };
-                packer.request(&Request { client, number, group, body })
+                stream.request(
+                    packer,
+                    &Request { client, number, group, body },
+                    TimeLeft::UNKNOWN,
+                    (),
+                )
             }
             Any::Response(body) => {
                 let body = body.clone();
-                packer.response(&Response { client, number, group, body })
+                stream.response(packer, &Response { client, number, group, body }, ())
             }
         }
         .expect("tests keep the limit");
@@ -94,7 +105,10 @@ impl Any {
         let ((client, number), group) = (NAMES, GROUP);
         match packet.kind {
             PacketKind::Node => {
-                let Envelope { group: of, from, to, message, .. } = frame.envelope(packet)?;
+                let PeerMessage::Replica(envelope) = frame.peer_message(packet)? else {
+                    return Err(Malformed);
+                };
+                let Envelope { group: of, from, to, message, .. } = envelope;
                 let known = (of, from, to) == (group, N1, N2);
                 if known { Ok(Any::Node(message)) } else { Err(Malformed) }
             }
@@ -104,6 +118,7 @@ impl Any {
                     RequestBody::Write(entry) => AnyRequest::Write(entry.to_vec()),
                     RequestBody::Read(key) => AnyRequest::Read(key.to_vec()),
                     RequestBody::Status => AnyRequest::Status,
+                    RequestBody::Inquiry => AnyRequest::Inquiry,
                     RequestBody::Route(key) => AnyRequest::Route(key.to_vec()),
                     RequestBody::Members(change) => AnyRequest::Members(change.to_vec()),
                     RequestBody::HandOver(to) => AnyRequest::HandOver(to),
@@ -148,14 +163,86 @@ fn sealed(packer: &mut Packer) -> Vec<Vec<u8>> {
     runs.iter().flat_map(Run::datagrams).map(<[u8]>::to_vec).collect()
 }
 
-/// Replaces the tag of a packet by the right one, computed as the documentation of the format
-/// describes.
-fn retag(datagram: &mut [u8]) {
-    let Some((body, tag)) = datagram.split_last_chunk_mut::<16>() else { return };
-    let Some(ends) = body.get(6..10) else { return };
+fn keyring(node: NodeId) -> Keyring {
+    let secret = if node == CLIENT { client_secret(SECRET) } else { SECRET.to_vec() };
+    let mut keyring = Keyring::new([&secret[..]], CLUSTER, node);
+    [N1, N2].into_iter().for_each(|peer| keyring.add(peer));
+    keyring
+}
+
+/// Opens a datagram as `receiver`. The packet outlives this call, so its memory is never freed.
+fn open(datagram: &[u8], receiver: NodeId) -> Result<Packet<'_>, Dropped> {
+    keyring(receiver).open(datagram, Box::leak(Box::default())).map(|(packet, _)| packet)
+}
+
+/// Sends messages of one kind over a perfect link. Returns the datagrams of the sender, and the messages that arrive.
+fn transfer(
+    messages: &[Any],
+    kind: PacketKind,
+    datagram_bytes: usize,
+    first_number: u64,
+) -> (Vec<Vec<u8>>, Vec<Any>) {
+    let (from, to) = ends(kind);
+    let mut sending = Packer::new(&keys(from), to, 5, first_number, datagram_bytes);
+    let mut acknowledging = Packer::new(&keys(to), from, 5, 0, datagram_bytes);
+    let [mut sender, mut receiver] = [(); 2].map(|()| Stream::new(datagram_bytes));
+    let [mut of_sender, mut of_receiver] = [from, to].map(keyring);
+    messages.iter().for_each(|message| message.send(&mut sender, &mut sending));
+
+    let (mut datagrams, mut arrived, mut frames) = (Vec::new(), Vec::new(), Vec::new());
+    let mut now = Instant::now();
+    while !sending.is_empty() || sender.queued_bytes() > 0 {
+        now += Duration::from_millis(1);
+        sender.transmit(&mut sending, now);
+        for datagram in sealed(&mut sending) {
+            let (packet, _) =
+                of_receiver.open(&datagram, &mut frames).expect("an authentic packet");
+            receiver.receive(&packet, now).expect("sound segments");
+            let streamed = receiver.take_messages();
+            let read = |frame| Any::read(&packet, &frame).expect("a sound message");
+            arrived.extend(packet.messages().chain(streamed.iter()).map(read));
+            datagrams.push(datagram);
+        }
+        receiver.transmit(&mut acknowledging, now);
+        for datagram in sealed(&mut acknowledging) {
+            let (packet, _) = of_sender.open(&datagram, &mut frames).expect("an authentic packet");
+            sender.receive(&packet, now).expect("a sound acknowledgement");
+        }
+    }
+    (datagrams, arrived)
+}
+
+/// Returns the cipher and the nonce of a packet, computed as the documentation of the format describes.
+fn cipher(header: &[u8]) -> (LessSafeKey, Nonce) {
+    let ends = &header[6..10];
     let is_between_nodes = ends.chunks(2).all(|node| node != [0, 0]);
     let of_clients = blake3::derive_key("Quorate wire 1, secret of clients", SECRET);
     let secret = if is_between_nodes { SECRET } else { &of_clients };
-    let key = blake3::derive_key("Quorate wire 1, packet tags", &[ends, secret].concat());
-    tag.copy_from_slice(&blake3::keyed_hash(&key, body).as_bytes()[..16]);
+    let direction = blake3::derive_key("Quorate wire 1, packet tags", &[ends, secret].concat());
+
+    let series = u64::from_le_bytes(header[26..34].try_into().unwrap()) >> 20;
+    let input =
+        [b"Quorate wire 4, key of a series", &header[18..26], &series.to_le_bytes()].concat();
+    let key = UnboundKey::new(&AES_256_GCM, blake3::keyed_hash(&direction, &input).as_bytes());
+    (LessSafeKey::new(key.unwrap()), Nonce::try_assume_unique_for_key(&header[46..]).unwrap())
+}
+
+/// Returns the header and the frames of a datagram in the clear, with a nonce of zeros, and without a tag.
+fn decrypted(datagram: &[u8]) -> Vec<u8> {
+    let (header, rest) = datagram.split_at(HEADER_BYTES);
+    let ((key, nonce), mut rest) = (cipher(header), rest.to_vec());
+    let frames = key
+        .open_in_place(nonce, Aad::from(header), &mut rest)
+        .expect("it follows the documentation");
+    [&header[..46], &[0; 12], frames].concat()
+}
+
+/// Returns the authentic datagram for a header and frames in the clear. Less than a header stays as it is.
+fn encrypted(clear: &[u8]) -> Vec<u8> {
+    let Some((header, frames)) = clear.split_at_checked(HEADER_BYTES) else {
+        return clear.to_vec();
+    };
+    let ((key, nonce), mut rest) = (cipher(header), frames.to_vec());
+    key.seal_in_place_append_tag(nonce, Aad::from(header), &mut rest).unwrap();
+    [header, &rest].concat()
 }

@@ -48,8 +48,7 @@
 //!   into one. It proposes the renewals of many leases together, so they share datagrams and syncs.
 //!   Renewals and expiries have their own socket and sessions, so they never wait behind the node's
 //!   other writes. Before a node proposes expiries, it waits up to 60 s for the renewals that are
-//!   queued at any member. It cannot wait for members of release 0.5, which do not report their
-//!   queues.
+//!   queued at any member.
 //!
 //! # Why level 3 is safe
 //!

@@ -36,8 +36,7 @@ const STRAGGLER_TIME: Duration = Duration::from_millis(50);
 const PROPOSED_MAX: usize = 1_000;
 /// The longest wait for queued renewals, so that a faulty member cannot keep all leases alive.
 const QUEUE_WAIT_MAX: Duration = Duration::from_secs(60);
-/// Asks for how long the oldest renewal in the queue of a member has waited. Up to release 0.5, the reply is
-/// *not found*, as for an empty queue.
+/// Asks for how long the oldest renewal in the queue of a member has waited.
 const QUEUE_QUERY: TimerQuery = TimerQuery { lease: LeaseId::NONE, renewed_at: Index::ZERO };
 
 /// The timers of the leases, and the time up to which they have counted.

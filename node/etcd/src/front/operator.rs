@@ -148,8 +148,6 @@ impl Front {
             return Ok(Some(
                 "runs on the data of an earlier member; start it with an empty directory",
             ));
-        } else if view.level_max < 3 {
-            return Ok(Some("runs an earlier release; start it with this one"));
         }
         let Some(status) = self.status_of(node, self.timeout).await else { return Ok(None) };
         let name = status.front.name;

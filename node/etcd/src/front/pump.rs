@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use node::throttle::{Demand, Permit, Throttle};
-use quorate_client::client::{AtDeadline, Cause, Done, Outcome, Proposer, Question, Unfinished};
+use quorate_client::client::{AtDeadline, Done, Outcome, Proposer, Question, Unfinished};
 use quorate_core::kv::mvcc::{Receipt, Upgrade};
 use quorate_core::protocol::{Health, Index, NodeId};
 use tokio::io::Interest;
@@ -336,9 +336,6 @@ impl Pump {
 
     fn finish(&mut self, tag: u64, result: std::result::Result<Receipt, Unfinished>) {
         let barrier = self.barriers.iter().position(|(sent, _)| *sent == tag);
-        // A leader of an earlier release knows no barrier.
-        let is_refused =
-            barrier.is_some() && result == Err(Unfinished::Unknown(Cause::UnexpectedReply));
         let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
         let readers = readers.into_iter().map(|(reader, _)| (reader, Need::State));
         let writer = self.writes.remove(&tag).map(|(caller, need, permit)| {
@@ -350,7 +347,6 @@ impl Pump {
         for (caller, need) in writer.into_iter().chain(readers) {
             match result {
                 Ok(receipt) => self.wait(caller, receipt, need),
-                Err(_) if is_refused => caller.fail(Error::NotUpgraded),
                 // It has waited behind other writes, or the log of the leader was full.
                 Err(Unfinished::NotRun(_)) if self.state.leader.is_some() => self.refuse(caller),
                 Err(unfinished) => caller.fail(unfinished.into()),

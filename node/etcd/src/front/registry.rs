@@ -61,14 +61,11 @@ impl Front {
         let (roster, started) = (state.roster.as_ref().ok_or(Error::NoLeader)?, Instant::now());
         let obstacle = loop {
             let statuses = self.statuses(roster).await;
-            let is_fit = |node: &_| statuses.get(node).is_some_and(|it| it.level_max() >= 3);
-            let Some(node) = roster.members.iter().find(|node| !is_fit(node)) else {
+            let Some(node) = roster.members.iter().find(|node| !statuses.contains_key(node)) else {
                 return Ok(());
             };
             let name = self.members.name(node, state);
-            if statuses.contains_key(&node) {
-                break format!("{name:?} runs an earlier release; restart it with this one");
-            } else if started.elapsed() > SILENCE_MAX.max(self.election_timeout) {
+            if started.elapsed() > SILENCE_MAX.max(self.election_timeout) {
                 break format!("{name:?} does not reply; start it, or remove it");
             }
             sleep(PAUSE).await;

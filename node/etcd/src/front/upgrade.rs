@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_core::kv::mvcc::Upgrade;
-use quorate_core::protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
@@ -49,10 +48,6 @@ async fn attempt(front: &Front, upgrade: Upgrade) -> Option<String> {
         return Some("it has been in use; when all nodes run this release, run: kv upgrade".into());
     }
     let statuses = front.statuses(roster).await;
-    let is_old = |node: &NodeId| statuses.get(node).is_some_and(|it| it.level_max() < 2);
-    if let Some(node) = roster.members.iter().find(is_old) {
-        return Some(format!("{node} runs an earlier release; start it with this one"));
-    }
     // Without a leader, the node itself logs what it waits for.
     confirmed.ok()?;
     if let Some(node) = roster.members.iter().find(|node| !statuses.contains_key(node)) {

@@ -21,7 +21,7 @@ pub struct Offer {
     /// Once this file exists, a start does not open the port.
     pub formed: PathBuf,
     pub has_tls: bool,
-    /// Whether to believe the claims of a caller, as release 0.3 did.
+    /// Whether to believe the claims of a caller, whose address NAT may have changed.
     pub legacy_access: bool,
     /// Whether a peer certificate must name the machine that shows it.
     pub checks_names: bool,

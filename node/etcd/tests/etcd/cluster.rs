@@ -1,29 +1,24 @@
 //! Starts and stops nodes.
 
-use std::fs::{self, File};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output};
+use std::ops::{Deref, DerefMut};
+use std::path::Path;
+use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
 use node::command_line::Member;
-use node::config::Init;
 use quorate_core::protocol::NodeId;
-use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::client::Client;
+use crate::fixture::{self, Process};
 use crate::proto::{Empty, StatusResponse};
-
-#[path = "../../../tests/shared/addresses.rs"]
-mod addresses;
 
 pub const ANY_PORT: [&str; 2] = ["--listen-client-urls", "http://127.0.0.1:0"];
 
-/// A process that ends with the test.
 pub struct Node {
-    pub child: Child,
+    process: Process,
+    /// The port of its clients; zero until it serves.
     pub port: u16,
-    log: PathBuf,
 }
 
 pub struct Cluster {
@@ -83,7 +78,7 @@ pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
 
 impl Node {
     pub async fn start(dir: &Path, flags: &[&str]) -> Node {
-        Node::spawn(dir, command(dir, flags)).await
+        Node::launch(dir, flags).serving().await
     }
 
     /// Starts a node under `ulimit` with these arguments.
@@ -91,34 +86,18 @@ impl Node {
         let mut shell = Command::new("sh");
         shell.current_dir(dir).arg("-c").arg(format!(r#"ulimit {limit} && exec "$0" "$@""#));
         shell.arg(program(dir).get_program()).args(flags);
-        Node::spawn(dir, shell).await
-    }
-
-    async fn spawn(dir: &Path, command: Command) -> Node {
-        Node::of(dir, command).serving().await
+        Node { process: Process::launch(&mut shell), port: 0 }.serving().await
     }
 
     /// Starts a node, and does not wait for its port.
     pub fn launch(dir: &Path, flags: &[&str]) -> Node {
-        Node::of(dir, command(dir, flags))
+        Node { process: Process::launch(&mut command(dir, flags)), port: 0 }
     }
 
-    fn of(dir: &Path, mut command: Command) -> Node {
-        let log = tempfile::NamedTempFile::new_in(dir).unwrap().keep().unwrap().1;
-        let child = command.stderr(File::create(&log).unwrap()).spawn().unwrap();
-        Node { child, port: 0, log }
-    }
-
-    pub async fn serving(self) -> Node {
-        let mut node = self;
-        node.port = eventually("the node serves", async || {
-            assert!(node.child.try_wait().unwrap().is_none(), "{}", node.log());
-            let log = node.log();
-            let line = log.split_inclusive('\n').find(|line| line.contains("serves clients"))?;
-            line.strip_suffix('\n')?.rsplit(':').next()?.parse().ok()
-        })
-        .await;
-        node
+    pub async fn serving(mut self) -> Node {
+        let line = eventually("the node serves", async || self.line("serves clients")).await;
+        self.port = line.rsplit(':').next().unwrap().parse().unwrap();
+        self
     }
 
     /// Starts a cluster of one node.
@@ -129,14 +108,6 @@ impl Node {
         (node, client, dir)
     }
 
-    pub fn log(&self) -> String {
-        fs::read_to_string(&self.log).unwrap()
-    }
-
-    pub fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).unwrap();
-    }
-
     /// Returns a client, once the node serves reads.
     pub async fn ready(&self) -> Client {
         let client = Client::connect(self.port).await;
@@ -145,13 +116,17 @@ impl Node {
     }
 }
 
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        if std::thread::panicking() {
-            eprintln!("{}", fs::read_to_string(&self.log).unwrap_or_default());
-        }
+impl Deref for Node {
+    type Target = Process;
+
+    fn deref(&self) -> &Process {
+        &self.process
+    }
+}
+
+impl DerefMut for Node {
+    fn deref_mut(&mut self) -> &mut Process {
+        &mut self.process
     }
 }
 
@@ -164,11 +139,8 @@ impl Cluster {
     /// As `new`, with this field `timing` in the cluster file.
     pub async fn with_timing(flags: &[&str], timing: serde_json::Value) -> (Cluster, Vec<Client>) {
         let dir = tempfile::tempdir().unwrap();
-        let cluster = init(dir.path(), 1);
-        let mut file: serde_json::Value =
-            serde_json::from_slice(&fs::read(&cluster).unwrap()).unwrap();
-        file["timing"] = timing;
-        fs::write(&cluster, file.to_string()).unwrap();
+        let cluster = fixture::init(dir.path(), 3, 1);
+        fixture::edit(dir.path(), |file| file["timing"] = timing);
         std::thread::scope(|scope| {
             for id in 1..=3 {
                 let member = Member {
@@ -211,15 +183,6 @@ impl Cluster {
             own.into_iter().chain(ANY_PORT).chain(self.flags.iter().map(String::as_str)).collect();
         Node::start(self.dir.path(), &flags).await
     }
-}
-
-/// Writes the files of three nodes, and returns the cluster file.
-pub fn init(dir: &Path, group_count: u32) -> PathBuf {
-    let (dir, name) = (dir.to_owned(), "test".to_owned());
-    let init = Init { nodes: 3, dir, group_count, replication: None, base_port: None, name };
-    let file = node::config::init_with(&init, true).unwrap();
-    addresses::make_private(&init.dir);
-    file
 }
 
 /// Returns the position of the node that `client`'s node takes for the leader.

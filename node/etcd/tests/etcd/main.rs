@@ -5,6 +5,8 @@ mod cluster;
 mod deployment;
 mod export;
 mod failures;
+#[path = "../../../tests/shared/fixture.rs"]
+mod fixture;
 mod founding;
 mod history;
 mod input;

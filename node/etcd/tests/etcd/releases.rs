@@ -1,15 +1,14 @@
-//! What users have from a release of `quorate-etcd` keeps working: its data and its command lines.
+//! The data of each release of `quorate-etcd` opens.
 //! `node/tests/releases/README.md` describes the samples.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 
 use tempfile::TempDir;
 
 use crate::client::{Client, bytes};
-use crate::cluster::{ANY_PORT, Cluster, Node, kv, program};
+use crate::cluster::{ANY_PORT, Cluster, Node, kv};
+use crate::fixture;
 use crate::proto::*;
 use crate::users::text;
 
@@ -19,55 +18,16 @@ fn pinned(name: &str) -> String {
     fs::read_to_string(Path::new(SAMPLES).join(name)).unwrap()
 }
 
-/// Copies a sample, and restores what git does not keep: private secrets in `secrets`, and the zeros of its `logs`.
-fn copy_of(sample: &str, secrets: &str, logs: &[impl AsRef<Path>]) -> TempDir {
-    let dir = tempfile::tempdir().unwrap();
-    let mut copy = Command::new("cp");
-    copy.arg("-R").arg(format!("{SAMPLES}/{sample}/.")).arg(dir.path());
-    assert!(copy.status().unwrap().success());
-    for secret in ["cluster.secret", "client.secret"] {
-        let path = dir.path().join(secrets).join(secret);
-        fs::set_permissions(path, fs::Permissions::from_mode(0o600)).unwrap();
-    }
-    for log in logs {
-        fs::File::options()
-            .write(true)
-            .open(dir.path().join(log))
-            .unwrap()
-            .set_len(64 << 20)
-            .unwrap();
-    }
-    dir
-}
-
-/// Copies the cluster at level 2, and gives it free ports.
-fn sample() -> TempDir {
-    let logs = [1, 2, 3].map(|id| format!("n{id}/wal-0000000000000001.log"));
-    let dir = copy_of("level-2/cluster", ".", &logs);
-    let mut file = pinned("level-2/cluster/cluster.json");
-    for (id, free) in (1..).zip(quorate_client::loopback::free_addresses(3).unwrap()) {
-        file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
-    }
-    fs::write(dir.path().join("cluster.json"), file).unwrap();
-    dir
-}
-
-#[test]
-#[ignore = "slow"]
-fn flags_of_each_release_are_accepted() {
-    let files = ["flags-etcd.txt", "../6e8fbaa/flags-etcd.txt", "../07bcf0e/flags-etcd.txt"];
-    for line in files.map(pinned).concat().lines() {
-        // An unknown flag or value before `--help` is still an error.
-        let mut command = program(Path::new("."));
-        let output = command.args(line.split(' ').skip(1)).arg("--help").output().unwrap();
-        assert!(output.status.success(), "{line}: {output:?}");
-    }
+fn copy_of(sample: &str) -> TempDir {
+    fixture::copy_of(&Path::new(SAMPLES).join(sample))
 }
 
 #[tokio::test]
 #[ignore = "slow"]
 async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
-    let cluster = Cluster::start(sample(), &[]).await;
+    let cluster =
+        Cluster::start(fixture::copy_of_cluster(&Path::new(SAMPLES).join("level-2/cluster")), &[])
+            .await;
     let client = cluster.nodes[1].ready().await;
     let all = RangeRequest { key: bytes("\0"), range_end: bytes("\0"), ..Default::default() };
     let found: RangeResponse = client.call("KV/Range", all.clone()).await.unwrap();
@@ -92,7 +52,7 @@ async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
 
 /// Copies the samples of 0.3, and gives its member a free port.
 fn sample_of_0_3() -> TempDir {
-    let dir = copy_of("../0.3", "member", &["member/data/wal-0000000000000003.log"]);
+    let dir = copy_of("../0.3");
     let (member, free) =
         (dir.path().join("member"), quorate_client::loopback::free_addresses(1).unwrap()[0]);
     for path in ["cluster.json", "members.json"].map(|name| member.join(name)) {
@@ -149,8 +109,7 @@ async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
     let mut dirs = Vec::new();
     let mut nodes = Vec::new();
     for name in ["a", "b", "c"] {
-        let dir =
-            copy_of(&format!("../6e8fbaa/level-3/{name}"), ".", &["data/wal-0000000000000001.log"]);
+        let dir = copy_of(&format!("../6e8fbaa/level-3/{name}"));
         for path in ["cluster.json", "members.json"].map(|file| dir.path().join(file)) {
             let mut text = fs::read_to_string(&path).unwrap();
             for (id, address) in (1..).zip(&free) {
@@ -174,7 +133,7 @@ async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
 
 /// Starts the only member of a cluster on a copy of its directory, with a free port.
 async fn start_member(sample: &str) -> (TempDir, Node) {
-    let dir = copy_of(sample, ".", &["data/wal-0000000000000001.log"]);
+    let dir = copy_of(sample);
     let free = quorate_client::loopback::free_addresses(1).unwrap()[0].to_string();
     for path in ["cluster.json", "members.json"].map(|name| dir.path().join(name)) {
         let text = fs::read_to_string(&path).unwrap();

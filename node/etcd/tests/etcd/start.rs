@@ -9,7 +9,6 @@ use std::time::Duration;
 use quorate_client::client::{self, Outcome, Proposer};
 use quorate_core::kv::mvcc::Upgrade;
 use rustix::process::Signal;
-use serde_json::Value;
 use tonic::Code;
 
 use crate::client::{Client, bytes, http};
@@ -144,7 +143,7 @@ async fn later_size_of_the_history_holds_for_that_start() {
 fn bad_start_gets_one_line_and_changes_no_file() {
     let (dir, taken) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
     let taken = format!("http://{}", taken.local_addr().unwrap());
-    cluster::init(&dir.path().join("groups"), 4);
+    crate::fixture::init(&dir.path().join("groups"), 3, 4);
     fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
     let [listen, any] = ANY_PORT;
     let peers = "--listen-peer-urls=http://0.0.0.0:1";
@@ -223,15 +222,8 @@ fn bad_start_gets_one_line_and_changes_no_file() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
-    let (dir, sample) =
-        (tempfile::tempdir().unwrap(), Path::new("../tests/releases/e7f1d74/cluster"));
-    copy(sample, dir.path());
+    let dir = crate::fixture::copy_of_cluster(Path::new("../tests/releases/e7f1d74/cluster"));
     let file = dir.path().join("cluster.json");
-    let mut text: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
-    for (at, free) in quorate_client::loopback::free_addresses(3).unwrap().into_iter().enumerate() {
-        text["nodes"][at]["address"] = free.to_string().into();
-    }
-    fs::write(&file, text.to_string()).unwrap();
     let nodes = Cluster::start(dir, &[]).await;
     let client = Client::connect(nodes.nodes[1].port).await;
     let refusal = eventually("a refusal", async || {
@@ -252,7 +244,7 @@ async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
     let found: RangeResponse = client.call("KV/Range", all).await.unwrap();
     assert_eq!(
         found.count as usize,
-        fs::read_to_string(sample.join("keys.tsv")).unwrap().lines().count()
+        fs::read_to_string(nodes.dir.path().join("keys.tsv")).unwrap().lines().count()
     );
     let mut native = client::Client::connect(&cluster, secret.as_ref(), timeout).unwrap();
     for kv in found.kvs {
@@ -263,28 +255,6 @@ async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
     }
     assert_eq!(native.put(b"native", b"v"), Outcome::Ok(()));
     assert_eq!(client.get("native").await.unwrap().mod_revision, 2);
-}
-
-/// Copies a directory, and restores what git does not keep: private modes, and the zeros of logs.
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
-        if from.is_dir() {
-            copy(&from, &to);
-        } else {
-            fs::copy(from, &to)
-                .and_then(|_| fs::set_permissions(&to, fs::Permissions::from_mode(0o600)))
-                .unwrap();
-        }
-        if to.extension().is_some_and(|extension| extension == "log") {
-            fs::File::options()
-                .write(true)
-                .open(to)
-                .and_then(|file| file.set_len(64 << 20))
-                .unwrap();
-        }
-    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ use download::Download;
 use node::backup::{self, Head, Writer, mark, pages};
 use quorate_client::client::{Done, Outcome, Page, Request};
 use quorate_client::wire::GroupId;
-use quorate_core::kv::mvcc::{LeaseId, Revision};
+use quorate_core::kv::mvcc::Revision;
 use quorate_terminal::counted;
 use serde_json::json;
 use std::fs::File;
@@ -39,8 +39,8 @@ const PROGRESS_PAIRS: u64 = 10_000;
 /// What a backup has read.
 struct Copied {
     size_bytes: u64,
-    /// At level 2: the revision, and the number of keys that were left out because their lease is unknown.
-    level_2: Option<(Revision, u64)>,
+    /// At level 2: the revision.
+    revision: Option<Revision>,
 }
 
 impl Kv {
@@ -73,7 +73,7 @@ impl Kv {
             None => self.read_all(&mut writer)?,
             Some(_) => self.read_all_stamped(&mut writer)?,
         };
-        let Some(Copied { size_bytes, level_2 }) = copied else { return Ok(None) };
+        let Some(Copied { size_bytes, revision }) = copied else { return Ok(None) };
         let count = writer.finish().map_err(Stop::failed)?;
         let (size, time) = (status::size(size_bytes), time_of_day(started.as_secs()));
         let mut text = format!(
@@ -91,15 +91,9 @@ impl Kv {
             "keys": count, "bytes": size_bytes, "started_ms": started.as_millis() as u64,
             "of_one_moment": groups == 1,
         });
-        if let Some((revision, left_out)) = level_2 {
+        if let Some(revision) = revision {
             text += &format!(", up to revision {revision}");
-            if left_out > 0 {
-                let keys = counted(left_out, "key");
-                text += &format!(
-                    "; left out {keys} with a lease, because the leader runs an earlier release"
-                );
-            }
-            (json["revision"], json["left_out"]) = (revision.into(), left_out.into());
+            json["revision"] = revision.into();
         }
         Ok(Some(Report::done(text, json)))
     }
@@ -119,39 +113,33 @@ impl Kv {
                 page = next;
             }
         }
-        Ok(Some(Copied { size_bytes, level_2: None }))
+        Ok(Some(Copied { size_bytes, revision: None }))
     }
 
-    /// As [`Kv::read_all`], at level 2. Leaves out keys with a lease if the node sends no leases: they
-    /// would stay forever.
+    /// As [`Kv::read_all`], at level 2.
     fn read_all_stamped(&mut self, writer: &mut Writer) -> Result<Option<Copied>, Stop> {
         let malformed = |_| Stop::failed("a node has sent a malformed page; use kv of its release");
         let (group, mut joiner) = (GroupId(0), pages::Joiner::default());
-        let (mut progress, mut size_bytes, mut left_out) = (Progress::new(), 0, 0);
+        let (mut progress, mut size_bytes) = (Progress::new(), 0);
         let (mut download, mut page) = Download::start(self, group, pages::OF_LEVEL_2)?;
         let (revision, _) = pages::split(&page.pairs).map_err(malformed)?;
-        let leases = download.leases()?;
-        let has_leases = leases.is_some();
-        let users = download.users()?;
-        let leases = pages::leases(&leases.unwrap_or_default()).collect();
+        let Some(leases) = download.leases()? else { return Ok(None) };
+        let Some(users) = download.users()? else { return Ok(None) };
+        let leases = pages::leases(&leases).collect();
         writer.set_head(&Head { revision, leases, users });
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
             for pair in node::backup::stamped(&joiner.add(piece)) {
                 let (key, stamp, value) = pair.map_err(malformed)?;
                 refuse_mark(key)?;
-                if has_leases || stamp.lease == LeaseId::NONE {
-                    writer.pair(key, stamp, value).map_err(Stop::failed)?;
-                    size_bytes += (key.len() + value.len()) as u64;
-                } else {
-                    left_out += 1;
-                }
+                writer.pair(key, stamp, value).map_err(Stop::failed)?;
+                size_bytes += (key.len() + value.len()) as u64;
                 progress.add(1);
             }
             let Some(next) = download.next_page(&joiner.from()) else { return Ok(None) };
             page = next;
         }
         let is_complete = progress.pairs == page.key_count;
-        Ok(is_complete.then_some(Copied { size_bytes, level_2: Some((revision, left_out)) }))
+        Ok(is_complete.then_some(Copied { size_bytes, revision: Some(revision) }))
     }
 
     /// Returns the first page of a new copy of a group, with all writes that are acknowledged now.

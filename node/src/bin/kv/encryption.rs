@@ -8,12 +8,10 @@ use quorate_client::wire::NodeId;
 
 use super::status::{NoStatus, Statuses};
 
-/// Returns what an operator must know about the encryption at a node; empty if it has one secret, requires
-/// encryption, and receives nothing else.
+/// Returns what an operator must know about the encryption at a node; empty if it has one secret, and
+/// receives nothing else.
 pub fn lines(node: NodeId, status: &Status) -> String {
-    let Some(encryption) = &status.encryption else {
-        return format!("{node} does not encrypt: it runs an earlier release\n");
-    };
+    let encryption = &status.encryption;
     let secrets = &encryption.secrets;
     let senders = |kind: &Datagrams| {
         let names = kind
@@ -23,28 +21,14 @@ pub fn lines(node: NodeId, status: &Status) -> String {
         Some(names.collect::<Vec<String>>().join(", ")).filter(|names| !names.is_empty())
     };
     // A node lists the senders of one minute, and of no longer than it has watched them.
-    let watched = |time_ms: u64| (time_ms / 1_000).min(60);
+    let watched_s = (encryption.secrets_age_ms / 1_000).min(60);
     let mut text = String::new();
     let mut line = |line: String| _ = writeln!(text, "{node} {line}");
-    if !encryption.required && !secrets.is_empty() {
-        line(match senders(&encryption.unencrypted) {
-            Some(from) => format!("receives unencrypted datagrams from {from}; upgrade them"),
-            None => format!(
-                "accepts unencrypted datagrams, but got none in the last {} s",
-                watched(status.uptime_ms)
-            ),
-        });
-    }
-    if let Some(from) = senders(&encryption.refused) {
-        line(format!(
-            "requires encryption, and drops unencrypted datagrams from {from}; upgrade them"
-        ));
-    }
     if let [first, second] = &secrets[..] {
         let users = match senders(&encryption.second_secret) {
             Some(from) => format!("which is used by {from}"),
             None => {
-                format!("which was not used in the last {} s", watched(encryption.secrets_age_ms))
+                format!("which was not used in the last {watched_s} s")
             }
         };
         line(format!("uses secret {}, and also accepts {}, {users}", word(first), word(second)));
@@ -61,7 +45,7 @@ pub fn lines(node: NodeId, status: &Status) -> String {
 /// otherwise nothing.
 pub fn differences(statuses: &Statuses) -> String {
     let of_node = |(node, status): (&NodeId, &Result<Status, NoStatus>)| {
-        let secrets = &status.as_ref().ok()?.encryption.as_ref()?.secrets;
+        let secrets = &status.as_ref().ok()?.encryption.secrets;
         Some((*node, secrets.iter().map(|name| word(name)).collect::<BTreeSet<String>>()))
     };
     let known: Vec<(NodeId, BTreeSet<String>)> = statuses.iter().filter_map(of_node).collect();

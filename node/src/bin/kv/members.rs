@@ -493,7 +493,6 @@ impl Operator<'_> {
                     missing.push(self.start(*node, address, listed.is_some() && !replaces));
                     continue;
                 };
-                levels::check(*node, running, &view)?;
                 let disk = running.disk();
                 if listed.is_some_and(|member| member.disk == disk) {
                     continue;
@@ -576,7 +575,7 @@ impl Operator<'_> {
         let problem = match self.mismatches.get(&node) {
             None => "",
             Some(Mismatch::ClusterId) => {
-                ", which is of an earlier life of the cluster or an earlier release; stop it, and \
+                ", which is of an earlier life of the cluster; stop it, and \
                  keep its directory, which may have keys that this cluster lacks"
             }
             Some(Mismatch::Address) => {

@@ -105,24 +105,15 @@ pub fn table(replies: &Replies) -> String {
     text + &level(statuses)
 }
 
-/// Returns the level and the revision of the cluster, and the nodes whose programs lack that level. Empty if
-/// no node knows levels.
+/// Returns the level and the revision of the cluster. Empty if no node has replied.
 fn level(statuses: &Statuses) -> String {
-    let replied = statuses.iter().filter_map(|(node, status)| Some((node, status.as_ref().ok()?)));
-    let first_groups = replied.clone().filter_map(|(_, it)| it.groups.first());
+    let first_groups = statuses.values().filter_map(|status| status.as_ref().ok()?.groups.first());
     let Some(level) = first_groups.clone().filter_map(|it| it.level).max() else {
         return String::new();
     };
     let revision = first_groups.filter_map(|it| it.revision).max();
     let revision = revision.map_or(String::new(), |it| format!(", revision {it}"));
-    let mut text = format!("\nlevel {level}{revision}\n");
-    for (node, _) in replied.filter(|(_, it)| it.level_max() < level) {
-        let _ = writeln!(
-            text,
-            "{node} cannot follow: it runs an earlier release, which lacks level {level}; start it with this one"
-        );
-    }
-    text
+    format!("\nlevel {level}{revision}\n")
 }
 
 /// Returns why a node does not vote and what to do; empty if it votes.
@@ -139,7 +130,7 @@ fn not_voting(node: NodeId, status: &Status) -> String {
                 "{node} does not vote yet: no reply from {others}; start them, or see their logs\n"
             )
         }
-        _ if !status.groups.is_empty() && status.groups.iter().all(|group| !group.votes()) => {
+        _ if !status.groups.is_empty() && status.groups.iter().all(|group| !group.votes) => {
             format!("{node} does not vote: it is a learner, or not a member; see: kv member list\n")
         }
         _ => String::new(),
@@ -413,16 +404,14 @@ group  leader  decided  lag       keys  sessions  snapshot   suspected
     }
 
     #[test]
-    fn level_is_shown_with_the_nodes_that_lack_it() {
+    fn level_is_shown_with_its_revision() {
         let mut statuses = statuses(1);
         let Some(Ok(first)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
-        (first["level_max"], first["groups"][0]["level"]) = (json!(2), json!(1));
+        first["groups"][0]["level"] = json!(1);
         assert!(table(&statuses).ends_with("\n\nlevel 1\n"));
         let Some(Ok(first)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
         (first["groups"][0]["level"], first["groups"][0]["revision"]) = (json!(2), json!(17));
-        let text = table(&statuses);
-        assert!(text.contains("\nlevel 2, revision 17\nn2 cannot follow: "), "{text}");
-        assert_eq!(text.matches("cannot follow").count(), 1, "{text}");
+        assert!(table(&statuses).ends_with("\nlevel 2, revision 17\n"));
     }
 
     #[test]

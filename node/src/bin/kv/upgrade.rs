@@ -1,6 +1,6 @@
 //! `kv upgrade`: raises a cluster to level 2.
 
-use quorate_client::client::{Cause, Proposer, Unfinished};
+use quorate_client::client::{Proposer, Unfinished};
 use quorate_core::kv::mvcc::{HISTORY_BYTES, Receipt, Revision, Upgrade};
 use serde_json::json;
 
@@ -11,9 +11,7 @@ impl Kv {
     pub fn upgrade(&self, history_bytes: Option<u64>) -> Result<Report, Stop> {
         let (revision, is_raised) = self.reach_level_2(history_bytes.unwrap_or(HISTORY_BYTES))?;
         let text = match (is_raised, history_bytes) {
-            (true, _) => {
-                "the cluster is at level 2; there is no way back to level 1 or to an earlier release"
-            }
+            (true, _) => "the cluster is at level 2; there is no way back to level 1",
             (false, None) => "the cluster is already at level 2; nothing has changed",
             (false, Some(_)) => {
                 "the cluster is already at level 2; nothing has changed; for another size of the history, start quorate-etcd with --history-bytes"
@@ -61,8 +59,6 @@ impl Kv {
         proposer.barrier(0);
         match self.finished(&mut proposer).1 {
             Ok(receipt) => Ok(Some(receipt.after).filter(|revision| *revision > 0)),
-            // An earlier release has no barriers. One of its nodes may be left in a cluster at level 2.
-            Err(Unfinished::Unknown(Cause::UnexpectedReply)) => self.revision_of_leader(),
             Err(why) => Err(self.no_leader(format!("the leader of group 0 does not reply: {why}"))),
         }
     }

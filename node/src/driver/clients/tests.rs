@@ -1,5 +1,6 @@
 use super::*;
 use crate::wire::{CLIENT, DATAGRAM_BYTES, MESSAGE_BYTES_MAX, Reply, Request, RequestBody};
+use crate::wire::{Keyring, TimeLeft};
 
 /// The limit for the replies that wait for one client.
 const ONE_BYTES_MAX: usize = 2 * REPLY_BYTES_MAX / REPLY_SHARE;
@@ -46,7 +47,6 @@ fn only_the_reply_to_a_streamed_request_awaits_an_acknowledgement() {
     for is_streamed in [false, true] {
         let mut clients = Clients::new(DATAGRAM_BYTES);
         let place = admit(&mut clients, 1, 1, 0).unwrap();
-        clients.links[place].outbox.has_stream = true;
         let call =
             clients.caller(place, 7, if is_streamed { Arrival::Large } else { Arrival::Datagram });
         clients.reply(call, 1, GroupId(0), ResponseBody::Busy);
@@ -107,7 +107,7 @@ fn repeated_packet_is_dropped_even_if_its_client_was_forgotten() {
 fn client_that_returns_to_an_address_gets_packet_numbers_above_those_of_its_other_one() {
     let mut clients = Clients::new(DATAGRAM_BYTES);
     let place = admit(&mut clients, 0, 5, 1).unwrap();
-    admit(&mut clients, 0, Token::OFFERS_STREAMS | 9_000, 2).unwrap();
+    admit(&mut clients, 0, 9_000, 2).unwrap();
     assert_eq!(clients.links[place].outbox.packer.next_number(), 9_000);
 }
 
@@ -125,7 +125,7 @@ fn give_large(clients: &mut Clients, port: usize, count: usize) -> usize {
     let number = clients.clock;
     let place = admit(clients, port, 1, number).expect("a new packet");
     let body = ResponseBody::Reply(Reply::Found(vec![7; 64_000].into()));
-    let (mut responder, group) = (clients.at(place).1, GroupId(0));
+    let (mut responder, group) = (clients.at(place), GroupId(0));
     for number in 0..count as u64 {
         responder.give(Response { client: 7, number, group, body: body.clone() });
     }
@@ -153,11 +153,19 @@ fn large_replies_are_bounded_and_one_client_leaves_room_for_the_next() {
         });
         turns.push((sent_bytes, served));
     }
+    assert!(turns.len() > 1, "one turn sends only some");
     assert!(turns[0].1.contains(&address(100)), "small replies do not wait for large ones");
     let turn_bytes_max = FLUSH_BYTES + ONE_BYTES_MAX;
     assert!(turns.iter().all(|(bytes, _)| *bytes < turn_bytes_max * 11 / 10), "{turns:?}");
-    assert!(turns.iter().map(|(bytes, _)| bytes).sum::<usize>() > waiting_bytes);
-    assert_eq!(give_large(&mut clients, 0, 1), 64_000, "there is room again");
+    assert!(clients.replies.replied_bytes >= waiting_bytes, "they wait for their acknowledgements");
+
+    // With a new token, the client drops its stream.
+    let place = admit(&mut clients, 0, 2, 0).expect("a new packet");
+    clients.at(place).wake();
+    while clients.links[place].outbox.replied_bytes > 0 {
+        sent(&mut clients);
+    }
+    assert_eq!(clients.replies.replied_bytes, waiting_bytes - greedy, "there is room again");
 }
 
 #[test]
@@ -166,29 +174,18 @@ fn small_replies_behind_large_ones_are_bounded() {
     assert!(give_large(&mut clients, 0, 100) > 900_000);
     let number = clients.clock;
     let place = admit(&mut clients, 0, 1, number).expect("a new packet");
-    let (mut responder, group) = (clients.at(place).1, GroupId(0));
+    let (mut responder, group) = (clients.at(place), GroupId(0));
     for number in 0..1_000_000 {
         responder.give(Response { client: 7, number, group, body: ResponseBody::Busy });
     }
     let mut sent_bytes = 0;
     clients.flush(Instant::now(), 64, |_, run| sent_bytes += run.contents.len());
-    assert!(sent_bytes < ONE_BYTES_MAX * 11 / 10, "{sent_bytes} bytes");
-    assert_eq!(clients.replies.replied_bytes, 0);
-}
-
-#[test]
-fn replies_that_are_kept_for_repairs_are_bounded() {
-    let mut clients = Clients::new(DATAGRAM_BYTES);
-    let json: std::sync::Arc<str> = "x".repeat(60_000).into();
-    for port in 1..300 {
-        let call = request(&mut clients, port);
-        clients.reply(call, 1, GroupId(0), ResponseBody::Status(json.clone()));
-        sent(&mut clients);
-        let kept: usize = clients.links.iter().map(|link| link.outbox.packer.kept_bytes()).sum();
-        assert_eq!(kept, clients.kept_bytes);
-        assert!(kept <= KEPT_BYTES_MAX && clients.links[port - 1].kept_bytes > 0);
-    }
-    assert_eq!(clients.links[0].kept_bytes, 0, "the oldest");
+    let queued_bytes = clients.links[place].outbox.stream.queued_bytes();
+    assert!(
+        sent_bytes + queued_bytes < ONE_BYTES_MAX * 11 / 10,
+        "{sent_bytes} + {queued_bytes} bytes"
+    );
+    assert!(clients.replies.replied_bytes <= queued_bytes);
 }
 
 #[test]
@@ -196,25 +193,42 @@ fn replies_that_are_kept_for_repairs_are_bounded() {
 fn incomplete_requests_of_all_clients_are_bounded() {
     let mut clients = Clients::new(DATAGRAM_BYTES);
     let keys = Keys::new(b"", 0, CLIENT, [NodeId(1)]);
+    let [mut of_node, mut of_client] = [NodeId(1), CLIENT].map(|node| Keyring::new([], 0, node));
+    of_client.add(NodeId(1));
+    let mut frames = Vec::new();
     let entry = vec![7; MESSAGE_BYTES_MAX - 100];
     for port in 0..600 {
         let mut packer = Packer::new(&keys, NodeId(1), port as u64, 0, DATAGRAM_BYTES);
         let (group, body) = (GroupId(0), RequestBody::Write(&entry));
         let request = Request { client: 1, number: 1, group, body };
-        packer.request(&request).expect("small enough");
-        let runs: Vec<_> = packer.seal(1).map(|run| run.contents.to_vec()).collect();
-        // All but the first.
-        for (number, datagram) in (0..).zip(&runs[1..]) {
-            let node = Keys::new(b"", 0, NodeId(1), []);
-            let packet = Packet::open(datagram, &node).expect("sealed by a client");
-            let place = admit(&mut clients, port, 1, number).expect("a new packet");
-            let (reassembly, _) = clients.at(place);
-            for frame in packet.frames() {
-                assert_eq!(reassembly.whole(packet.boot, frame), Ok(None));
+        let mut stream = Stream::new(DATAGRAM_BYTES);
+        let mut acknowledged = Stream::<()>::new(DATAGRAM_BYTES);
+        let (mut acknowledging, mut now) = (self::packer(), Instant::now());
+        stream.queue_request(&request, TimeLeft::UNKNOWN, ());
+        while stream.queued_bytes() > 0 {
+            now += Duration::from_millis(1);
+            stream.transmit(&mut packer, now);
+            for run in packer.seal(1) {
+                let (packet, _) =
+                    of_node.open(run.contents, &mut frames).expect("sealed by a client");
+                acknowledged.receive(&packet, now).expect("sound");
+                // The node gets all but the first.
+                if packet.number > 0 {
+                    let place = admit(&mut clients, port, 1, packet.number).expect("a new packet");
+                    let requests = clients.at(place).receive(&packet, now, &mut Drops::default());
+                    assert_eq!(requests.iter().count(), 0);
+                    clients.settle(place);
+                }
             }
-            clients.settle(place);
+            acknowledged.acknowledge(&mut acknowledging, now);
+            for run in acknowledging.seal(1) {
+                let (packet, _) =
+                    of_client.open(run.contents, &mut frames).expect("sealed by a node");
+                stream.receive(&packet, now).expect("sound");
+            }
         }
-        let held: usize = clients.links.iter().map(|link| link.reassembly.size_bytes()).sum();
+        let held: usize =
+            clients.links.iter().map(|link| link.outbox.stream.incomplete_bytes()).sum();
         assert_eq!(held, clients.incomplete_bytes);
         assert!(held <= INCOMPLETE_BYTES_MAX && clients.links[port].incomplete_bytes > 0);
     }

@@ -6,13 +6,14 @@ use super::super::Settings;
 use super::super::budget::{Allowance, Budget, Load, Volume};
 use super::super::host::{Host, Job};
 use super::super::saves::{Claim, Order};
-use super::super::shortage::{Shortage, Shortages};
+use super::super::shortage::Shortages;
 use super::super::space::{Space, Usage};
 use super::{Group, Groups};
 use crate::advice::MAKE_ROOM;
 use crate::kv::mvcc::Revision;
 use crate::protocol::{Image, Input, LogRoom};
 use crate::wal::segments::Progress;
+use crate::wire::Shortage;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 
@@ -301,9 +302,10 @@ impl Groups {
     /// Takes the next steps that free the space of old values: see [`Space`].
     fn free_space(&mut self, usages: &[Usage]) {
         let misses_member = |group: &Group| !group.replica.status().suspects.is_empty();
-        self.upkeep
-            .space
-            .await_member(self.is_at_level_2() && self.groups.iter().any(misses_member));
+        let has_history = |group: &Group| group.replica.machine().level() > 1;
+        self.upkeep.space.await_member(
+            self.groups.iter().any(|group| has_history(group) && misses_member(group)),
+        );
         let mut has_acted = self.trim(self.upkeep.space.to_trim(usages));
         has_acted |= self.take_snapshots(self.upkeep.space.to_snapshot(usages));
         // Last, so that it does not copy entries that are about to be trimmed.

@@ -10,14 +10,6 @@ pub(super) fn done(dir: &Path, words: &[&str]) -> String {
     text
 }
 
-/// Changes the cluster file. A running program never sees a part of it.
-fn edit(dir: &Path, change: impl FnOnce(&mut Value)) {
-    let (mut file, _) = cluster_file(dir);
-    change(&mut file);
-    std::fs::write(dir.join("edited.json"), file.to_string()).expect("it is ours");
-    std::fs::rename(dir.join("edited.json"), dir.join("cluster.json")).expect("it is ours");
-}
-
 /// Starts a node with an empty directory, and adds it. Returns it and its address.
 pub(super) fn add(dir: &Path, id: &str) -> (Process, String) {
     let address = free_address();

@@ -18,8 +18,8 @@ fn program(dir: &Path, line: &str) -> Command {
 /// Starts a node, and returns it with the first error in its log.
 fn first_error(dir: &Path, id: &str) -> (Process, String) {
     let mut command = program(dir, &format!("--id {id} --cluster cluster.json --data data/{id}"));
-    let mut node = Process(command.stderr(Stdio::piped()).spawn().expect("it runs"));
-    let mut log = BufReader::new(node.0.stderr.take().expect("it is piped")).lines();
+    let mut node = Process::of(command.stderr(Stdio::piped()).spawn().expect("it runs"));
+    let mut log = BufReader::new(node.child.stderr.take().expect("it is piped")).lines();
     let error = log.find(|line| line.as_ref().is_ok_and(|line| line.contains("ERROR")));
     (node, error.expect("an error").expect("text"))
 }

@@ -42,11 +42,11 @@ fn interrupted_backup_neither_blocks_the_next_nor_destroys_a_file() {
         moved["nodes"][0]["address"] = silent.local_addr().expect("it is bound").to_string().into();
         write_cluster(&moved);
         silent.set_read_timeout(Some(Duration::from_secs(60))).expect("not zero");
-        let mut waiting = Process(kv(dir.path(), &backup).spawn().expect("it runs"));
+        let mut waiting = Process::of(kv(dir.path(), &backup).spawn().expect("it runs"));
         silent.recv(&mut [0; 2_000]).expect("a request");
-        let sent = Command::new("kill").args([signal, &waiting.0.id().to_string()]).status();
+        let sent = Command::new("kill").args([signal, &waiting.child.id().to_string()]).status();
         assert!(sent.expect("kill runs").success());
-        assert_eq!(waiting.0.wait().expect("it is our child").code(), None);
+        assert_eq!(waiting.child.wait().expect("it is our child").code(), None);
         assert!(!file.exists());
     }
     write_cluster(&original);
@@ -144,12 +144,12 @@ fn overtake_a_restore(restarts: bool) {
     });
 
     let mut first = kv(dir.path(), &["--timeout-ms", "10000", "restore", &large]);
-    let mut first = Process(first.stderr(Stdio::null()).spawn().expect("it starts"));
+    let mut first = Process::of(first.stderr(Stdio::null()).spawn().expect("it starts"));
     let hint = || ran(kv(dir.path(), &["--timeout-ms", "200", "get", "k"])).2;
     while !hint().contains("a restore has not finished") {
-        assert!(first.0.try_wait().expect("a child").is_none(), "it has ended");
+        assert!(first.child.try_wait().expect("a child").is_none(), "it has ended");
     }
-    let signal = |signal| kill_process(Pid::from_child(&first.0), signal).expect("it runs");
+    let signal = |signal| kill_process(Pid::from_child(&first.child), signal).expect("it runs");
     signal(Signal::STOP);
     assert_eq!(ran(kv(dir.path(), &["--timeout-ms", "60000", "restore", &small])).0, Some(0));
     let _node = if restarts {
@@ -160,7 +160,7 @@ fn overtake_a_restore(restarts: bool) {
     };
     assert_eq!(ran(kv(dir.path(), &["health", "--timeout-ms", "60000"])).0, Some(0));
     signal(Signal::CONT);
-    assert_eq!(first.0.wait().expect("a child").code(), Some(2));
+    assert_eq!(first.child.wait().expect("a child").code(), Some(2));
 
     let after = dir.path().join("after");
     let (_, saved, _) = ran(kv(dir.path(), &["--json", "backup", after.to_str().expect("text")]));

@@ -94,9 +94,9 @@ fn program_gets_each_answer_before_it_sends_the_next_command() {
     let _node = serving(dir.path());
     let mut command = kv(dir.path(), &["--json"]);
     let mut console =
-        Process(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it runs"));
-    let mut input = console.0.stdin.take().expect("it is piped");
-    let mut output = BufReader::new(console.0.stdout.take().expect("it is piped")).lines();
+        Process::of(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it runs"));
+    let mut input = console.child.stdin.take().expect("it is piped");
+    let mut output = BufReader::new(console.child.stdout.take().expect("it is piped")).lines();
     for (line, answer) in [
         ("get k", "missing"),
         ("cas k a b", "missing"),
@@ -108,7 +108,7 @@ fn program_gets_each_answer_before_it_sends_the_next_command() {
         assert!(found.contains(answer), "{line}: {found}");
     }
     drop(input);
-    assert_eq!(console.0.wait().expect("it ends").code(), Some(0));
+    assert_eq!(console.child.wait().expect("it ends").code(), Some(0));
 }
 
 #[test]
@@ -133,11 +133,11 @@ fn console_at_a_terminal_continues_after_errors() {
     // Without line editing, which may discard what is typed ahead.
     command.env("TERM", "dumb").stdin(pty::ioctl_tiocgptpeer(&keyboard, flags).expect("its end"));
     let mut console =
-        Process(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it runs"));
+        Process::of(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it runs"));
     keyboard.write_all(b"xyz k\nput k 'a\nb'\nexit\n").expect("it reads");
     let mut error = String::new();
-    console.0.stderr.take().expect("it is piped").read_to_string(&mut error).expect("text");
+    console.child.stderr.take().expect("it is piped").read_to_string(&mut error).expect("text");
     assert_eq!(error, "kv: unrecognized subcommand 'xyz'; try --help\n");
-    assert_eq!(console.0.wait().expect("it ends").code(), Some(0));
+    assert_eq!(console.child.wait().expect("it ends").code(), Some(0));
     assert_eq!(ran(kv(dir.path(), &["get", "k"])).1, "a\nb\n");
 }

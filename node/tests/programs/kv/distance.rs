@@ -24,12 +24,12 @@ fn back_up_in_rounds(dir: &Path, backup: &Path) -> usize {
     let relayed = dir.join("relayed.json");
     fs::write(&relayed, file.to_string().replace(&addresses[0], &address)).expect("written");
     let words = ["--timeout-ms", "60000", "backup", backup.to_str().expect("text")];
-    let mut kv = Process(kv_of(&relayed, &words).spawn().expect("it starts"));
+    let mut kv = Process::of(kv_of(&relayed, &words).spawn().expect("it starts"));
 
     let mut client = None;
     let mut buffer = [0; 1 << 16];
     let mut round_bytes_max = 0;
-    while kv.0.try_wait().expect("a child").is_none() {
+    while kv.child.try_wait().expect("a child").is_none() {
         let mut held = Vec::new();
         let started = Instant::now();
         while started.elapsed() < ROUND_TRIP {

@@ -3,8 +3,6 @@
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate_client::wire::{CLIENT, DATAGRAM_BYTES, Keys, Packer, RequestBody};
-
 use super::addresses::{client, done};
 use super::*;
 
@@ -15,8 +13,7 @@ fn node_command(dir: &Path, words: &[&str]) -> (Option<i32>, String, String) {
 }
 
 fn hang_up(node: &Process) {
-    let sent = Command::new("kill").args(["-HUP", &node.0.id().to_string()]).status();
-    assert!(sent.expect("kill runs").success());
+    node.signal(rustix::process::Signal::HUP);
 }
 
 /// Repeats `kv status` until its output satisfies `is_right`.
@@ -32,26 +29,14 @@ fn status_until(dir: &Path, is_right: impl Fn(&str) -> bool) {
     }
 }
 
-/// Sends a request without a token to node 1, as a client of release e7f1d74 does.
-fn send_unencrypted(dir: &Path) {
-    let (cluster, secret) = Cluster::load(&dir.join("cluster.json")).expect("valid");
-    let keys = Keys::new(secret.expect("one").bytes(), cluster.tag(), CLIENT, [NodeId(1)]);
-    let mut packer = Packer::new(&keys, NodeId(1), 1, 0, DATAGRAM_BYTES);
-    let (group, body) = (GroupId(0), RequestBody::Status);
-    packer
-        .request(&quorate_client::wire::Request { client: 1, number: 1, group, body })
-        .expect("small");
-    let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
-    for run in packer.seal(1) {
-        socket.send_to(run.contents, cluster.nodes[0].address).expect("loopback");
-    }
-}
-
 #[test]
 fn capture_has_no_key_or_value_whether_or_not_encryption_is_required() {
-    for (flags, has_format_3) in [(&[][..], false), (&["--allow-unencrypted"], true)] {
-        let temporary = cluster_with_flags(1, 1, flags);
+    for is_required in [true, false] {
+        let temporary = cluster(1);
         let dir = temporary.path();
+        if !is_required {
+            edit(dir, |file| _ = file.as_object_mut().expect("an object").remove("encryption"));
+        }
         let _node = serving(dir);
         let (mut file, addresses) = cluster_file(dir);
         let tap = UdpSocket::bind("127.0.0.1:0").expect("a free port");
@@ -75,32 +60,29 @@ fn capture_has_no_key_or_value_whether_or_not_encryption_is_required() {
             assert_eq!(user.join().expect("it ends"), "ok\nhidden\n");
         });
         assert!(!capture.concat().windows(6).any(|part| part == b"hidden"));
-        assert_eq!(capture.iter().any(|datagram| datagram[3] == 3), has_format_3);
+        assert!(capture.iter().all(|datagram| datagram.starts_with(b"QRT\x04")));
     }
 }
 
 #[test]
-fn status_names_unencrypted_senders_before_and_after_encryption_is_required() {
-    let temporary = cluster_with_flags(1, 1, &["--allow-unencrypted"]);
+fn unencrypted_requests_get_no_reply_and_one_warning() {
+    let temporary = cluster(1);
     let dir = temporary.path();
-    let node = serving(dir);
-    status_until(dir, |text| text.contains("n1 accepts unencrypted datagrams, but got none"));
-    send_unencrypted(dir);
-    status_until(dir, |text| text.contains("n1 receives unencrypted datagrams from 127.0.0.1:"));
-
-    let (mut file, _) = cluster_file(dir);
-    fs::write(dir.join("optional.json"), file.to_string()).expect("it is ours");
-    file["encryption"] = json!("required");
-    fs::write(dir.join("cluster.json"), file.to_string()).expect("it is ours");
-    hang_up(&node);
-    status_until(dir, |text| !text.contains("unencrypted"));
-    send_unencrypted(dir);
-    status_until(dir, |text| text.contains("drops unencrypted datagrams from 127.0.0.1:"));
-    let put = kv_of(&dir.join("optional.json"), &["put", "k", "v", "--timeout-ms", "60000"]);
-    assert_eq!(ran(put).0, Some(0), "a current client needs no new file");
+    let mut node = serving(dir);
+    let (cluster, _) = Cluster::load(&dir.join("cluster.json")).expect("valid");
+    let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    let request =
+        [&b"QRT\x03\x02\0\0\0\x01\0"[..], &cluster.tag().to_le_bytes(), &[0; 100]].concat();
+    for _ in 0..50 {
+        socket.send_to(&request, cluster.nodes[0].address).expect("loopback");
+    }
     let status: Value = serde_json::from_str(&done(dir, &["status", "--json"])).expect("JSON");
-    let counts = [&status["encryption"]["refused"]["count"], &status["drops"]["version"]];
-    assert_eq!(counts, [1, 1]);
+    assert_eq!(status["drops"]["version"], 50);
+    socket.set_nonblocking(true).expect("sockets can");
+    assert!(socket.recv(&mut [0]).is_err());
+
+    node.await_line("one release at a time");
+    assert_eq!(node.log().matches("one release at a time").count(), 1);
 }
 
 #[test]

@@ -3,62 +3,12 @@
 use super::addresses::{add, client, done};
 use super::*;
 use quorate_client::client::{Cause, Failure, Mismatch};
-use quorate_client::wire::{
-    self, CLIENT, Keys, Operation, Packer, Packet, Reply, ResponseBody, SessionId,
-};
 
 /// Stops the only founder, and formats and starts it again.
 fn format_again(dir: &Path, node: Process) -> Process {
     drop(node);
     std::fs::remove_dir_all(dir.join("data/1")).expect("it is ours");
     serving(dir)
-}
-
-/// A client as release e7f1d74 had it: it uses wire format 3, and has a session.
-struct OldClient {
-    socket: UdpSocket,
-    keys: Keys,
-    packer: Packer,
-    client: u64,
-    number: u64,
-}
-
-impl OldClient {
-    fn new(dir: &Path, client: u64) -> OldClient {
-        let (cluster, secret) = Cluster::load(&dir.join("cluster.json")).expect("valid");
-        let keys = Keys::new(secret.expect("one").bytes(), cluster.tag(), CLIENT, [NodeId(1)]);
-        let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
-        socket.connect(cluster.nodes[0].address).expect("loopback");
-        socket.set_read_timeout(Some(Duration::from_secs(60))).expect("a timeout");
-        let packer = Packer::new(&keys, NodeId(1), client, 0, wire::DATAGRAM_BYTES);
-        OldClient { socket, keys, packer, client, number: 0 }
-    }
-
-    fn run(&mut self, command: wire::Command<'_>) -> Reply {
-        let (mut entry, mut datagram) = (Vec::new(), [0; 2_000]);
-        command.encode(&mut entry);
-        loop {
-            self.number += 1;
-            let (client, number, body) =
-                (self.client, self.number, wire::RequestBody::Write(&entry));
-            let request = wire::Request { client, number, group: GroupId(0), body };
-            self.packer.request(&request).expect("small");
-            self.packer.seal(1).for_each(|run| _ = self.socket.send(run.contents));
-            let size_bytes = self.socket.recv(&mut datagram).expect("a reply");
-            assert_eq!(datagram[..4], *b"QRT\x03");
-            let packet = Packet::open(&datagram[..size_bytes], &self.keys).expect("authentic");
-            packet.token.into_iter().for_each(|token| self.packer.present(token));
-            let response = packet.frames().next().map(|frame| frame.response().expect("sound"));
-            if let Some(ResponseBody::Reply(reply)) = response.map(|response| response.body) {
-                return reply;
-            }
-        }
-    }
-
-    fn put(&mut self, session: SessionId, key: &[u8]) -> Reply {
-        let operation = Operation::Put { key, value: b"v" };
-        self.run(wire::Command { session, number: 1, acknowledged: 0, operation })
-    }
 }
 
 #[test]
@@ -80,25 +30,6 @@ fn client_of_an_earlier_life_is_refused_and_its_write_is_not_acknowledged() {
     };
     assert_eq!(cause, Cause::Refused(Mismatch::ClusterId));
     assert_eq!(new.get(b"k"), Outcome::Fail(Failure::Missing));
-}
-
-#[test]
-fn client_of_format_3_with_the_session_of_another_loses_no_write() {
-    let temporary = cluster_with_flags(1, 1, &["--allow-unencrypted"]);
-    let dir = temporary.path();
-    let _node = serving(dir);
-    for (owner, stranger) in [(1 << 40, 1 << 50), (1 << 51, 1 << 41)] {
-        let [mut owner, mut stranger] = [owner, stranger].map(|client| OldClient::new(dir, client));
-        let Reply::Opened(session) = owner.run(wire::Command::OPEN) else { panic!("no session") };
-        assert_eq!(owner.put(session, b"first"), Reply::Put);
-        let key = format!("second of {}", stranger.client);
-        let expected = match stranger.put(session, key.as_bytes()) {
-            Reply::Put => Some(0),
-            Reply::Expired => Some(1),
-            other => panic!("{other}"),
-        };
-        assert_eq!(ran(kv(dir, &["get", &key])).0, expected);
-    }
 }
 
 #[test]

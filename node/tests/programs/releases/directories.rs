@@ -74,8 +74,7 @@ fn copy_of_a_directory_of_d4d5065_is_refused_once_the_original_has_served() {
     let untouched = Sample::of("d4d5065");
     fs::remove_dir_all(sample.path("n2")).expect("it is ours");
     fs::rename(untouched.path("n2"), sample.path("n2")).expect("it is ours");
-    let _copy = sample.start(2);
-    sample.await_log(2, "older copy");
+    sample.start(2).await_line("older copy");
 }
 
 #[test]

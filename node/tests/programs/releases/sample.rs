@@ -1,30 +1,17 @@
 //! A copy of the cluster of a release, and the programs that run on it.
 
+use crate::fixture::{self, Process};
 use node::backup;
 use quorate_client::client::{Client, Cluster, Failure, Outcome};
 use std::collections::BTreeMap;
-use std::fs::{self, File, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Output, Stdio};
+use std::time::Duration;
 use tempfile::TempDir;
-
-/// The size to which the releases extend a segment of the log.
-const SEGMENT_BYTES: u64 = 64 << 20;
 
 /// The files of a cluster, in a temporary directory and with free ports.
 pub struct Sample(TempDir);
-
-/// A node that is killed on drop.
-pub struct Node(Child);
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 fn dir_of(release: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(release)
@@ -40,35 +27,9 @@ pub fn text(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
-/// Copies a directory, and restores what git does not keep: private modes, and the zeros of logs.
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).expect("it is ours");
-    for entry in fs::read_dir(from).expect("a directory").map(|entry| entry.expect("an entry")) {
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
-        if from.is_dir() {
-            copy(&from, &to);
-            continue;
-        }
-        fs::copy(&from, &to).expect("it is ours");
-        fs::set_permissions(&to, Permissions::from_mode(0o600)).expect("it is ours");
-        if to.extension().is_some_and(|extension| extension == "log") {
-            let file = File::options().write(true).open(&to).expect("it is ours");
-            file.set_len(SEGMENT_BYTES).expect("zeros take no space");
-        }
-    }
-}
-
 impl Sample {
     pub fn of(release: &str) -> Sample {
-        let sample = Sample(tempfile::tempdir().expect("a directory"));
-        copy(&dir_of(release).join("cluster"), sample.0.path());
-        let mut file = pinned(release, "cluster/cluster.json");
-        for (id, free) in (1..).zip(quorate_client::loopback::free_addresses(3).expect("addresses"))
-        {
-            file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
-        }
-        fs::write(sample.path("cluster.json"), file).expect("it is ours");
-        sample
+        Sample(fixture::copy_of_cluster(&dir_of(release).join("cluster")))
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -100,33 +61,8 @@ impl Sample {
         self.command(env!("CARGO_BIN_EXE_kv"), &format!("--timeout-ms 60000 {words}"))
     }
 
-    pub fn start(&self, id: u16) -> Node {
-        self.spawn(self.node(&format!("--id {id} --cluster cluster.json --data n{id}")), id)
-    }
-
-    /// Starts a node, and waits until it runs. Its log is the file `nID.log`.
-    pub fn spawn(&self, mut command: Command, id: u16) -> Node {
-        let log = File::create(self.path(&format!("n{id}.log"))).expect("it is ours");
-        let mut node = Node(command.stderr(log).spawn().expect("it runs"));
-        while !self.log(id).contains(" started ") {
-            assert!(node.0.try_wait().expect("it is our child").is_none(), "{}", self.log(id));
-            std::thread::sleep(Duration::from_millis(10));
-        }
-        node
-    }
-
-    /// Returns the log of a node since its latest start.
-    pub fn log(&self, id: u16) -> String {
-        fs::read_to_string(self.path(&format!("n{id}.log"))).expect("it was started")
-    }
-
-    /// Waits until the log of a node contains `words`.
-    pub fn await_log(&self, id: u16, words: &str) {
-        let deadline = Instant::now() + Duration::from_secs(60);
-        while !self.log(id).contains(words) {
-            assert!(Instant::now() < deadline, "no {words:?} in: {}", self.log(id));
-            std::thread::sleep(Duration::from_millis(10));
-        }
+    pub fn start(&self, id: u16) -> Process {
+        Process::start(&mut self.node(&format!("--id {id} --cluster cluster.json --data n{id}")))
     }
 
     /// Salvages these directories into the backup `saved`.

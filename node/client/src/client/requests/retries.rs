@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use super::super::outcome::Cause;
 use super::super::request::Kind;
 use super::{Pending, Requests};
-use crate::wire::inquiry::WriteState;
+use crate::wire::WriteState;
 use crate::wire::{GroupId, NodeId, Response, ResponseBody};
 
 /// For this time after a refusal, the number of requests at the leader does not grow.

@@ -8,7 +8,6 @@ use super::super::outcome::Cause;
 use super::super::request::Kind;
 use super::super::transport::{Transport, Upload, Way};
 use super::{Pending, Requests};
-use crate::wire::inquiry::{INQUIRY, flip_number};
 use crate::wire::{
     self, GroupId, NodeId, RequestBody, Response, ResponseBody, SMALL_REQUEST_BYTES_MAX,
 };
@@ -188,13 +187,9 @@ impl Requests {
         let is_after_loss = self.repeated.is_some_and(|at| now < at + LOSS_REMEMBERED);
         let is_streamed = self.is_streamed(place);
 
-        if holder == Some(target) && link.has_congestion_control(holder) {
-            let inquiry = wire::Request {
-                client: self.client,
-                number: flip_number(number),
-                group,
-                body: RequestBody::Write(INQUIRY),
-            };
+        if holder == Some(target) {
+            let inquiry =
+                wire::Request { client: self.client, number, group, body: RequestBody::Inquiry };
             link.send(target, &inquiry, Way { is_streamed, is_after_loss, time_left: None }, now);
             return;
         }

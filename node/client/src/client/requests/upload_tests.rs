@@ -4,6 +4,7 @@ use super::super::directory::Directory;
 use super::super::transport::Way;
 use super::tests::{TIMEOUT, requests_to_three};
 use super::*;
+use crate::wire::WriteState;
 use crate::wire::{self, Reply};
 
 const COUNT: usize = 8;
@@ -84,10 +85,8 @@ impl Uploading {
             self.link.now += Duration::from_millis(1);
             self.requests.exchange(&mut self.link);
         }
-        std::collections::BTreeSet::from_iter(
-            self.link.sent.iter().map(|(_, number)| flip_number(*number).min(*number)),
-        )
-        .len()
+        std::collections::BTreeSet::from_iter(self.link.sent.iter().map(|(_, number)| *number))
+            .len()
     }
 }
 
@@ -137,7 +136,7 @@ fn refusal_is_definite_only_for_the_only_copy() {
         let Uploading { mut requests, link } = uploading;
         let number = requests.pending[0].number;
         for (number, body) in
-            [(flip_number(number), WriteState::Refused.encode()), (number, ResponseBody::Busy)]
+            [(number, ResponseBody::State(WriteState::Refused)), (number, ResponseBody::Busy)]
         {
             requests.handle_event(
                 leader,
@@ -158,9 +157,13 @@ fn refusal_is_definite_only_for_the_only_copy() {
 #[test]
 fn unknown_outcome_after_a_refusal_names_the_overload() {
     let Uploading { mut requests, link } = Uploading::new(usize::MAX);
-    let number = flip_number(requests.pending[0].number);
-    let refusal =
-        Response { client: 7, number, group: GroupId(0), body: WriteState::Refused.encode() };
+    let number = requests.pending[0].number;
+    let refusal = Response {
+        client: 7,
+        number,
+        group: GroupId(0),
+        body: ResponseBody::State(WriteState::Refused),
+    };
     requests.handle_event(NodeId(1), Event::Response(refusal), link.now);
     // The next attempt gets no response.
     requests.pending[0].sent_count = 1;
@@ -190,9 +193,13 @@ fn late_write_limits_the_next_ones_only_until_the_overload_has_ended() {
         let mut uploading = Uploading::new(usize::MAX);
         let Uploading { requests, link } = &mut uploading;
         for place in 0..COUNT {
-            let number = flip_number(requests.pending[place].number);
-            let refusal =
-                Response { client: 7, number, group: GroupId(0), body: WriteState::Late.encode() };
+            let number = requests.pending[place].number;
+            let refusal = Response {
+                client: 7,
+                number,
+                group: GroupId(0),
+                body: ResponseBody::State(WriteState::Late),
+            };
             requests.handle_event(NodeId(1), Event::Response(refusal), link.now);
             let outcome = requests.completion().unwrap().outcome;
             assert_eq!(outcome, Outcome::Fail(Failure::NotSent(Cause::Overloaded)));

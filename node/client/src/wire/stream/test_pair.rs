@@ -3,7 +3,7 @@
 use super::*;
 use crate::protocol::NodeId;
 use crate::random::Random;
-use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keys, RequestBody, Window};
+use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keyring, RequestBody, Window};
 use std::collections::VecDeque;
 
 pub const NODE: NodeId = NodeId(1);
@@ -11,7 +11,7 @@ pub const NODE: NodeId = NodeId(1);
 const SMALL: u64 = u64::MAX;
 
 pub struct End {
-    pub keys: Keys,
+    pub keyring: Keyring,
     pub packer: Packer,
     pub window: Window,
     pub stream: Stream<u64>,
@@ -69,14 +69,16 @@ fn content(number: u64) -> Vec<u8> {
 
 impl End {
     pub fn new(own: NodeId, peer: NodeId, boot: u64) -> End {
-        let keys = Keys::new(b"", 0, own, [NODE]);
-        let packer = Packer::new(&keys, peer, boot, 0, DATAGRAM_BYTES_MIN);
+        let mut keyring = Keyring::new([], 0, own);
+        keyring.add(NODE);
+        let packer = Packer::new(&keyring.keys()[0], peer, boot, 0, DATAGRAM_BYTES_MIN);
         let stream = Stream::new(DATAGRAM_BYTES_MIN);
-        End { keys, packer, window: Window::default(), stream, arrived: Vec::new() }
+        End { keyring, packer, window: Window::default(), stream, arrived: Vec::new() }
     }
 
     pub fn receive(&mut self, datagram: &[u8], now: Instant) {
-        let packet = Packet::open(datagram, &self.keys).expect("it is authentic");
+        let mut frames = Vec::new();
+        let (packet, _) = self.keyring.open(datagram, &mut frames).expect("it is authentic");
         if self.window.admit(packet.boot, packet.number) {
             self.stream.receive(&packet, now).expect("it is sound");
         }

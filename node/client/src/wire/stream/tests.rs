@@ -73,10 +73,10 @@ fn packets_of_a_replaced_node_do_not_disturb_the_stream_to_its_successor() {
     pair.send(0..40);
     for _ in 0..10 {
         pair.run(Path::default(), Duration::from_millis(3));
-        replaced.packer.small_frame(|_| (kind::BUSY, 0));
+        replaced.packer.small_frame(GroupId(0), |_| (kind::BUSY, 0));
         let datagram = replaced.packer.seal(1).next().unwrap().contents;
-        let End { keys, stream, .. } = &mut pair.ends[0];
-        stream.receive(&Packet::open(datagram, keys).unwrap(), pair.now).unwrap();
+        let End { keyring, stream, .. } = &mut pair.ends[0];
+        stream.receive(&keyring.open(datagram, &mut Vec::new()).unwrap().0, pair.now).unwrap();
     }
     assert_eq!(pair.finish(Path::default()), Vec::from_iter(0..40));
 }
@@ -101,11 +101,14 @@ fn arbitrary_frames_cause_no_panic_and_fill_no_memory() {
         let ack_interval = Duration::from_millis(number());
         let ack =
             Ack { stream, packet, arrival_us, complete, ranges: Vec::new(), is_abandoned: false };
-        node.packer
-            .small_frame(|frame| Segment { stream, offset, bytes, ack_interval }.encode(frame));
-        node.packer.small_frame(|frame| ack.encode(frame));
+        node.packer.small_frame(GroupId(0), |frame| {
+            Segment { stream, offset, bytes, ack_interval }.encode(frame)
+        });
+        node.packer.small_frame(GroupId(0), |frame| ack.encode(frame));
         for run in node.packer.seal(1) {
-            let _ = client.stream.receive(&Packet::open(run.contents, &client.keys).unwrap(), *now);
+            let _ = client
+                .stream
+                .receive(&client.keyring.open(run.contents, &mut Vec::new()).unwrap().0, *now);
         }
         client.stream.take_messages();
         assert!(client.stream.incomplete_bytes() < 2 << 20);
@@ -141,7 +144,7 @@ fn loss_after_a_pause_is_repaired_soon_if_the_peer_sends_heartbeats() {
     client.stream.transmit(&mut client.packer, start);
     assert!(client.packer.seal(1).count() > 0, "these datagrams are lost");
 
-    node.packer.small_frame(|_| (kind::BUSY, 0));
+    node.packer.small_frame(GroupId(0), |_| (kind::BUSY, 0));
     assert_eq!(pair.finish(Path::default()), [0, 1]);
     assert!(pair.now - start < Duration::from_millis(100), "{:?}", pair.now - start);
 }
@@ -153,7 +156,7 @@ fn peer_that_sends_but_never_acknowledges_is_stalled() {
     let [client, node] = &mut pair.ends;
     for tick in 0..40 {
         let now = pair.now + Duration::from_millis(25 * tick);
-        node.packer.small_frame(|_| (kind::BUSY, 0));
+        node.packer.small_frame(GroupId(0), |_| (kind::BUSY, 0));
         client.receive(node.packer.seal(1).next().unwrap().contents, now);
         client.stream.transmit(&mut client.packer, now);
     }
@@ -162,12 +165,13 @@ fn peer_that_sends_but_never_acknowledges_is_stalled() {
 
 #[test]
 fn reliable_response_reaches_a_client_that_does_not_poll() {
-    let [client, mut node] = Pair::new().ends;
+    let [mut client, mut node] = Pair::new().ends;
     let response = Response { client: 1, number: 2, group: GroupId(0), body: ResponseBody::Busy };
     node.stream.reliable_response(&mut node.packer, &response, 2).unwrap();
     assert_eq!(Vec::from_iter(node.stream.queued()), [&2]);
 
-    let packet = Packet::open(node.packer.seal(1).next().unwrap().contents, &client.keys).unwrap();
+    let (datagram, mut frames) = (node.packer.seal(1).next().unwrap().contents, Vec::new());
+    let (packet, _) = client.keyring.open(datagram, &mut frames).unwrap();
     assert_eq!(packet.frames().next().unwrap().response(), Ok(response));
 }
 
@@ -241,9 +245,12 @@ fn client_keeps_the_interval_of_acknowledgements_only_within_a_message() {
     for offset in 0..MESSAGE_HEADER_BYTES as u64 {
         let segment =
             Segment { stream: 0, offset, bytes: &[0], ack_interval: Duration::from_millis(30) };
-        node.packer.small_frame(|frame| segment.encode(frame));
+        node.packer.small_frame(GroupId(0), |frame| segment.encode(frame));
         let datagram = node.packer.seal(1).next().unwrap().contents;
-        client.stream.receive(&Packet::open(datagram, &client.keys).unwrap(), now).unwrap();
+        client
+            .stream
+            .receive(&client.keyring.open(datagram, &mut Vec::new()).unwrap().0, now)
+            .unwrap();
         client.stream.take_messages();
         client.stream.acknowledge(&mut client.packer, now);
         acknowledged.extend(client.packer.seal(1).map(|_| offset));
@@ -264,7 +271,7 @@ fn heartbeat_from_a_new_disk_ends_the_backoff_of_the_probes() {
 
     let start = pair.now;
     *node = End::new(NODE, CLIENT, DiskId(7).boot(1));
-    node.packer.small_frame(|_| (kind::BUSY, 0));
+    node.packer.small_frame(GroupId(0), |_| (kind::BUSY, 0));
     pair.finish(Path::default());
     pair.send(2..3);
     assert_eq!(pair.finish(Path::default()), [2]);

@@ -1,8 +1,6 @@
-//! Format 4: what it hides, what it refuses, and its bytes.
+//! The encryption: what it hides, what it refuses, and its bytes.
 
 use std::collections::BTreeSet;
-
-use quorate_client::wire::{DATAGRAM_BYTES, Dropped, Format, Keyring, Reassembly};
 
 use super::*;
 
@@ -17,57 +15,43 @@ const SAMPLE: &str = "\
 
 fn read(packer: &mut Packer, key: &[u8]) -> Vec<Vec<u8>> {
     let request = Request { client: 7, number: 1, group: GROUP, body: RequestBody::Read(key) };
-    packer.request(&request).expect("small enough");
+    packer.request(&request);
     sealed(packer)
 }
 
-fn encrypting(first_number: u64) -> Packer {
-    let mut packer = Packer::new(&keys(CLIENT), N1, 5, first_number, DATAGRAM_BYTES);
-    packer.set_format(Format::of(None));
-    packer
-}
-
-fn keyring(secrets: &[&[u8]]) -> Keyring {
+fn keyring_with(secrets: &[&[u8]]) -> Keyring {
     Keyring::new(secrets.iter().copied(), CLUSTER, N1)
 }
 
-/// Returns the key that the datagrams request, and the position of their secret.
+/// Returns the key that a datagram requests, and the position of its secret.
 fn requested(keyring: &mut Keyring, datagrams: &[Vec<u8>]) -> Result<(Vec<u8>, usize), Dropped> {
-    let (mut reassembly, mut frames) = (Reassembly::default(), Vec::new());
-    for datagram in datagrams {
-        let (packet, secret) = keyring.open(datagram, &mut frames)?;
-        for frame in packet.frames() {
-            if let Some(whole) = reassembly.whole(packet.boot, frame)?
-                && let RequestBody::Read(key) = whole.request()?.body
-            {
-                return Ok((key.to_vec(), secret));
-            }
-        }
-    }
-    panic!("no request is complete");
+    let mut frames = Vec::new();
+    let (packet, secret) = keyring.open(&datagrams[0], &mut frames)?;
+    let request = packet.frames().next().expect("a frame").request()?;
+    let RequestBody::Read(key) = request.body else { panic!("{request:?}") };
+    Ok((key.to_vec(), secret))
 }
 
 #[test]
 fn sample_is_read() {
     let byte = |at| u8::from_str_radix(&SAMPLE[at..at + 2], 16).expect("hexadecimal");
     let datagram: Vec<u8> = (0..SAMPLE.len()).step_by(2).map(byte).collect();
-    assert_eq!(requested(&mut keyring(&[SECRET]), &[datagram]), Ok((KEY.to_vec(), 0)));
+    assert_eq!(requested(&mut keyring_with(&[SECRET]), &[datagram]), Ok((KEY.to_vec(), 0)));
 }
 
 #[test]
-fn fragments_hide_their_contents_and_arrive_across_a_change_of_the_key() {
-    let key = KEY.repeat(200);
-    let datagrams = read(&mut encrypting((1 << 20) - 2), &key);
+fn segments_hide_their_contents_and_arrive_across_a_change_of_the_key() {
+    let sent = [Any::Request(AnyRequest::Read(KEY.repeat(200)))];
+    let (datagrams, arrived) = transfer(&sent, PacketKind::Request, DATAGRAM_BYTES, (1 << 20) - 2);
     assert!(datagrams.len() > 4 && datagrams.iter().all(|it| it.len() <= DATAGRAM_BYTES));
     assert!(!datagrams.concat().windows(8).any(|part| *part == KEY[..8]));
-    assert_eq!(requested(&mut keyring(&[SECRET]), &datagrams), Ok((key, 0)));
-    assert_eq!(Packet::open(&datagrams[0], &keys(N1)), Err(Dropped::Version));
+    assert_eq!(arrived, sent);
 }
 
 #[test]
 fn every_change_and_every_cut_is_refused() {
-    let datagram = read(&mut encrypting(0), KEY).remove(0);
-    let mut keyring = keyring(&[SECRET]);
+    let datagram = read(&mut packer(PacketKind::Request, DATAGRAM_BYTES), KEY).remove(0);
+    let mut keyring = keyring_with(&[SECRET]);
     for bit in 0..8 * datagram.len() {
         let mut changed = datagram.clone();
         changed[bit / 8] ^= 1 << (bit % 8);
@@ -79,28 +63,30 @@ fn every_change_and_every_cut_is_refused() {
 
 #[test]
 fn copies_of_a_running_sender_use_different_nonces() {
-    let mut original = encrypting(0);
+    let mut original = packer(PacketKind::Request, DATAGRAM_BYTES);
     read(&mut original, KEY);
-    let datagrams = (0..100).flat_map(|_| read(&mut original.clone(), &KEY.repeat(100)));
+    let datagrams = (0..100).flat_map(|_| {
+        let mut copy = original.clone();
+        (0..3).for_each(|_| Any::Request(AnyRequest::Read(KEY.repeat(30))).pack(&mut copy));
+        sealed(&mut copy)
+    });
     let nonces: Vec<Vec<u8>> = datagrams.map(|datagram| datagram[46..58].to_vec()).collect();
     assert_eq!(nonces.iter().collect::<BTreeSet<_>>().len(), nonces.len());
     assert!(nonces.len() >= 300);
 }
 
 #[test]
-fn either_secret_is_accepted_in_either_format_until_it_is_removed() {
+fn either_secret_is_accepted_until_it_is_removed() {
     let other = Keys::new(&client_secret(b"other"), CLUSTER, CLIENT, [N1]);
-    for format in [Format::Three, Format::of(None)] {
-        let (mut keyring, mut packer) = (keyring(&[SECRET, b"other"]), encrypting(0));
-        packer.set_format(format);
-        let first = read(&mut packer, KEY);
-        packer.set_keys(&other);
-        let second = read(&mut packer, KEY);
-        for (datagrams, secret) in [(&first, 0), (&second, 1), (&first, 0)] {
-            assert_eq!(requested(&mut keyring, datagrams), Ok((KEY.to_vec(), secret)));
-        }
-        keyring.replace([&b"other"[..]]);
-        assert_eq!(requested(&mut keyring, &first), Err(Dropped::Tag));
-        assert_eq!(requested(&mut keyring, &second), Ok((KEY.to_vec(), 0)));
+    let (mut keyring, mut packer) =
+        (keyring_with(&[SECRET, b"other"]), packer(PacketKind::Request, DATAGRAM_BYTES));
+    let first = read(&mut packer, KEY);
+    packer.set_keys(&other);
+    let second = read(&mut packer, KEY);
+    for (datagrams, secret) in [(&first, 0), (&second, 1), (&first, 0)] {
+        assert_eq!(requested(&mut keyring, datagrams), Ok((KEY.to_vec(), secret)));
     }
+    keyring.replace([&b"other"[..]]);
+    assert_eq!(requested(&mut keyring, &first), Err(Dropped::Tag));
+    assert_eq!(requested(&mut keyring, &second), Ok((KEY.to_vec(), 0)));
 }

@@ -1,11 +1,14 @@
-//! Golden files: each contains the packet of one sample, field by field.
+//! Golden files: each contains the packet of one sample, field by field. The frames stand in the clear, and the
+//! tag is that for a nonce of zeros.
 
 use super::samples::{Sample, all};
-use super::{Any, AnyRequest, GROUP, N1, N2, NAMES, keys, packer, sealed};
+use super::{
+    Any, AnyRequest, GROUP, N1, N2, NAMES, decrypted, encrypted, keys, open, packer, sealed,
+};
 use quorate_client::wire::{
-    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, INQUIRY, Introduction, Known, NodeId, Packet,
-    PacketKind, Reassembly, Relay, Request, RequestBody, Response, ResponseBody, Stream, TimeLeft,
-    Token, Tokens, Version, WriteState, challenge, flip_number,
+    CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, Greeting, Introduction, Known, NodeId, PacketKind,
+    PeerLink, PeerMessage, Relay, Request, RequestBody, Response, ResponseBody, Shortage, Stream,
+    TimeLeft, Tokens, Version, WriteState, challenge,
 };
 use quorate_core::protocol::DiskId;
 use std::collections::BTreeSet;
@@ -14,15 +17,13 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-const HEADER: &str = "magic and version 4, kind 1, zero 1, source 2, destination 2, \
-                      cluster tag 8, boot 8, packet number 8";
+const HEADER: &str = "magic and version 4, kind 1, protection 1, source 2, destination 2, \
+                      cluster tag 8, boot 8, packet number 8, cluster id 8, digest or source 4, nonce 12";
 const FRAME: &str = "length 2, kind of frame 1, flags 1, group 4";
 const TOKEN: &str = "length 2, kind of frame 1, flags 1, group 4, token 16";
-const FRAGMENT: &str = "length 2, kind of frame 1, flags 1, group 4, \
-                        message number 8, offset 4, total 4, kind of the whole 1";
 
 /// The position of the kind of the first frame.
-const FRAME_KIND: usize = 36;
+const FRAME_KIND: usize = 60;
 
 fn path(name: &str) -> PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "tests/golden/wire", &format!("{name}.hex")].iter().collect()
@@ -58,7 +59,10 @@ fn parse(text: &str) -> Vec<Vec<u8>> {
 
 /// Compares datagrams with the golden file, or writes it. Returns the datagrams of the file.
 fn golden(title: &str, name: &str, datagrams: &[Vec<u8>], layouts: &[String]) -> Vec<Vec<u8>> {
-    let dumps: Vec<_> = datagrams.iter().zip(layouts).map(|(bytes, l)| dump(bytes, l)).collect();
+    let with_tag =
+        |clear: Vec<u8>| [&clear[..], encrypted(&clear).last_chunk::<16>().unwrap()].concat();
+    let shown = datagrams.iter().map(|datagram| with_tag(decrypted(datagram)));
+    let dumps = Vec::from_iter(shown.zip(layouts).map(|(bytes, layout)| dump(&bytes, layout)));
     let text = format!("# {title}\n{}", dumps.join("--\n"));
     let path = path(name);
     if std::env::var_os("REWRITE").is_some() {
@@ -67,20 +71,17 @@ fn golden(title: &str, name: &str, datagrams: &[Vec<u8>], layouts: &[String]) ->
     let expected =
         fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     assert_eq!(text, expected, "{name}: the format has changed");
-    parse(&expected)
+    parse(&expected).iter().map(|shown| encrypted(&shown[..shown.len() - 16])).collect()
 }
 
 /// Decodes packets with the keys of their receiver.
 fn read(datagrams: &[Vec<u8>], kind: PacketKind) -> Vec<Any> {
-    let keys = keys(super::ends(kind).1);
-    let (mut reassembly, mut messages) = (Reassembly::default(), Vec::new());
+    let mut messages = Vec::new();
     for datagram in datagrams {
-        let packet = Packet::open(datagram, &keys).expect("a golden packet");
-        for frame in packet.frames() {
-            if let Some(whole) = reassembly.whole(packet.boot, frame).expect("a sound fragment") {
-                messages.push(Any::read(&packet, &whole).expect("a golden message"));
-            }
-        }
+        let packet = open(datagram, super::ends(kind).1).expect("a golden packet");
+        messages.extend(
+            packet.frames().map(|frame| Any::read(&packet, &frame).expect("a golden message")),
+        );
     }
     messages
 }
@@ -107,28 +108,11 @@ fn every_kind_of_frame_equals_its_golden_file() {
         let layout = format!("{}, {FRAME}, {layout}", prologue(kind));
         let datagrams = golden(&title(file, &message), file, &sealed(&mut packer), &[layout]);
         let behind_token = if kind == PacketKind::Request { 24 } else { 0 };
-        kinds.insert(datagrams[0][FRAME_KIND + behind_token]);
+        kinds.insert(decrypted(&datagrams[0])[FRAME_KIND + behind_token]);
         assert_eq!(read(&datagrams, kind), [message], "{file}");
     }
     let expected = (1..=16).chain([19]).chain(33..=39).chain(64..=70);
     assert!(kinds.into_iter().eq(expected), "a kind has no sample");
-}
-
-#[test]
-fn fragments_equal_their_golden_file() {
-    let mut packer = packer(PacketKind::Response, DATAGRAM_BYTES_MIN);
-    let json: String = ('a'..='z').cycle().take(600).collect();
-    let message = Any::Response(ResponseBody::Status(json.into()));
-    message.pack(&mut packer);
-    let layout = format!("{HEADER}, {FRAGMENT}, bytes *");
-    let datagrams = golden(
-        "Response: a status of 600 bytes, cut",
-        "fragment",
-        &sealed(&mut packer),
-        &[layout.clone(), layout],
-    );
-    assert_eq!(datagrams[0][FRAME_KIND], 0);
-    assert_eq!((datagrams.len(), read(&datagrams, PacketKind::Response)), (2, vec![message]));
 }
 
 #[test]
@@ -146,7 +130,7 @@ fn segments_and_their_acknowledgement_equal_their_golden_files() {
     let segments = golden(title, "segment", &sealed(&mut of_sender), &[layout.clone(), layout]);
 
     let mut receiver = Stream::<()>::new(DATAGRAM_BYTES_MIN);
-    let open = |datagram| Packet::open(datagram, &keys(CLIENT)).expect("a golden packet");
+    let open = |datagram| open(datagram, CLIENT).expect("a golden packet");
     receiver.receive(&open(&segments[1]), now).expect("a sound segment");
     let mut of_receiver = packer(PacketKind::Request, DATAGRAM_BYTES_MIN);
     receiver.acknowledge(&mut of_receiver, now);
@@ -177,19 +161,23 @@ fn packet_of_several_frames_equals_its_golden_file() {
 #[test]
 fn inquiry_and_the_states_of_a_write_equal_their_golden_files() {
     let client = NAMES.0;
-    let number = flip_number(7);
+    let number = 7;
     let mut of_client = packer(PacketKind::Request, DATAGRAM_BYTES);
-    let inquiry = Request { client, number, group: GROUP, body: RequestBody::Write(INQUIRY) };
-    of_client.request(&inquiry).expect("it is small enough");
+    let inquiry = Request { client, number, group: GROUP, body: RequestBody::Inquiry };
+    of_client.request(&inquiry);
     let layout = format!("{HEADER}, {TOKEN}, {FRAME}, client 8, number 8, entry *");
     golden("Request: the state of write 7", "inquiry", &sealed(&mut of_client), &[layout]);
 
     let mut of_node = packer(PacketKind::Response, DATAGRAM_BYTES);
     let mut datagrams = Vec::new();
     for state in [WriteState::Pending, WriteState::Refused, WriteState::Unknown] {
-        let response = Response { client, number, group: GROUP, body: state.encode() };
-        of_node.response(&response).expect("it is small enough");
+        let response = Response { client, number, group: GROUP, body: ResponseBody::State(state) };
+        Stream::new(DATAGRAM_BYTES)
+            .response(&mut of_node, &response, ())
+            .expect("it is small enough");
         datagrams.extend(sealed(&mut of_node));
+        let packet = open(datagrams.last().unwrap(), CLIENT).expect("authentic");
+        assert_eq!(packet.frames().next().unwrap().response(), Ok(response));
     }
     let layouts = vec![format!("{HEADER}, {FRAME}, client 8, number 8, body *"); 3];
     golden("Response: write 7 is pending, refused, unknown", "write-states", &datagrams, &layouts);
@@ -200,9 +188,7 @@ fn write_with_a_time_and_its_states_equal_their_golden_files() {
     let client = NAMES.0;
     let mut of_client = packer(PacketKind::Request, DATAGRAM_BYTES);
     let address = "192.0.2.1:7000".parse().expect("an address");
-    of_client.present(
-        Tokens::new([7; 32]).token(address, 1 | Token::OFFERS_STREAMS | Token::READS_TIME_LEFT),
-    );
+    of_client.present(Tokens::new([7; 32]).token(address, 1));
     let write = Request { client, number: 7, group: GROUP, body: RequestBody::Write(b"entry") };
     let time_left = TimeLeft::of(Duration::from_secs(5));
     let mut stream = Stream::new(DATAGRAM_BYTES);
@@ -211,7 +197,7 @@ fn write_with_a_time_and_its_states_equal_their_golden_files() {
     let title = "Request: write 7, with 4,864 ms left";
     let datagrams = golden(title, "timed-write", &sealed(&mut of_client), &[layout]);
 
-    let packet = Packet::open(&datagrams[0], &keys(N1)).expect("a golden packet");
+    let packet = open(&datagrams[0], N1).expect("a golden packet");
     let frame = packet.frames().next().expect("a frame");
     let (request, time_left) = frame.timed_request().expect("a golden message");
     assert_eq!((request, time_left.duration()), (write, Some(Duration::from_millis(4_864))));
@@ -220,12 +206,37 @@ fn write_with_a_time_and_its_states_equal_their_golden_files() {
     let mut datagrams = Vec::new();
     for state in [WriteState::Late, WriteState::Delivered] {
         let response =
-            Response { client, number: flip_number(7), group: GROUP, body: state.encode() };
-        of_node.response(&response).expect("it is small enough");
+            Response { client, number: 7, group: GROUP, body: ResponseBody::State(state) };
+        Stream::new(DATAGRAM_BYTES)
+            .response(&mut of_node, &response, ())
+            .expect("it is small enough");
         datagrams.extend(sealed(&mut of_node));
+        let packet = open(datagrams.last().unwrap(), CLIENT).expect("authentic");
+        assert_eq!(packet.frames().next().unwrap().response(), Ok(response));
     }
     let layouts = vec![format!("{HEADER}, {FRAME}, client 8, number 8, body *"); 2];
     golden("Response: write 7 is late, delivered", "timed-write-states", &datagrams, &layouts);
+}
+
+#[test]
+fn shortages_equal_their_golden_file() {
+    use Shortage::{Exhausted, Full, Outgrown, Waiting};
+    let shortages = [None, Some(Waiting), Some(Full), Some(Outgrown), Some(Exhausted)];
+    let mut link = PeerLink::new(&keys(N1), N2, 5, DATAGRAM_BYTES);
+    shortages.into_iter().for_each(|shortage| link.announce(shortage));
+    let datagrams =
+        Vec::from_iter(link.transmit(Instant::now(), 1).map(|run| run.contents.to_vec()));
+    let layout = HEADER.to_owned() + &format!(", {FRAME}, lack 8, zero 2, degree 1").repeat(5);
+    let datagrams = golden(
+        "Node: no shortage; waiting, full, outgrown, exhausted",
+        "shortages",
+        &datagrams,
+        &[layout],
+    );
+
+    let packet = open(&datagrams[0], N2).expect("a golden packet");
+    let read = packet.frames().map(|frame| frame.peer_message(&packet).expect("a golden message"));
+    assert!(read.eq(shortages.map(PeerMessage::Shortage)));
 }
 
 #[test]
@@ -233,9 +244,9 @@ fn challenge_equals_its_golden_file() {
     let address = "192.0.2.1:7000".parse().expect("an address");
     let token = Tokens::new([7; 32]).token(address, 1);
     let mut datagram = Vec::new();
-    challenge(&keys(N1), 5, token, 9, &mut datagram);
+    challenge(&keys(N1), (5, None), token, 9, &mut datagram);
     let datagrams = golden("Challenge", "challenge", &[datagram], &[format!("{HEADER}, {TOKEN}")]);
-    let packet = Packet::open(&datagrams[0], &keys(CLIENT)).expect("a golden packet");
+    let packet = open(&datagrams[0], CLIENT).expect("a golden packet");
     assert_eq!((packet.kind, packet.token), (PacketKind::Challenge, Some(token)));
     assert_eq!(packet.frames().count(), 0);
 }
@@ -256,16 +267,21 @@ fn introduction_equals_its_golden_file() {
     let introductions = [introduction, Introduction { relay, ..introduction }];
     let datagrams = introductions.map(|introduction| {
         let mut datagram = Vec::new();
-        introduction.encode(&keys(N1), N2, DiskId(0x0c55d1e0).boot(5), &mut datagram);
+        Greeting::Introduction(introduction).encode(
+            &keys(N1),
+            N2,
+            (DiskId(0x0c55d1e0).boot(5), None),
+            &mut datagram,
+        );
         datagram
     });
     let layout = format!("{HEADER}, {FRAME}, disk 4, recorded version 8, version 8, next 8");
     let relayed = format!("{layout}, other end 2, its disk 4");
     let datagrams = golden("Introduction", "introduction", &datagrams, &[layout, relayed]);
     for (datagram, introduction) in datagrams.iter().zip(introductions) {
-        let packet = Packet::open(datagram, &keys(N2)).expect("a golden packet");
+        let packet = open(datagram, N2).expect("a golden packet");
         assert_eq!(packet.kind, PacketKind::Introduction);
-        assert_eq!(Introduction::decode(&packet), Ok(introduction));
+        assert_eq!(Greeting::decode(&packet), Ok(Greeting::Introduction(introduction)));
     }
 }
 
@@ -274,7 +290,7 @@ fn every_golden_file_belongs_to_a_test() {
     let known: BTreeSet<_> = all()
         .iter()
         .map(|s| s.file)
-        .chain(["fragment", "batch", "challenge", "introduction", "segment", "ack"])
+        .chain(["shortages", "batch", "challenge", "introduction", "segment", "ack"])
         .chain(["inquiry", "write-states", "timed-write", "timed-write-states"])
         .map(path)
         .collect();

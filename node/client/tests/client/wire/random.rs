@@ -120,7 +120,7 @@ impl Random {
             24 => ResponseBody::Redirect(Some(NodeId(1 + self.below(100) as u16))),
             25 => ResponseBody::WrongGroup { table_version: self.next() },
             26 => ResponseBody::Busy,
-            27 => ResponseBody::TooLarge { size_bytes_max: self.next() as u32 },
+            27 => ResponseBody::TooLarge { size_bytes_max: (self.next() as u32).max(1) },
             28 => ResponseBody::Reply(Reply::Opened(SessionId(self.next()))),
             29 => ResponseBody::Reply(Reply::Found(self.bytes(size_bytes_max).into())),
             30 => ResponseBody::Reply(Reply::Swapped(self.bytes(size_bytes_max).into())),

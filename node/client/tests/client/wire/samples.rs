@@ -184,6 +184,7 @@ fn responses() -> Vec<Sample> {
         }),
         of("busy", "client 8, number 8", ResponseBody::Busy),
         of("too-large", "client 8, number 8, limit 4", ResponseBody::TooLarge { size_bytes_max }),
+        of("no-room", "client 8, number 8, zero 4", ResponseBody::NoRoom),
         of("status", "client 8, number 8, JSON *", ResponseBody::Status("{}".into())),
     ]
 }

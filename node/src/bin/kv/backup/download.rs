@@ -1,5 +1,5 @@
 //! Reads one copy of a group. It requests [numbered](pages::NUMBERED) pages ahead, as far as the [`Backlog`]
-//! allows. A node of release 0.5 or earlier knows no numbers, and sends one page in each round trip.
+//! allows.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -71,14 +71,14 @@ impl Download {
         self.page(self.index, from)
     }
 
-    /// Returns the leases, for [`pages::leases`]. None if the node has lost the copy, or is of release 7925483.
+    /// Returns the leases, for [`pages::leases`]. None if the node has lost the copy.
     pub fn leases(&mut self) -> Result<Option<Vec<u8>>, Stop> {
         self.list(pages::OF_LEASES, pages::LEASE_BYTES)
     }
 
-    /// Returns the users and roles, as a block of pairs.
-    pub fn users(&mut self) -> Result<Vec<u8>, Stop> {
-        Ok(self.list(pages::OF_LEASES | pages::OF_LEVEL_2, 1)?.unwrap_or_default())
+    /// Returns the users and roles, as a block of pairs. None if the node has lost the copy.
+    pub fn users(&mut self) -> Result<Option<Vec<u8>>, Stop> {
+        self.list(pages::OF_LEASES | pages::OF_LEVEL_2, 1)
     }
 
     /// Joins the pages with these flags, which have items of `item_bytes`.
@@ -92,9 +92,6 @@ impl Download {
                 }
                 Some(Outcome::Ok(Done::Page(page))) => all.extend(page.pairs),
                 Some(Outcome::Ok(_) | Outcome::Fail(Failure::Missing)) => {
-                    // Pages that have arrived must not hide the loss of the copy, or the backup would lack this list.
-                    self.reads_ahead = false;
-                    self.requested = self.returned;
                     return Ok(None);
                 }
                 _ => {

@@ -56,11 +56,9 @@ impl Kv {
             remark = users::remove_of_earlier_attempt(&mut restorer, &replaced)?;
         }
         load_keys(&mut restorer, backup, false)?;
-        // Last, because the time of a lease starts with its grant.
         if !head.leases.is_empty() {
             grant(&mut restorer, &head.leases)?;
             load_keys(&mut restorer, backup, true)?;
-            renew(&mut restorer, &head.leases)?;
         }
         if has_users {
             users::keep(&mut restorer)?;
@@ -95,14 +93,6 @@ impl Kv {
 fn grant(restorer: &mut Restorer, leases: &[(LeaseId, u64)]) -> Result<(), Stop> {
     for &(lease, ttl_s) in leases {
         restorer.propose(&Operation::Grant { lease, ttl_s })?;
-    }
-    restorer.flush()
-}
-
-/// Gives leases their full time. Up to release 0.5, members count the time of a restore.
-fn renew(restorer: &mut Restorer, leases: &[(LeaseId, u64)]) -> Result<(), Stop> {
-    for &(lease, _) in leases {
-        restorer.propose(&Operation::Renew(lease))?;
     }
     restorer.flush()
 }

@@ -102,7 +102,7 @@ impl Restorer {
     /// Waits for all writes, and then opens the cluster to clients.
     pub fn remove_marks(&mut self) -> Result<(), Stop> {
         self.flush()?;
-        // A leader of release 0.4 would let this attempt continue after the other one.
+        // If another attempt has taken over and finished, the deletion would succeed without a mark.
         for key in &self.marks.clone() {
             self.submit(Request::Get { key }, key.len(), CHECKS_MARK)?;
         }
@@ -117,7 +117,7 @@ impl Restorer {
 
     /// Writes a key of format 1.
     pub fn create(&mut self, key: &[u8], value: &[u8]) -> Result<(), Stop> {
-        // Not a put, which could replace what a client has written to a node of an earlier release.
+        // Not a put, which could replace what a client has written just before the mark.
         let request = Request::Cas { key, old: None, new: value };
         self.submit(request, key.len() + value.len(), RESTORES_KEYS)
     }
@@ -218,8 +218,8 @@ impl Restorer {
             Err(why) => return Err(self.stopped(why)),
         };
         match receipt.result {
-            // An earlier attempt may have granted a lease, and a leader of an earlier release may have ended one.
-            Ok(_) | Err(Refusal::LeaseExists | Refusal::NoLease) => Ok(receipt.count),
+            // An earlier attempt may have granted a lease.
+            Ok(_) | Err(Refusal::LeaseExists) => Ok(receipt.count),
             Err(Refusal::NotEmpty) => Err(self.stopped(ANOTHER_CLIENT)),
             Err(_) => Err(self.stopped("a key has impossible revisions")),
         }

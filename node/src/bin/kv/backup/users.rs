@@ -16,7 +16,9 @@ impl Kv {
     /// Returns the items of the users and roles of a cluster at level 2, as a block of pairs.
     pub(super) fn current_users(&mut self) -> Result<Vec<u8>, Stop> {
         let (mut download, _) = Download::start(self, GroupId(0), pages::OF_LEVEL_2)?;
-        download.users()
+        download
+            .users()?
+            .ok_or_else(|| Stop::failed("the leader was restarted; run kv restore again"))
     }
 }
 
@@ -57,7 +59,6 @@ pub(super) fn remove_of_earlier_attempt(
         return Ok("");
     }
     if !are_of_restore(earlier) {
-        // Release 0.4 left no such item.
         return Ok(
             "; the cluster keeps its users and roles, which may be those of the earlier attempt",
         );

@@ -11,7 +11,7 @@ use quorate_terminal::counted;
 use serde_json::{Value, json};
 
 use super::super::{Report, Stop, status};
-use super::{Operator, View, Views, levels, up, views_of};
+use super::{Operator, View, Views, up, views_of};
 
 impl Operator<'_> {
     /// Lists the members of each group.
@@ -123,10 +123,6 @@ impl Operator<'_> {
 fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
     let node = member.node;
     let replace = format!("run: kv member replace {}", node.0);
-    let is_too_old = |own: &View| views.values().any(|other| levels::is_too_old(own, other));
-    if views.get(&node).is_some_and(is_too_old) {
-        return ": runs an earlier release, which lacks level 2; start it with this one".to_owned();
-    }
     match views_of(views, member) {
         Some(View { lacks_room: true, .. }) => {
             format!(": has no room for more data; see the log of {node}")

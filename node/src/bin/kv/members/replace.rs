@@ -9,7 +9,7 @@ use quorate_client::config::Node;
 use quorate_client::wire::{GroupId, NodeId};
 
 use super::super::{INDETERMINATE, Report, Stop};
-use super::{Operator, View, Views, levels, report, up, views_of};
+use super::{Operator, View, Views, report, up, views_of};
 
 impl Operator<'_> {
     /// Lists the disk on which `node` runs now, and `address` if it moves, in each of `groups`.
@@ -122,7 +122,6 @@ impl Operator<'_> {
             } else if members[at].address == Some(address) {
                 break;
             } else {
-                levels::check(node, &views[&node], &view)?;
                 members[at].address = Some(address);
                 self.change(group, &view, members)?;
             }

@@ -3,10 +3,11 @@
 use super::{Group, Groups, Upkeep};
 use crate::advice::MAKE_ROOM;
 use crate::driver::budget::Allowance;
-use crate::driver::shortage::{self, Place, Puts, Shortage, Voter};
+use crate::driver::shortage::{self, Place, Puts, Voter};
 use crate::kv::Store;
 use crate::protocol::{Envelope, Intake, Member, Message, NodeId, Replica, Roster};
-use std::collections::BTreeMap;
+use crate::wire::Shortage;
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use tracing::warn;
 
@@ -49,14 +50,15 @@ impl Groups {
         self.upkeep.shortages.own > Some(Shortage::Waiting)
     }
 
-    /// Handles a message that concerns the room of a node. Returns any other.
-    pub(in super::super) fn unless_of_room(&mut self, envelope: Envelope) -> Option<Envelope> {
-        if envelope.group == shortage::GROUP {
-            if self.upkeep.shortages.receive(envelope.from, &envelope.message, self.now) {
-                self.upkeep.check_soon(self.now);
-            }
-            return None;
+    /// Takes the announcement of a peer.
+    pub fn set_shortage(&mut self, peer: NodeId, shortage: Option<Shortage>) {
+        if self.upkeep.shortages.receive(peer, shortage, self.now) {
+            self.upkeep.check_soon(self.now);
         }
+    }
+
+    /// Returns a message, unless it is a piece of a snapshot that does not fit.
+    pub(in super::super) fn unless_without_room(&mut self, envelope: Envelope) -> Option<Envelope> {
         let Message::SnapshotPiece { size_bytes, offset, .. } = envelope.message else {
             return Some(envelope);
         };
@@ -92,20 +94,14 @@ impl Groups {
         new_voters.find(|node| self.upkeep.shortages.of_peer(*node, self.now).is_some())
     }
 
-    /// Passes the announcement of a shortage to `send`, for each peer, if one is due.
-    pub(in super::super) fn announce_shortage(&mut self, send: &mut impl FnMut(&Envelope)) {
-        let Some(message) = self.upkeep.shortages.announcement(self.now) else { return };
-        let configs = self.groups.iter().map(|group| group.replica.config());
-        let peers: BTreeMap<_, _> =
-            configs.flat_map(|config| config.members.iter().map(move |to| (to, config))).collect();
-        for (to, config) in peers.into_iter().filter(|(to, config)| *to != config.node) {
-            send(&Envelope {
-                group: shortage::GROUP,
-                from: config.node,
-                disk: config.disk,
-                to,
-                message: message.clone(),
-            });
+    /// Passes the shortage of this node to `announce`, with each member, if that is due.
+    pub fn announce_shortage(&mut self, mut announce: impl FnMut(NodeId, Option<Shortage>)) {
+        if !self.upkeep.shortages.start_announcement(self.now) {
+            return;
+        }
+        let members = self.groups.iter().flat_map(|group| group.replica.config().members.iter());
+        for member in BTreeSet::from_iter(members) {
+            announce(member, self.upkeep.shortages.own);
         }
     }
 
