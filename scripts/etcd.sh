@@ -24,7 +24,7 @@ packages=$target/etcd
 unprivileged=()
 # The clients would take their endpoints, certificates and proxies from these.
 unset "${!ETCD@}" "${!PATRONI@}" DISTURB API_FLAGS
-export ETCDCTL_API=3 PYTHONDONTWRITEBYTECODE=1 no_proxy=127.0.0.1 NO_PROXY=127.0.0.1
+export ETCDCTL_API=3 PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$root/scripts no_proxy=127.0.0.1 NO_PROXY=127.0.0.1
 
 # --- Programs and packages -----------------------------------------------------------------------
 
@@ -114,25 +114,17 @@ for name; do prepare "$name"; done
 
 # --- The cluster ---------------------------------------------------------------------------------
 
+# shellcheck source=scripts/testbed.sh
+source "$root/scripts/testbed.sh"
 work=$(mktemp -d -t etcd-XXXXXX)
-declare -A pids=()
-urls=() node_flags=() curl_flags=()
-
-stop() { # stop SIGNAL NAME...
-    local signal=$1 name
-    shift
-    for name; do
-        kill "-$signal" "${pids[$name]}" || true
-        wait "${pids[$name]}" || true
-        unset "pids[$name]"
-    done 2>/dev/null
-}
+# The URLs of the nodes, from index 1 on, and the process id of the client.
+urls=() client=''
 
 finish() {
     local code=$?
     # A client stops its own children.
-    [ -z "${pids[client]-}" ] || stop TERM client
-    stop KILL "${!pids[@]}"
+    [ -z "$client" ] || { kill "$client" && wait "$client"; } 2>/dev/null || true
+    close_testbed
     [ "$code" -ne 1 ] || echo "etcd.sh: failed; see $PWD" >&2
     [ "$code" -eq 1 ] || rm -rf "$work"
 }
@@ -153,60 +145,36 @@ await() { # await WHAT COMMAND...
 }
 
 kv() { "$bin/kv" --timeout-ms 30000 "$@"; }
-free_ports() { python3 "$here/ports.py" "$1"; }
-is_healthy() { curl --silent --fail --max-time 5 "${curl_flags[@]}" "$1/health"; }
 
-start() { # start ID
-    "$bin/quorate-etcd" --id "$1" --cluster cluster.json --data "n$1" --listen-client-urls "${urls[$1]}" \
-        "${node_flags[@]}" </dev/null 2>>"n$1.log" &
-    pids[$1]=$!
+start() { # start DIR: starts a cluster, and waits until all nodes serve. Clients use node 2.
+    testbed start "$1"
+    testbed await "$1"
+    testbed urls "$1"
+    urls=([1]="${reply[0]}" [2]="${reply[1]}" [3]="${reply[2]}")
 }
 
-settle() { # waits until all nodes serve, and makes node 1 the leader. Clients use node 2.
-    local id
-    for id in 1 2 3; do await "node $id serves" is_healthy "${urls[id]}"; done
-    kv member list --wait >settled 2>&1 || fail "$(tail -n 1 settled)"
-    await "node 1 leads" kv leader move 1
-}
-
-certify() { # certify NAME FLAG...: creates a key and its certificate
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj "/CN=$1" \
-        -keyout "$1.key" -out "$1.crt" "${@:2}" 2>openssl.log || fail "openssl: $(tail -n 1 openssl.log)"
-}
+move_leader() { await "node 1 leads" kv leader move 1; }
 
 create() { # create SCHEME [FLAG...]: starts three new nodes in a new working directory
-    local id port signed=(-CA ca.crt -CAkey ca.key -addext 'basicConstraints=critical,CA:FALSE')
-    stop KILL "${!pids[@]}"
+    close_testbed
     cd "$(mktemp -d "$work/XXXXXX")"
-    node_flags=(--bcrypt-cost 4 "${@:2}") curl_flags=() id=0
-    if [ "$1" = https ]; then
-        certify ca
-        certify node "${signed[@]}" -addext subjectAltName=IP:127.0.0.1
-        certify client "${signed[@]}"
-        node_flags=(--cert-file node.crt --key-file node.key --trusted-ca-file ca.crt --client-cert-auth)
-        curl_flags=(--cacert ca.crt --cert client.crt --key client.key)
-    fi
-    "$bin/quorate-node" init --nodes 3 --dir . >/dev/null || fail "could not create a cluster"
-    for port in $(free_ports 3); do
-        urls[++id]=$1://127.0.0.1:$port
-        "$bin/quorate-node" format --id "$id" --cluster cluster.json --data "n$id" >/dev/null ||
-            fail "could not format node $id"
-        start "$id"
-    done
-    settle
+    testbed format "$PWD" "$bin/quorate-etcd" --bcrypt-cost 4 "${@:2}"
+    [ "$1" != https ] || testbed tls "$PWD"
+    start "$PWD"
+    move_leader
 }
 
 launch() { # launch COMMAND...: starts a client, whose last line is its verdict
     "$@" </dev/null >client.log 2>&1 &
-    pids[client]=$!
+    client=$!
 }
 
 judge() { # judge TEXT: waits for the client. No node may have ended.
-    local code=0 id
-    wait "${pids[client]}" || code=$?
-    unset 'pids[client]'
+    local code=0
+    wait "$client" || code=$?
+    client=''
     [ "$code" -eq 0 ] || fail "$1:"$'\n'"$(tail -n 20 client.log)"
-    for id in 1 2 3; do kill -0 "${pids[$id]}" 2>/dev/null || fail "$1: node $id has ended"; done
+    testbed check "$PWD" || fail "$1: a node has ended"
     echo "ok: $1: $(tail -n 1 client.log)"
 }
 
@@ -234,13 +202,14 @@ three_ways() { # three_ways SCRIPT
         "$here/$1" "${urls[2]}"
     # Before its first write, etcdctl.sh checks that all members are up.
     await "the client writes" has_keys
-    while kill -0 "${pids[client]}" 2>/dev/null; do
-        stop KILL 1
+    while kill -0 "$client" 2>/dev/null; do
+        testbed kill "$PWD" 1
         touch killed
         kills=$((kills + 1))
         sleep 1 # Not a wait: the client is to work without this node, and then with it.
-        start 1
-        settle
+        testbed start "$PWD" 1
+        testbed await "$PWD"
+        move_leader
         sleep 1
     done
     judge "with the leader killed $kills times"
@@ -280,16 +249,10 @@ case_recipes() {
     judge node/etcd/recipes
 }
 
-as_etcd() { # as_etcd COMMAND...: starts the members 1 to 3 with the flags of etcd
-    local id
-    stop KILL "${!pids[@]}"
-    for id in 1 2 3; do
-        "$@" --name "m$id" --data-dir "$phase$id" --initial-cluster "$members" --listen-peer-urls "${peers[id]}" \
-            --initial-advertise-peer-urls "${peers[id]}" --listen-client-urls "${urls[id]}" \
-            --advertise-client-urls "${urls[id]}" </dev/null >>"$phase$id.log" 2>&1 &
-        pids[$id]=$!
-    done
-    for id in 1 2 3; do await "member $id serves" is_healthy "${urls[id]}"; done
+switch_to() { # switch_to PHASE PROGRAM [FLAG...]: replaces the cluster by three members that are not yet started
+    phase=$1
+    close_testbed
+    testbed members "$PWD/$phase" "$(command -v "$2")" 3 "${@:3}"
 }
 
 ctl() { etcdctl --endpoints "${urls[2]}" --command-timeout 60s --dial-timeout 60s "$@"; }
@@ -322,15 +285,10 @@ compare() { # compare TEXT
 }
 
 case_switch() {
-    local id ports peers=() members='' phase=before saved saved_revision utility step
+    local id phase saved saved_revision utility step
     cd "$(mktemp -d "$work/XXXXXX")"
-    curl_flags=()
-    read -r -a ports < <(free_ports 6)
-    for id in 1 2 3; do
-        urls[id]=http://127.0.0.1:${ports[id - 1]} peers[id]=http://127.0.0.1:${ports[id + 2]}
-        members+=${members:+,}m$id=${peers[id]}
-    done
-    as_etcd etcd --bcrypt-cost 4
+    switch_to before etcd --bcrypt-cost 4
+    start "$PWD/before"
     for step in 'user add root:pw' 'user grant-role root root' 'user add reader:pw' 'role add reader' \
         'role grant-permission reader read shared' 'user grant-role reader reader' 'auth enable'; do
         # shellcheck disable=SC2086 # It is several words.
@@ -339,40 +297,39 @@ case_switch() {
     local -x ETCDCTL_USER=root:pw
     write_and_save
 
-    phase=here
-    as_etcd "$bin/quorate-etcd"
-    kv --cluster here1/cluster.json restore before.db >/dev/null || fail "kv does not restore the snapshot"
+    switch_to here "$bin/quorate-etcd"
+    start "$PWD/here"
+    kv --cluster here/n1/cluster.json restore before.db >/dev/null || fail "kv does not restore the snapshot"
     compare "from etcd"
     write_and_save
 
-    phase=back
+    switch_to back etcd
     utility=$(command -v etcdutl || command -v etcdctl)
     for id in 1 2 3; do
-        "$utility" snapshot restore here.db --name "m$id" --data-dir "back$id" --initial-cluster "$members" \
-            --initial-advertise-peer-urls "${peers[id]}" >restore.log 2>&1 || fail "$(tail -n 1 restore.log)"
+        testbed identity "$PWD/back" "$id"
+        "$utility" snapshot restore here.db "${reply[@]}" >restore.log 2>&1 || fail "$(tail -n 1 restore.log)"
     done
-    as_etcd etcd
+    start "$PWD/back"
     compare "back to etcd"
     write_and_save
     ctl defrag >/dev/null || fail "etcd cannot rewrite the restored file"
-    as_etcd etcd
+    testbed kill "$PWD/back"
+    start "$PWD/back"
     compare "after further writes and a restart"
 }
 
 beside_etcd() { # beside_etcd SCRIPT
-    local seed client peer flags=()
+    local seed flags=()
     # Earlier releases of etcd check fewer rights.
     printf '%s\n' 3.5.33 "$(etcd --version | sed -n '1s/.* //p')" | sort --check=quiet --version-sort ||
         flags=(--legacy-access)
     for seed in ${SEED:-1 2 3 $RANDOM}; do
         create http "${flags[@]}"
-        read -r client peer < <(free_ports 2)
-        client=http://127.0.0.1:$client peer=http://127.0.0.1:$peer
-        etcd --data-dir etcd --listen-client-urls "$client" --advertise-client-urls "$client" --listen-peer-urls "$peer" \
-            --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" --bcrypt-cost 4 </dev/null >etcd.log 2>&1 &
-        pids[etcd]=$!
-        await "etcd serves" is_healthy "$client"
-        launch env BIN="$bin" python3 "$here/$1" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "$client" "${urls[@]}"
+        testbed members "$PWD/etcd" "$(command -v etcd)" 1 --bcrypt-cost 4
+        testbed start "$PWD/etcd"
+        testbed await "$PWD/etcd"
+        testbed urls "$PWD/etcd"
+        launch env BIN="$bin" python3 "$here/$1" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "${reply[0]}" "${urls[@]}"
         judge "SEED=$seed beside etcd $(etcd --version | sed -n '1s/.* //p')"
     done
 }

@@ -16,12 +16,11 @@ from urllib.parse import urlsplit
 import psutil
 import psycopg2
 from gateway import Gateway, text
-from ports import free_ports
-from waiting import clean_up_at_sigterm, until
+from testbed import await_that, clean_up_at_sigterm, free_ports
 
 
 class Member:
-    def __init__(self, name: str, home: Path, ports: list[int]) -> None:
+    def __init__(self, name: str, home: Path, ports: range) -> None:
         self.name, self.port, self.data = name, ports[0], home / name
         address, api = (f"127.0.0.1:{port}" for port in ports)
         config = {
@@ -71,7 +70,7 @@ class Member:
 
 def main() -> None:
     clean_up_at_sigterm()
-    etcd, ports = Gateway(sys.argv[1]), free_ports(4)
+    etcd, ports = Gateway(sys.argv[1]), free_ports()
 
     def leads(member: Member) -> bool:
         found = etcd.call("kv/range", {"key": text(b"/service/test/leader")}).get("kvs", [])
@@ -80,14 +79,14 @@ def main() -> None:
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home, contextlib.ExitStack() as cleanup:
         one = Member("one", Path(home), ports[:2])
         cleanup.callback(one.kill)
-        until("the primary takes a write", lambda: leads(one) and one.query("create table t as select 1 as n; select 1"))
-        two = Member("two", Path(home), ports[2:])
+        await_that("the primary takes a write", lambda: leads(one) and one.query("create table t as select 1 as n; select 1"))
+        two = Member("two", Path(home), ports[2:4])
         cleanup.callback(two.kill)
-        until("the replica has the row", lambda: two.query("select count(*) from t") == 1)
+        await_that("the replica has the row", lambda: two.query("select count(*) from t") == 1)
         assert leads(one) and two.query("select pg_is_in_recovery()")
         one.kill()
         killed = time.monotonic()
-        until("the replica takes a write", lambda: two.query("insert into t values (2) returning n"))
+        await_that("the replica takes a write", lambda: two.query("insert into t values (2) returning n"))
         assert leads(two) and two.query("select sum(n) from t") == 3
         print(f"the replica took writes {time.monotonic() - killed:.0f} s after the primary was killed, with a TTL of 20 s")
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from waiting import DEADLINE_S, clean_up_at_sigterm, until
+from testbed import TIMEOUT_S, await_that, clean_up_at_sigterm
 
 
 class Run:
@@ -47,7 +47,7 @@ def running(recipe: str, *arguments: str) -> Iterator[Run]:
 
 
 def etcdctl(*arguments: str) -> str:
-    return subprocess.check_output(["etcdctl", *arguments], text=True, timeout=DEADLINE_S).strip()
+    return subprocess.check_output(["etcdctl", *arguments], text=True, timeout=TIMEOUT_S).strip()
 
 
 def result() -> str:
@@ -59,36 +59,36 @@ def lock(recipe: str) -> None:
     job = f"n=$(etcdctl get --print-value-only result); echo $TOKEN >>{recipe}.tokens; sleep 0.3; echo $((n + 1))"
     with contextlib.ExitStack() as stack:
         for run in [stack.enter_context(running(recipe, "sh", "-c", job)) for _ in range(4)]:
-            assert run.process.wait(DEADLINE_S) == 0, run.lines()
+            assert run.process.wait(TIMEOUT_S) == 0, run.lines()
     assert result() == "4", "an increment was lost"
     tokens = [int(token) for token in Path(f"{recipe}.tokens").read_text().split()]
     assert len(tokens) == 4 and tokens == sorted(set(tokens)), tokens
 
     job = f"touch {recipe}.held; until [ -e {recipe}.go ]; do sleep 0.1; done; echo late"
     with running(recipe, "sh", "-c", job) as paused:
-        until("the first holder has the lock", Path(f"{recipe}.held").exists)
+        await_that("the first holder has the lock", Path(f"{recipe}.held").exists)
         paused.send(signal.SIGSTOP)
         # This job lasts longer than a lease.
         with running(recipe, "sh", "-c", "sleep 7; echo next") as run:
-            assert run.process.wait(DEADLINE_S) == 0, run.lines()
+            assert run.process.wait(TIMEOUT_S) == 0, run.lines()
         Path(f"{recipe}.go").touch()
         paused.send(signal.SIGCONT)
-        assert paused.process.wait(DEADLINE_S) != 0 and "lost the lock" in paused.lines(), paused.lines()
+        assert paused.process.wait(TIMEOUT_S) != 0 and "lost the lock" in paused.lines(), paused.lines()
     assert result() == "next", "a holder wrote after its lease had expired"
 
 
 def elect(recipe: str) -> None:
     with running(recipe, "one") as one:
-        until("the first candidate leads", lambda: one.lines() == ["one leads"])
+        await_that("the first candidate leads", lambda: one.lines() == ["one leads"])
         leases = len(etcdctl("lease", "list").splitlines())
         with running(recipe, "two") as two:
-            until("the second candidate has a lease", lambda: len(etcdctl("lease", "list").splitlines()) > leases)
+            await_that("the second candidate has a lease", lambda: len(etcdctl("lease", "list").splitlines()) > leases)
             time.sleep(7)  # Longer than the lease in Python: a leader must stay.
             assert not two.lines(), two.lines()
             one.send(signal.SIGINT)
-            until("the second candidate follows one that resigned", lambda: two.lines() == ["two leads"])
+            await_that("the second candidate follows one that resigned", lambda: two.lines() == ["two leads"])
         with running(recipe, "three") as three:
-            until("the third candidate follows one that crashed", lambda: three.lines() == ["three leads"])
+            await_that("the third candidate follows one that crashed", lambda: three.lines() == ["three leads"])
 
 
 def config(recipe: str) -> None:
@@ -96,7 +96,7 @@ def config(recipe: str) -> None:
     with running(recipe) as run:
 
         def shows(expected: dict[str, str]) -> None:
-            until(f"{recipe} shows {expected}", lambda: [json.loads(it) for it in run.lines()[-1:]] == [expected])
+            await_that(f"{recipe} shows {expected}", lambda: [json.loads(it) for it in run.lines()[-1:]] == [expected])
 
         shows({"config/a": "1"})
         etcdctl("put", "other", "1")
