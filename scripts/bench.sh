@@ -19,7 +19,7 @@
 #   LARGE_ROUNDS=N  how many of them include a million keys, which take long to write; by default 1
 #   KILLS=N         how often --etcd kills the leader, by default 10
 #   STORES=LIST     the stores of --large, such as "25000x4000 39000x4000:1000": keys, bytes, and MB of memory
-# The data is in CARGO_TARGET_DIR, by default target. Needs cargo and jq, and an otherwise idle machine.
+# The data is in CARGO_TARGET_DIR, by default target. Needs cargo, jq and python3, and an otherwise idle machine.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 [ "${1-}" != --overload ] || exec "$(dirname "$0")/bench/overload.sh" "${@:2}"
@@ -42,13 +42,17 @@ for name in BIN BEFORE; do
     [[ -z ${!name-} || -x ${!name}/checker && -x ${!name}/quorate-node ]] ||
         refuse "bench.sh: $name is '${!name}'; set it to a directory with checker and quorate-node"
 done
-command -v jq >/dev/null || refuse "bench.sh: jq is missing; install it: apt-get install jq"
+for name in jq python3; do
+    command -v "$name" >/dev/null || refuse "bench.sh: $name is missing; install it: apt-get install $name"
+done
 bin=${BIN:+$(realpath "$BIN")} before=${BEFORE:+$(realpath "$BEFORE")}
 
 cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-$PWD/target}
 [ -n "$bin" ] || cargo build --quiet --release -p node -p checker -p quorate-etcd
 bin=${bin:-$target/release}
+# shellcheck source=scripts/testbed.sh
+source scripts/testbed.sh
 # shellcheck source=scripts/bench/compare.sh
 source scripts/bench/compare.sh
 # shellcheck source=scripts/bench/grpc.sh

@@ -13,9 +13,11 @@ warm_up=0.5 keys=10000 many_keys=1000000 small_bytes=32
 loads=("single put 1 $small_bytes" "put put 256 $small_bytes" "get get 256 $small_bytes"
     "1kB put 64 1000" "16kB put 64 16000")
 generator=$target/etcd-load/release/etcd-load
-etcd_version='' etcd_members='' etcd_processes=() etcd_ports=()
-# Further flags of etcd, and a command that runs quorate-etcd.
-etcd_flags=() limited=()
+etcd_version=''
+# The addresses of the members: as a list with commas, and by their numbers from 1 on.
+etcd_members='' addresses=()
+# Further flags of etcd, and the limit on the memory of quorate-etcd.
+etcd_flags=() memory_mb=''
 
 # --- Processes -----------------------------------------------------------------------------------
 
@@ -31,7 +33,7 @@ programs_of() { # programs_of SYSTEM: prints the directory of this build, or of 
 
 stop_all() {
     local job
-    stop_etcd
+    close_testbed
     for job in $(jobs -p); do kill "$job" 2>/dev/null || true; done
     wait
 }
@@ -55,47 +57,34 @@ find_etcd() {
     fi
 }
 
-start_member() { # start_member SYSTEM POSITION: starts etcd or quorate-etcd, on its earlier data if it has any
-    local i=$2 client=http://127.0.0.1:${etcd_ports[$2]} peer=http://127.0.0.1:${etcd_ports[$2 + 3]} at peers=''
-    if [ "$1" = etcd ]; then
-        for at in 0 1 2; do peers+=${peers:+,}e$at=http://127.0.0.1:${etcd_ports[at + 3]}; done
-        # Variables named ETCD_* would configure it. Large values soon exceed the default quota.
-        env -i "$(command -v etcd)" --name "e$i" --data-dir "$store/etcd/$i" --initial-cluster "$peers" \
-            --listen-client-urls "$client" --advertise-client-urls "$client" \
-            --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
-            --quota-backend-bytes $((8 << 30)) --logger zap --log-level error "${etcd_flags[@]}" &>>"$store/etcd-$i.log" &
-    else
-        "${limited[@]}" "$(programs_of "$1")/quorate-etcd" --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" \
-            --listen-client-urls "$client" &>>"$store/etcd-$i.log" &
-    fi
-    etcd_processes[i]=$!
-    echo "$!" >"$store/pid-$i"
-}
-
 start_etcd() { # start_etcd SYSTEM: starts three members that serve etcd's API, and gives each key a value
-    local i
-    mapfile -t etcd_ports < <("$generator" ports 6)
-    etcd_members=127.0.0.1:${etcd_ports[0]},127.0.0.1:${etcd_ports[1]},127.0.0.1:${etcd_ports[2]}
-    if [ "$1" != etcd ]; then
-        "$(programs_of "$1")/quorate-node" init --nodes 3 --dir "$store/etcd" >/dev/null
-        for i in 0 1 2; do
-            "$(programs_of "$1")/quorate-node" format --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" >/dev/null
-        done
+    local id
+    if [ "$1" = etcd ]; then
+        # Large values soon exceed the default quota.
+        testbed members "$store/etcd" "$(command -v etcd)" 3 \
+            --quota-backend-bytes $((8 << 30)) --logger zap --log-level error "${etcd_flags[@]}"
+    else
+        testbed format "$store/etcd" "$(programs_of "$1")/quorate-etcd"
+        [ -z "$memory_mb" ] || testbed memory "$store/etcd" "$memory_mb"
     fi
-    for i in 0 1 2; do start_member "$1" "$i"; done
+    testbed start "$store/etcd"
+    testbed urls "$store/etcd"
+    for id in 1 2 3; do addresses[id]=${reply[id - 1]#http://}; done
+    etcd_members=${addresses[1]},${addresses[2]},${addresses[3]}
     await "$generator" fill "$etcd_members" "$keys" "$small_bytes" || {
-        tail -q -n 1 "$store"/etcd-?.log >&2
+        tail -q -n 1 "$store"/etcd/n?.log >&2
         stop_etcd
         leave_out_etcd "it did not serve; version 3.4 or later is needed"
     }
 }
 
 stop_etcd() {
-    [ "${#etcd_processes[@]}" -gt 0 ] || return 0
-    # Its data is deleted anyway, and after SIGTERM the last member waits for seconds.
-    { kill -KILL "${etcd_processes[@]}" || true; wait "${etcd_processes[@]}" || true; } 2>/dev/null
-    etcd_processes=()
+    close_testbed
     rm -rf "${store:?}/etcd"
+}
+
+process_file() { # process_file ID NAME: prints the path of a member's file in /proc
+    echo "/proc/$(<"$store/etcd/n$1.pid")/$2"
 }
 
 # --- Measurements --------------------------------------------------------------------------------

@@ -9,32 +9,28 @@ fi
 
 watchers=1000 listed_keys=100000 kills=${KILLS:-10}
 
-processor_us() { # processor_us PID...: prints their processor time so far
-    local pid stat ticks=0
-    for pid; do
-        read -r -a stat <"/proc/$pid/stat"
+processor_us() { # processor_us ID...: prints the processor time of these members so far
+    local id stat ticks=0
+    for id; do
+        read -r -a stat <"$(process_file "$id" stat)"
         ticks=$((ticks + stat[13] + stat[14]))
     done
     echo $((ticks * 1000000 / $(getconf CLK_TCK)))
 }
 
-leader_position() {
-    local leader i
+leader_id() {
+    local leader id
     leader=$("$generator" leader "$etcd_members")
-    for i in 0 1 2; do [ "$leader" != "127.0.0.1:${etcd_ports[i]}" ] || echo "$i"; done
-}
-
-kill_member() { # kill_member POSITION
-    { kill -KILL "${etcd_processes[$1]}" && wait "${etcd_processes[$1]}"; } 2>/dev/null || true
+    for id in 1 2 3; do [ "$leader" != "${addresses[id]}" ] || echo "$id"; done
 }
 
 measure_grpc() { # measure_grpc SYSTEM OPERATION
     local before
     await "$generator" "$2" "$etcd_members" "$keys" "$small_bytes" 256 0 "$warm_up" >/dev/null
-    before=$(processor_us "${etcd_processes[@]}")
+    before=$(processor_us 1 2 3)
     await "$generator" "$2" "$etcd_members" "$keys" "$small_bytes" 256 0 "$seconds" >"$store/result"
     # shellcheck disable=SC2016
-    record "$1" "$2" --argjson used $(($(processor_us "${etcd_processes[@]}") - before)) '. + {processor_us: ($used / .ok)}'
+    record "$1" "$2" --argjson used $(($(processor_us 1 2 3) - before)) '. + {processor_us: ($used / .ok)}'
 }
 
 # Each kill has its own load, through a member that follows at that time. The next one starts 3 s later, or
@@ -42,15 +38,15 @@ measure_grpc() { # measure_grpc SYSTEM OPERATION
 measure_kills() { # measure_kills SYSTEM
     local kill leader load pause
     for ((kill = 0; kill < kills; kill++)); do
-        leader=$(leader_position)
+        leader=$(leader_id)
         sleep 3 &
         pause=$!
-        "$generator" put "127.0.0.1:${etcd_ports[(leader + 1 + kill % 2) % 3]}" "$keys" "$small_bytes" 64 0 2.5 >"$store/result" &
+        "$generator" put "${addresses[(leader + kill % 2) % 3 + 1]}" "$keys" "$small_bytes" 64 0 2.5 >"$store/result" &
         load=$!
         sleep 1
-        kill_member "$leader"
+        testbed kill "$store/etcd" "$leader"
         sleep 0.5
-        start_member "$1" "$leader"
+        testbed start "$store/etcd" "$leader"
         wait "$load"
         wait "$pause"
         record "$1" kill .
@@ -66,12 +62,12 @@ measure_list() { # measure_list SYSTEM
 }
 
 # The time from the start of killed members until the first of them serves a linearizable get.
-measure_restart() { # measure_restart SYSTEM LOAD POSITION...
-    local i started
-    for i in "${@:3}"; do kill_member "$i"; done
+measure_restart() { # measure_restart SYSTEM LOAD ID...
+    local started
+    testbed kill "$store/etcd" "${@:3}"
     started=${EPOCHREALTIME/[.,]/}
-    for i in "${@:3}"; do start_member "$1" "$i"; done
-    await "$generator" serves "127.0.0.1:${etcd_ports[$3]}" "$many_keys" "$small_bytes"
+    testbed start "$store/etcd" "${@:3}"
+    await "$generator" serves "${addresses[$3]}" "$many_keys" "$small_bytes"
     echo "{\"time_us\": $((${EPOCHREALTIME/[.,]/} - started))}" >"$store/result"
     record "$1" "$2" .
 }
@@ -79,13 +75,13 @@ measure_restart() { # measure_restart SYSTEM LOAD POSITION...
 measure_restarts() { # measure_restarts SYSTEM
     await "$generator" fill "$etcd_members" "$many_keys" "$small_bytes"
     for _ in 1 2 3; do
-        measure_restart "$1" restart-one $((($(leader_position) + 1) % 3))
-        measure_restart "$1" restart-all 0 1 2
+        measure_restart "$1" restart-one $(($(leader_id) % 3 + 1))
+        measure_restart "$1" restart-all 1 2 3
     done
 }
 
-resident_mb() { # resident_mb POSITION
-    awk '/^VmRSS:/ { print int($2 / 1000) }' "/proc/${etcd_processes[$1]}/status"
+resident_mb() { # resident_mb ID
+    awk '/^VmRSS:/ { print int($2 / 1000) }' "$(process_file "$1" status)"
 }
 
 # All members get the same writes, so the watchers cost what the first has more than the last.
@@ -93,11 +89,11 @@ measure_memory() { # measure_memory NAME ARGUMENT...: holds watches at the first
     local holder
     start_etcd quorate
     mkfifo "$store/open"
-    "$generator" "$2" "127.0.0.1:${etcd_ports[0]}" "${@:3}" >"$store/open" &
+    "$generator" "$2" "${addresses[1]}" "${@:3}" >"$store/open" &
     holder=$!
     read -r _ <"$store/open"
-    for _ in {1..16}; do await "$generator" fill "127.0.0.1:${etcd_ports[1]}" 1000 100000; done
-    echo "{\"with_mb\": $(resident_mb 0), \"without_mb\": $(resident_mb 2)}" >"$store/result"
+    for _ in {1..16}; do await "$generator" fill "${addresses[2]}" 1000 100000; done
+    echo "{\"with_mb\": $(resident_mb 1), \"without_mb\": $(resident_mb 3)}" >"$store/result"
     record quorate "$1" .
     { kill "$holder" && wait "$holder"; } 2>/dev/null || true
     rm "$store/open"
@@ -105,7 +101,7 @@ measure_memory() { # measure_memory NAME ARGUMENT...: holds watches at the first
 }
 
 elections() {
-    cat "$store"/etcd-?.log | grep -c ' elected '
+    cat "$store"/etcd/n?.log | grep -c ' elected '
 }
 
 measure_deletion() {
@@ -113,7 +109,7 @@ measure_deletion() {
     start_etcd quorate
     await "$generator" fill "$etcd_members" "$many_keys" "$small_bytes"
     before=$(elections) started=${EPOCHREALTIME/[.,]/}
-    deleted=$("$generator" clear "127.0.0.1:${etcd_ports[1]}")
+    deleted=$("$generator" clear "${addresses[2]}")
     echo "{\"deleted\": $deleted, \"time_us\": $((${EPOCHREALTIME/[.,]/} - started))}" >"$store/result"
     # These writes push the deletion out of the history.
     await "$generator" fill "$etcd_members" "$keys" "$small_bytes"

@@ -12,23 +12,23 @@ read -r -a stores <<<"${STORES:-25000x4000 39000x4000:1000 1000000x100 250000x40
 key_bytes=16 passes=3
 
 sample_peaks() { # prints the memory and the files of each member in kB, five times a second
-    local i memory_kb files_kb
+    local id memory_kb files_kb
     while sleep 0.2; do
-        for i in 0 1 2; do
-            memory_kb=$(awk '/^RssAnon:/ { print $2 }' "/proc/$(<"$store/pid-$i")/status" 2>/dev/null) || true
-            read -r files_kb _ < <(du -s -k "$store/etcd/$i" 2>/dev/null) || true
+        for id in 1 2 3; do
+            memory_kb=$(awk '/^RssAnon:/ { print $2 }' "$(process_file "$id" status)" 2>/dev/null) || true
+            read -r files_kb _ < <(du -s -k "$store/etcd/n$id" 2>/dev/null) || true
             echo "{\"memory_kb\": ${memory_kb:-0}, \"files_kb\": ${files_kb:-0}}"
         done
     done
 }
 
-written_bytes() { # written_bytes POSITION
-    awk '/^write_bytes:/ { print $2 }' "/proc/${etcd_processes[$1]}/io"
+written_bytes() { # written_bytes ID
+    awk '/^write_bytes:/ { print $2 }' "$(process_file "$1" io)"
 }
 
-return_member() { # return_member SYSTEM POSITION KEYS VALUE_BYTES: starts it, and waits until it serves a get
-    start_member "$1" "$2"
-    await "$generator" serves "127.0.0.1:${etcd_ports[$2]}" "$3" "$4"
+return_member() { # return_member ID KEYS VALUE_BYTES: starts it, and waits until it serves a get
+    testbed start "$store/etcd" "$1"
+    await "$generator" serves "${addresses[$1]}" "$2" "$3"
 }
 
 # A follower is restarted after each pass over the keys, and misses a last one.
@@ -36,20 +36,20 @@ measure_store() { # measure_store SYSTEM KEYS VALUE_BYTES
     local leader follower sampler pass written restarts_us=()
     start_etcd "$1"
     [ -n "$etcd_version" ] || exit 255
-    leader=$(leader_position)
-    follower=$(((leader + 1) % 3)) written=$(written_bytes "$leader")
+    leader=$(leader_id)
+    follower=$((leader % 3 + 1)) written=$(written_bytes "$leader")
     sample_peaks >"$store/peaks" &
     sampler=$!
 
     for ((pass = 0; pass < passes; pass++)); do
-        await "$generator" fill "127.0.0.1:${etcd_ports[leader]}" "$2" "$3"
-        kill_member "$follower"
-        return_member "$1" "$follower" "$2" "$3"
-        restarts_us+=("$(processor_us "${etcd_processes[follower]}")")
+        await "$generator" fill "${addresses[leader]}" "$2" "$3"
+        testbed kill "$store/etcd" "$follower"
+        return_member "$follower" "$2" "$3"
+        restarts_us+=("$(processor_us "$follower")")
     done
-    kill_member "$follower"
-    await "$generator" fill "127.0.0.1:${etcd_ports[leader]}" "$2" "$3"
-    return_member "$1" "$follower" "$2" "$3"
+    testbed kill "$store/etcd" "$follower"
+    await "$generator" fill "${addresses[leader]}" "$2" "$3"
+    return_member "$follower" "$2" "$3"
 
     written=$(($(written_bytes "$leader") - written))
     { kill "$sampler" && wait "$sampler"; } 2>/dev/null || true
@@ -71,9 +71,8 @@ compare_large() { # prints the table as Markdown, and each result as JSON on sta
     # shellcheck disable=SC2034
     etcd_flags=(--auto-compaction-retention 10s)
     for each in "${stores[@]}"; do
-        IFS=x: read -r count value_bytes memory_mb <<<"$each"
         # shellcheck disable=SC2034
-        limited=(${memory_mb:+prlimit "--data=${memory_mb}000000"})
+        IFS=x: read -r count value_bytes memory_mb <<<"$each"
         for system in quorate etcd; do
             measure_store "$system" "$count" "$value_bytes"
             record "$system" "$each" .
