@@ -8,15 +8,15 @@
 #   deployment.sh --bottleneck  measures a large put, a backup and a catch-up on links of limited rate, beside etcd
 # Variables:
 #   BIN      directory with quorate-etcd, kv and checker; by default a release build of this checkout
-#   EARLIER  quorate-etcd of an earlier release; the cluster starts with it, and is upgraded member by member
-#   GOES_BACK  if set, the cluster also returns to EARLIER, and is upgraded again
+#   EARLIER  quorate-etcd of the last release; the cluster starts with it, is upgraded member by member, returns to
+#            it, and is upgraded again
 #   SERVER   another program to test, such as the path of etcd, as a control; etcd also needs etcdutl
 #   STEPS    the steps of each seed (6)    JOBS   the seeds that run at once (2)    ROUNDS   of --bench (9)
 # Needs python3, openssl, ip, tc and unshare. Exit codes: 0 passed, 1 failed, 254 could not run.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 root=$(cd "$(dirname "$0")/.." && pwd)
-export PATH=$PATH:/usr/sbin:/sbin PYTHONDONTWRITEBYTECODE=1
+export PATH=$PATH:/usr/sbin:/sbin PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$root/scripts
 unset "${!ETCD@}"
 
 refuse() {

@@ -5,7 +5,6 @@ Each link and each system gets a new cluster of three members. The bytes are tho
 """
 
 import random
-import signal
 import socket
 import sys
 import threading
@@ -71,7 +70,7 @@ class Trial:
         """Returns a stopped member that lacks the key `prefix`, and many before it."""
         lagging = follower(self.cluster)
         leading = leader(self.cluster)
-        lagging.stop(signal.SIGKILL)
+        lagging.kill()
         for number in range(self.mbit_per_s * 125_000 * TRANSFER_S // VALUE_BYTES):
             leading.put(b"%s/%d" % (prefix, number), random.randbytes(VALUE_BYTES), TIMEOUT_S)
         leading.put(prefix)
@@ -165,7 +164,7 @@ class Trial:
 
     def stop(self) -> None:
         for member in self.cluster.members:
-            member.stop(signal.SIGKILL)
+            member.kill()
 
     def run_with_narrow_uplinks(self) -> list[object]:
         self.cluster.found(3)

@@ -11,8 +11,9 @@ from pathlib import Path
 
 from clients import Clients
 from hosts import Network
-from members import Cluster, Failure, Member, eventually
+from members import Cluster, Member, eventually
 from steps import Deployment
+from testbed import Failure
 
 
 def check_service(cluster: Cluster, clients: Clients) -> None:

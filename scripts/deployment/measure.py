@@ -5,7 +5,6 @@ Both clusters run at once, and take turns. Only packets between hosts are lost o
 """
 
 import random
-import signal
 import statistics
 import sys
 import time
@@ -15,7 +14,8 @@ from functools import partial
 from pathlib import Path
 
 from hosts import Network
-from members import CallFailed, Cluster, Failure, Member, encoded, eventually
+from members import CallFailed, Cluster, Member, encoded, eventually
+from testbed import Failure
 
 # The name, the share of lost packets, and the round trip in seconds.
 LINKS = [
@@ -94,7 +94,7 @@ def rust_client(network: Network, cluster: Cluster, rounds: int) -> None:
 def time_without_a_write(cluster: Cluster) -> float:
     killed = leader(cluster)
     other = follower(cluster)
-    killed.stop(signal.SIGKILL)
+    killed.kill()
     started = time.monotonic()
     while time.monotonic() < started + TIMEOUT_S:
         # etcd holds a write that it has sent to the dead leader until its timeout, so the client tries anew.

@@ -3,27 +3,21 @@
 import base64
 import http.client
 import json
-import os
 import shutil
-import signal
-import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from hosts import Host, Network
+from hosts import Network
+from testbed import Failure, Node, certify, run
 
 Json = dict[str, Any]
 CLIENT_PORT = 2379
 PEER_PORT = 2380
 # Far above what any step needs, so that a busy machine fails no test.
 PATIENCE_S = 60
-
-
-class Failure(Exception):
-    """The store has broken a demand of the test."""
 
 
 class CallFailed(Exception):
@@ -48,16 +42,13 @@ def eventually(demand: str, attempt: Callable[[], object]) -> None:
     raise Failure(f"not within {PATIENCE_S} s: {demand}{last_error}")
 
 
-@dataclass(eq=False)
-class Member:
-    name: str
-    host: Host
-    directory: Path
-    program: Path
-    # The members that its --initial-cluster names.
-    initial: list["Member"] = field(default_factory=list, repr=False)
-    is_founder: bool = True
-    process: subprocess.Popen[bytes] | None = None
+class Member(Node):
+    def __init__(self, number: int, home: Path, program: Path, network: Network) -> None:
+        super().__init__(number, home, program)
+        self.host = network.add(f"{self.name}.test")
+        # The members that its --initial-cluster names.
+        self.initial: list[Member] = []
+        self.is_founder = True
 
     def open(self, path: str, request: Json, timeout_s: float) -> http.client.HTTPResponse:
         connection = http.client.HTTPConnection("127.0.0.1", CLIENT_PORT, timeout=timeout_s)
@@ -99,24 +90,10 @@ class Member:
 
     def run(self, *command: str | Path) -> str:
         with self.host.entered():
-            done = subprocess.run(command, capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise Failure(f"{Path(command[0]).name} has failed: {done.stderr.strip()}")
-        return done.stdout
-
-    def stop(self, how: signal.Signals = signal.SIGTERM) -> None:
-        if self.process is None:
-            return
-        self.process.send_signal(how)
-        try:
-            self.process.wait(10)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-        self.process = None
+            return run(*command)
 
     def lose_disk(self) -> None:
-        self.stop(signal.SIGKILL)
+        self.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
@@ -134,8 +111,7 @@ class Cluster:
     members: list[Member] = field(default_factory=list)
 
     def new_member(self) -> Member:
-        name = f"m{len(self.network.hosts) + 1}"
-        return Member(name, self.network.add(f"{name}.test"), self.directory / name, self.program)
+        return Member(len(self.network.hosts) + 1, self.directory, self.program, self.network)
 
     def found(self, count: int) -> None:
         self.members = [self.new_member() for _ in range(count)]
@@ -151,18 +127,12 @@ class Cluster:
     def peer_url(self, member: Member) -> str:
         return f"{self.scheme()}://{member.host.name if self.uses_names else member.host.address}:{PEER_PORT}"
 
-    def identity_flags(self, member: Member) -> list[str]:
-        return [
-            f"--name={member.name}",
-            f"--data-dir={member.directory}",
-            f"--initial-advertise-peer-urls={self.peer_url(member)}",
-            "--initial-cluster=" + ",".join(f"{other.name}={self.peer_url(other)}" for other in member.initial),
-        ]
+    def identify(self, member: Member) -> None:
+        member.identify_as_member({other.name: self.peer_url(other) for other in member.initial})
 
     def start(self, member: Member, client_port: int = CLIENT_PORT) -> None:
-        command = [
-            str(member.program),
-            *self.identity_flags(member),
+        self.identify(member)
+        member.flags = [
             f"--initial-cluster-state={'new' if member.is_founder else 'existing'}",
             f"--listen-peer-urls={self.scheme()}://0.0.0.0:{PEER_PORT}",
             f"--listen-client-urls=http://{self.client_address}:{client_port}",
@@ -172,18 +142,15 @@ class Cluster:
         ]
         # Not as a flag, which etcd would refuse.
         is_open = not self.uses_tls or self.client_address != "127.0.0.1"
-        variables = os.environ | {"QUORATE_INSECURE": str(is_open)}
-        with member.host.entered(), (self.directory / f"{member.name}.log").open("ab") as log:
-            member.process = subprocess.Popen(command, stdout=log, stderr=log, env=variables)
+        member.variables = {"QUORATE_INSECURE": str(is_open)}
+        with member.host.entered():
+            member.start()
 
     def certificate_flags(self, member: Member) -> list[str]:
         authority = self.directory / "authority"
         own = self.directory / member.name
-        if not authority.with_suffix(".crt").exists():
-            issue(authority)
         host = f"DNS:{member.host.name}" if self.uses_names else f"IP:{member.host.address}"
-        signer = ["-CA", f"{authority}.crt", "-CAkey", f"{authority}.key"]
-        issue(own, *signer, "-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName={host}")
+        certify(own, authority, host)
         return [
             f"--peer-cert-file={own}.crt",
             f"--peer-key-file={own}.key",
@@ -225,10 +192,3 @@ class Cluster:
             return entry is None
 
         eventually(f"{member.name} is removed", is_removed)
-
-
-def issue(path: Path, *options: str) -> None:
-    """Writes a key and its certificate to PATH.key and PATH.crt."""
-    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{path}.key"]
-    certificate = ["-x509", "-days", "2", "-subj", f"/CN={path.name}", "-out", f"{path}.crt"]
-    subprocess.run(["openssl", "req", *key, *certificate, *options], check=True, capture_output=True)

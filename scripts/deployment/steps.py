@@ -1,6 +1,5 @@
 """The steps in the life of a deployment. etcd serves after each of them."""
 
-import os
 import random
 import time
 from collections.abc import Callable
@@ -10,7 +9,8 @@ from functools import partial
 from pathlib import Path
 
 from clients import Clients
-from members import CallFailed, Cluster, Failure, Member, eventually
+from members import CallFailed, Cluster, Member, eventually
+from testbed import Failure
 
 MEMBERS_MAX = 5
 NAME_DELAY_S = 3
@@ -63,9 +63,8 @@ class Deployment:
         earlier = self.cluster.program
         self.cluster.network.loss = UPGRADE_LOSS
         self.roll_to(self.program)
-        if os.environ.get("GOES_BACK"):
-            self.roll_to(earlier)
-            self.roll_to(self.program)
+        self.roll_to(earlier)
+        self.roll_to(self.program)
         self.cluster.network.loss = 0
 
     def roll_to(self, program: Path) -> None:
@@ -127,7 +126,7 @@ class Deployment:
         def logs_the_cause() -> bool:
             with suppress(CallFailed):
                 member.put(b"large", bytes(1_400_000), 10)
-            return "too slow for it" in (self.cluster.directory / f"{member.name}.log").read_text()
+            return "too slow for it" in member.log.read_text()
 
         member.host.limit(mbit_per_s=1, queue_ms=100)
         eventually(f"{member.name} logs why a write has missed its deadline", logs_the_cause)
@@ -163,7 +162,8 @@ class Deployment:
 
         if self.program.name == "etcd":
             for member in cluster.members:
-                member.run("etcdutl", "snapshot", "restore", snapshot, *cluster.identity_flags(member))
+                cluster.identify(member)
+                member.run("etcdutl", "snapshot", "restore", snapshot, *member.identity)
         else:
             self.restore_in_private(source, snapshot)
         for member in cluster.members:

@@ -15,8 +15,9 @@ from pathlib import Path
 
 from goals import COLUMNS, RECOVERY_TIMEOUT_S, Figures, missed_goals
 from measure import leader
-from members import CLIENT_PORT, CallFailed, Cluster, Failure, Json, Member
+from members import CLIENT_PORT, CallFailed, Cluster, Json, Member
 from shortages import CASES, QUORATE, Bridge, Case, pid
+from testbed import Failure
 
 LOAD_FACTOR = 10
 KEYS = 100
