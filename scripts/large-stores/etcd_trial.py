@@ -21,8 +21,8 @@ from json_api import (
     post,
     span,
 )
-from limited import LimitedCluster, require
-from sizes import MB
+from limited import LimitedCluster
+from testbed import MB, require
 
 STEPS_MAX = 128
 WRITERS = 4

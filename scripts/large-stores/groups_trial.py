@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from limited import TIMEOUT_S, LimitedCluster, require
-from sizes import MB
+from limited import LimitedCluster
+from testbed import MB, TIMEOUT_S, require
 
 CLIENTS = 8
 # The memory of an idle node without keys.
@@ -43,7 +43,7 @@ class GroupsTrial:
         """Returns the reply for each key."""
         def console(own: Sequence[int]) -> dict[int, dict[str, Any]]:
             lines = "".join(f"{command} {self.key(number)} {value}\n" for number in own)
-            line = [str(self.cluster.programs / "kv"), *self.cluster.kv_options(), "--json", "--keep-going"]
+            line = [*self.cluster.kv_command(), "--json", "--keep-going"]
             done = subprocess.run(line, input=lines, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
             return dict(zip(own, map(json.loads, done.stdout.splitlines()), strict=True))
 
@@ -113,7 +113,7 @@ class GroupsTrial:
         absent.kill()
         self.overwrite()
         absent.start()
-        self.cluster.kv("member", "list", "--wait")
+        self.cluster.await_service()
         self.verify()
 
     def replace_disk(self) -> None:

@@ -8,7 +8,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from limited import TIMEOUT_S, BrokenError, LimitedCluster
+from limited import LimitedCluster
+from testbed import TIMEOUT_S, Failure
 
 Json = dict[str, Any]
 
@@ -22,7 +23,7 @@ PASSING = ("too many requests", "no leader", TIMED_OUT, "no connection", WITHDRA
 PAIR_MARK = b'"create_revision"'
 
 
-class RefusedError(BrokenError):
+class RefusedError(Failure):
     """A call has failed with this message."""
 
     def has(self, *messages: str) -> bool:
@@ -38,8 +39,8 @@ def span(start: bytes, end: bytes) -> Json:
 
 
 @contextlib.contextmanager
-def post(port: int, path: str, request: Json) -> Iterator[http.client.HTTPResponse]:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_S)) as connection:
+def post(port: int, path: str, request: Json, timeout_s: float = TIMEOUT_S) -> Iterator[http.client.HTTPResponse]:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=timeout_s)) as connection:
         try:
             connection.request("POST", f"/v3/{path}", json.dumps(request))
             response = connection.getresponse()
@@ -50,8 +51,8 @@ def post(port: int, path: str, request: Json) -> Iterator[http.client.HTTPRespon
             raise RefusedError(f"{path}: no connection: {error!r}") from error
 
 
-def call_once(port: int, path: str, request: Json) -> Json:
-    with post(port, path, request) as response:
+def call_once(port: int, path: str, request: Json, timeout_s: float = TIMEOUT_S) -> Json:
+    with post(port, path, request, timeout_s) as response:
         reply: Json = json.load(response)
         return reply
 

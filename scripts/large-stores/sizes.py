@@ -4,7 +4,8 @@ import math
 import random
 from dataclasses import dataclass
 
-MB = 1_000_000
+from testbed import MB
+
 AMPLE_MB = 4000
 # What a node needs by the manual: a multiple of its data, and a fixed size. Each key counts with further bytes.
 DISK_FACTOR = 2.3
