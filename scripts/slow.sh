@@ -84,7 +84,7 @@ check_store() {
     enqueue step "clusters serve through the steps of a deployment" \
         env BIN="$programs" JOBS=2 scripts/deployment.sh 1 2 3 5
     if git cat-file -e '8fe2077^{commit}' 2>/dev/null; then
-        enqueue step "a cluster of 8fe2077 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
+        enqueue step "clusters of 8fe2077 are upgraded node by node, and return" env BIN="$programs" scripts/releases.sh
     else
         skip "the upgrade from 8fe2077 (git fetch --unshallow)"
     fi
