@@ -18,13 +18,11 @@
 #     simulate    models simulate                   models  models check --small
 #     quick       plain models check, whose counterexample must also open in the explorer
 #     run         checker run, with real processes  nodes   checker/tests/cluster, the tests in `Nodes:`
-#     releases    scripts/releases.sh, beside the programs of earlier releases
 #     calibrate   scripts/calibrate.sh              checker the tests of the checker in `Tests:`
 #   Rows:      the pattern for scripts/calibrate.sh
 #   Tests:     arguments of `cargo test -p checker`
 #   Simulate:  the number of seeds; by default 2000
 #   Models:    the models to check; with --all, all of them
-#   Releases:  the cases of scripts/releases.sh
 #   Run:       arguments of `checker run`, first the system if it is quorate-etcd
 #   Seeds:     the number of seeds to try with `checker run`, from 1 on; by default 4
 #
@@ -169,18 +167,6 @@ check_nodes() {
     build "$name" --test programs || return 0
     test_fails cluster 300 "${names[@]}" || return 0
     failed_test
-}
-
-check_releases() {
-    build "$name" --test programs || return 0
-    local cases code=0
-    read -ra cases <<<"$(field Releases)"
-    progress "$name: releases.sh ${cases[*]}"
-    rm -rf "$place/run" && mkdir -p "$place/run"
-    cp "$place/target/slow/"{quorate-node,kv} "$place/reference/checker" "$place/run/"
-    limited 600 env BIN="$place/run" TMPDIR="$place/run" "$root/scripts/releases.sh" "${cases[@]}" || code=$?
-    [ "$code" = 1 ] || return 0
-    finding=$(sed -n '/^releases.sh: failed; see /d; s/^releases.sh: //p' "$place/log" | head -n 1)
 }
 
 checker_cargo() { # checker_cargo COMMAND ARGUMENTS...: runs cargo on the mutated checker, without optimisation
@@ -357,8 +343,8 @@ while [ $# -gt 0 ]; do
         --checks)
             checks=${2-}
             shift $(($# > 1))
-            [[ $checks =~ ^((quick|scenarios|disk|nodes|simulate|models|run|releases|calibrate|checker)(,|$))+$ ]] ||
-                stop 254 "--checks needs a list of quick, scenarios, disk, nodes, simulate, models, run, releases, calibrate, checker"
+            [[ $checks =~ ^((quick|scenarios|disk|nodes|simulate|models|run|calibrate|checker)(,|$))+$ ]] ||
+                stop 254 "--checks needs a list of quick, scenarios, disk, nodes, simulate, models, run, calibrate, checker"
             ;;
         -h | --help) sed -n '2,/^set /{/^set /d; s/^# \{0,1\}//; p}' "$0" && exit 0 ;;
         -*) stop 254 "unknown option $1; use --all, --checks, --control or --canary" ;;
@@ -391,7 +377,7 @@ done
 : >"$place/models.tsv"
 copy_built_dependencies "$target/slow" "$place/target/slow"
 [[ ! ${checks:-checker} =~ calibrate|checker ]] || copy_built_dependencies "$target/debug" "$place/target/debug"
-[[ ! ${checks:-run} =~ run|releases ]] || build_reference
+[[ ! ${checks:-run} =~ run ]] || build_reference
 if [ -n "$control" ]; then
     printf 'Checks: quick scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"
     try_mutant 'unmodified code' "$place/none"

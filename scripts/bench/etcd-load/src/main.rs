@@ -3,7 +3,7 @@
 //! All operations go to the leader, as those of Quorate's client do, which saves etcd a hop. With one
 //! address, they go there.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::num::NonZero;
 use std::process::ExitCode;
 use std::str::FromStr;
@@ -18,7 +18,7 @@ mod watch;
 
 use load::{Client, Operation};
 
-const USAGE: &str = "usage: etcd-load ports COUNT | fill ADDRESS,... KEYS VALUE_BYTES \
+const USAGE: &str = "usage: etcd-load fill ADDRESS,... KEYS VALUE_BYTES \
                      | put|get ADDRESS,... KEYS VALUE_BYTES IN_FLIGHT WARM_UP_S DURATION_S \
                      | leader ADDRESS,... | watch ADDRESS,... WATCHERS PUTS | clear ADDRESS \
                      | list ADDRESS,... KEYS | serves ADDRESS KEYS VALUE_BYTES \
@@ -62,7 +62,6 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
     let count = |text| parse(text).map(NonZero::<u64>::get);
     let seconds = |text| Duration::try_from_secs_f64(parse(text)?).map_err(|_| Error::Usage);
     match *arguments {
-        ["ports", ports] => print_ports(count(ports)?),
         ["fill", members, keys, value_bytes] => {
             let (keys, value_bytes) = (count(keys)?, count(value_bytes)? as usize);
             let client = Client::connect(leader(members).await?, Operation::Put, value_bytes);
@@ -170,16 +169,6 @@ fn percentiles(mut latencies: Vec<Duration>) -> String {
 
 fn parse<T: FromStr>(text: &str) -> Result<T, Error> {
     text.parse().map_err(|_| Error::Usage)
-}
-
-/// Prints different ports that are free on loopback, one a line.
-fn print_ports(count: u64) -> Result<(), Error> {
-    let failed = |error| Error::Failed(format!("no free port on loopback: {error}"));
-    let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
-    for listener in listeners.collect::<Result<Vec<_>, _>>().map_err(failed)? {
-        println!("{}", listener.local_addr().map_err(failed)?.port());
-    }
-    Ok(())
 }
 
 /// Waits until all `members` reply and one of them leads, and returns that one.
