@@ -119,17 +119,6 @@ def take(page, *steps):
         expect(page.locator("#path li")).not_to_have_count(count)
 
 
-def link_of_release_0_7_opens_its_steps(page, directory):
-    link = (Path(__file__).parents[2] / "models/tests/releases/b8027e3/link.txt").read_text().strip()
-    with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
-        page.goto(address + link)
-        expect(page.locator("#notice")).to_have_text("all steps of the link are possible")
-        expect(page.locator("#path .chosen")).to_have_text(re.compile(r"c1 receives .*\ba\b"))
-        expect(page.locator("#nodes td:nth-of-type(1)")).to_have_text(["down", "leader", "follower"])
-        page.locator("#watch").click()
-        expect(page.locator("#n1 .role")).to_have_text("leader")
-
-
 def link_of_release_0_8_opens_its_scenario(page, directory):
     link = (Path(__file__).parents[2] / "models/tests/releases/0.8/link.txt").read_text().strip()
     with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
@@ -407,7 +396,6 @@ with sync_playwright() as playwright:
         other_bounds_are_searched_on_request,
         link_opens_the_counterexample_at_its_faulty_step,
         printed_command_opens_the_last_step_of_a_counterexample,
-        link_of_release_0_7_opens_its_steps,
         link_of_release_0_8_opens_its_scenario,
         split_with_writes_on_both_sides_heals_in_six_clicks,
         each_lesson_plays_to_its_end,

@@ -12,7 +12,6 @@ pub mod object;
 pub mod objects;
 #[doc(hidden)]
 pub mod page;
-mod shorten;
 #[doc(hidden)]
 pub mod smallest;
 mod specification;

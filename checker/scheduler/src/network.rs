@@ -25,8 +25,7 @@ pub struct Network {
     packets: VecDeque<Vec<u8>>,
     /// See [`take_datagram_count`](crate::guest::take_datagram_count).
     pub datagrams: i64,
-    /// See [`Options::has_dead_peers`](crate::Options::has_dead_peers).
-    pub dead_peers: Option<DeadPeers>,
+    pub dead_peers: DeadPeers,
     /// The sequence number of the last SYN, by addresses and ports.
     syns: HashMap<[u8; 12], [u8; 4]>,
     buffer: Vec<u8>,
@@ -87,9 +86,8 @@ impl Network {
         if packet[0] >> 4 != 4 || self.is_repeated_syn(packet) == Some(true) {
             return None;
         }
-        if let Some(peers) = &mut self.dead_peers
-            && !peers.admit(from.into(), to.into(), packet, now)
-        {
+        let peers = &mut self.dead_peers;
+        if !peers.admit(from.into(), to.into(), packet, now) {
             if peers.connections.has_power(from.into()) && !peers.connections.has_power(to.into()) {
                 watcher(Event::Sent, packet);
             }
@@ -101,8 +99,7 @@ impl Network {
 
     /// Returns whether there were any.
     fn send_resets(&mut self, watcher: Watcher<'_>) -> bool {
-        let Some(peers) = &mut self.dead_peers else { return false };
-        let resets = peers.connections.take_resets();
+        let resets = self.dead_peers.connections.take_resets();
         for Reset { packet, is_local } in &resets {
             if *is_local {
                 self.deliver(packet);

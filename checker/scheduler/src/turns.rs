@@ -14,7 +14,7 @@ const TURN_MAX: u32 = 40;
 
 /// See [`crate::run`].
 pub fn run(guest: Command, options: Options) -> io::Result<Summary> {
-    let filters = calls::table::filters(options.has_dead_peers);
+    let filters = calls::table::filters();
     let mut world = World::start(guest, options, &filters)?;
     sys::trap_instructions(true);
     let ran = take_turns(&mut world);

@@ -77,7 +77,7 @@ fn is_lost_update(violation: &Violation) -> bool {
 fn anomaly(violation: &Violation) -> Option<Anomaly> {
     match violation {
         Violation::Observation(observation) => Some(observation.anomaly),
-        Violation::Cycle(_) | Violation::Counterexample(_) => None,
+        _ => None,
     }
 }
 

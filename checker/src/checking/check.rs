@@ -43,7 +43,7 @@ impl<'a> CheckedFile<'a> {
             && !settings.files.is_empty()
             && (verdicts.have_all_writes_failed()
                 || writes::have_all_failed(&history, |changed| is_legal(settings, changed)));
-        let unchecked = notes::unchecked(settings, &history.events);
+        let unchecked = notes::unchecked(settings, &history.notes);
         let verdict = match &unchecked {
             Some(_) => verdict.max(Verdict::Unknown),
             None if lacks_writes => Verdict::Vacuous,

@@ -1,7 +1,7 @@
 //! Checks objects that promise less than linearizability.
 
 use quorate_consistency::history::{History, Rank, ReadError, Value};
-use quorate_consistency::objects::{ClassifiedVerdict as OfKey, Kind, Tally, Weak, final_reads};
+use quorate_consistency::objects::{Kind, Tally, Verdict as OfKey, Weak, final_reads};
 
 use super::keys::{Keys, Remarks};
 use super::objects::{self, Object};
@@ -27,7 +27,7 @@ pub(super) fn check(
         history.objects.len(),
         |at, bounds| {
             let object = &history.objects[at];
-            let finals = final_reads(object, &history.events, settings.final_phase);
+            let finals = final_reads(object, history, settings.final_phase);
             model.check(object, &history.values, initial.unwrap_or(0), &finals, bounds)
         },
         |checked| objects::is_late(&checked.verdict),

@@ -1,9 +1,10 @@
 //! Lists the events of the nemesis that may have caused a violation.
 
 use quorate_consistency::explain::{faults_around, faults_between, last_proof};
-use quorate_consistency::history::{Fault, History, NemesisEvent, Rank};
+use quorate_consistency::history::{Fault, History, Rank};
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 
 use super::Violation;
 
@@ -22,11 +23,11 @@ pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
         None => faults_around(history, &violation.operations),
     };
     let (omitted, shown) = events.split_at(first_shown(&events));
-    let mut lines = Vec::from_iter(shown.iter().map(|event| describe(history, event.fault)));
+    let mut lines = Vec::from_iter(shown.iter().map(|event| describe(history, event)));
 
     if let Some((rank, sentence)) = last_sign_of_data(history, violation) {
         let line = time_prefix(history, history.events.time(rank)) + &sentence;
-        let position = events.partition_point(|event| event.fault.before <= rank);
+        let position = events.partition_point(|event| event.before <= rank);
         // It helps only if the data has outlasted a fault.
         if position > 2 {
             lines.insert(position.saturating_sub(omitted.len()), line);
@@ -41,7 +42,7 @@ pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
 }
 
 /// The index of the first event to print.
-fn first_shown(events: &[NemesisEvent<'_>]) -> usize {
+fn first_shown(events: &[&Fault]) -> usize {
     let starts = Vec::from_iter((0..events.len()).filter(|&index| events[index].is_start()));
     let first = if starts.len() > FAULTS_MAX { starts[starts.len() - FAULTS_MAX] } else { 0 };
     first.max(events.len().saturating_sub(EVENTS_MAX))
@@ -61,8 +62,7 @@ pub fn last_sign_of_data(history: &History, violation: &Violation) -> Option<(Ra
 
 fn describe(history: &History, fault: &Fault) -> String {
     let what = fault.what.replace(char::is_whitespace, " ");
-    let what: String = printable(&what).chars().take(FAULT_CHARS_MAX).collect();
-    time_prefix(history, fault.time) + &what
+    time_prefix(history, fault.time) + &shortened(&printable(&what), FAULT_CHARS_MAX)
 }
 
 fn time_prefix(history: &History, time: Option<i64>) -> String {

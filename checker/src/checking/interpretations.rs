@@ -118,7 +118,7 @@ fn with_initial(
 fn check_again(mut settings: Settings, history: History, took: Duration) -> Option<Verdict> {
     let time = (2 * took).max(Duration::from_secs(2));
     settings.bounds.time = Some(settings.bounds.time.map_or(time, |given| given.min(time)));
-    settings.ignored_fields = history.events.notes().unchecked_results.keys().cloned().collect();
+    settings.ignored_fields = history.notes.unchecked_results.keys().cloned().collect();
     let verdict = check_history(&settings, history, "").ok()?.verdict;
     matches!(verdict, Verdict::Valid | Verdict::Vacuous).then_some(verdict)
 }

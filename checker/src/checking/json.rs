@@ -54,7 +54,7 @@ pub fn write_line(out: &mut impl Write, line: &Json) -> io::Result<()> {
 pub(super) fn add_loss(history: &History, violation: &Violation, json: &mut Json) {
     let Some((write, read)) = violation.loss() else { return };
     let faults = faults_between(history, write, read).into_iter();
-    let faults = faults.map(|event| json!({ "time": event.fault.time, "what": event.fault.what }));
+    let faults = faults.map(|event| json!({ "time": event.time, "what": event.what }));
     json["lost"] = json!({
         "write": operation(history, write),
         "read": operation(history, read),

@@ -101,7 +101,7 @@ impl ValueEnum for Model {
 
 /// The weak model that was requested, or that the functions of `history` imply.
 pub(super) fn weak(requested: Option<Model>, history: &History) -> Option<Weak> {
-    match (requested, history.events.workload()) {
+    match (requested, history.workload) {
         (Some(Model::Weak(model)), _) => Some(model),
         (None, Some(Workload::Broadcast)) => Some(Weak::Broadcast),
         (None, Some(Workload::UniqueIds)) => Some(Weak::UniqueIds),

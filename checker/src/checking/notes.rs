@@ -1,6 +1,6 @@
 //! Adds to a verdict what the reader decided, and the names of clients.
 
-use quorate_consistency::history::{Events, Shown};
+use quorate_consistency::history::{Events, History, Notes, Shown};
 use quorate_harness::client::Mistake;
 use quorate_terminal::counted;
 use serde_json::{Value as Json, json};
@@ -15,8 +15,8 @@ use crate::terminal::typed;
 const FIELDS_MAX: usize = 5;
 
 /// The decisions of the reader, as parts of the line with the verdict.
-pub fn of_reading(events: &Events) -> Vec<String> {
-    let (notes, mut parts) = (events.notes(), Vec::new());
+pub fn of_reading(history: &History) -> Vec<String> {
+    let (notes, mut parts) = (&history.notes, Vec::new());
     if notes.is_ordered_by_time {
         parts.push(String::from("ordered by time"));
     }
@@ -24,7 +24,7 @@ pub fn of_reading(events: &Events) -> Vec<String> {
         let operations = counted(notes.overlapping, "op");
         parts.push(format!("{operations} too close to others to keep the order of the client"));
     }
-    let results = unchecked_results(events);
+    let results = unchecked_results(notes);
     if !results.is_empty() {
         parts.push(format!("results not checked: {} (see --model PROGRAM)", listed(&results)));
     }
@@ -36,7 +36,7 @@ pub fn of_reading(events: &Events) -> Vec<String> {
 
 /// The reason for the verdict *unknown*, if no model has checked some results, and neither the user nor the
 /// format has declared their fields as ignorable.
-pub fn unchecked(settings: &Settings, events: &Events) -> Option<Undecided> {
+pub fn unchecked(settings: &Settings, notes: &Notes) -> Option<Undecided> {
     if let Some(Mistake { first, remedy, .. }) = &settings.client_mistake {
         let sentence = format!("the history lacks results, or has wrong ones: {first}");
         return Some(Undecided {
@@ -45,7 +45,7 @@ pub fn unchecked(settings: &Settings, events: &Events) -> Option<Undecided> {
             advice: format!("; {remedy}"),
         });
     }
-    let mut results = events.notes().unchecked_results.clone();
+    let mut results = notes.unchecked_results.clone();
     results.retain(|name, _| !settings.ignored_fields.contains(name));
     let line = results.values().min()?;
     let names = Vec::from_iter(results.keys().cloned());
@@ -62,16 +62,16 @@ pub fn unchecked(settings: &Settings, events: &Events) -> Option<Undecided> {
 }
 
 /// The names of all results that were not checked, whether or not they are ignorable.
-fn unchecked_results(events: &Events) -> Vec<String> {
-    let declared = events.notes().ignored_by_format.iter().map(|name| name.to_string());
-    declared.chain(events.notes().unchecked_results.keys().cloned()).collect()
+fn unchecked_results(notes: &Notes) -> Vec<String> {
+    let declared = notes.ignored_by_format.iter().map(|name| name.to_string());
+    declared.chain(notes.unchecked_results.keys().cloned()).collect()
 }
 
 /// Adds the notes that apply to `line`, the JSON object of the file, and names its clients.
 pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
-    let (events, notes) = (&checked.history.events, checked.history.events.notes());
+    let (events, notes) = (&checked.history.events, &checked.history.notes);
     name_clients(events, line);
-    let results = unchecked_results(events);
+    let results = unchecked_results(notes);
     let unchecked = checked.unchecked.as_ref().filter(|_| checked.verdict == Verdict::Unknown);
     let fields = [
         ("ordered_by_time", notes.is_ordered_by_time.then_some(json!(true))),

@@ -7,8 +7,7 @@ use quorate_consistency::history::objects::{Data, Function};
 use quorate_consistency::history::{History, Rank, ReadError, Value, total};
 use quorate_consistency::linearizability::{Bounds, Limit};
 use quorate_consistency::objects::{
-    Causes, Classified, ClassifiedVerdict as OfKey, Kind, Opening, check_opened, check_with_causes,
-    final_reads,
+    Causes, Kind, Opening, Verdict as OfKey, Violation, check_from, check_opened, final_reads,
 };
 use serde_json::{Value as Json, json};
 
@@ -38,10 +37,10 @@ pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Objec
         let mut omitted = Causes::new();
         let verdict = match &opening {
             Some(opening) => {
-                let finals = final_reads(object, &history.events, settings.final_phase);
+                let finals = final_reads(object, history, settings.final_phase);
                 check_opened(opening, object, values, &finals, bounds, &mut omitted)
             }
-            None => check_with_causes(kind, object, values, initial, bounds, &mut omitted),
+            None => check_from(kind, object, values, initial, bounds, &mut omitted),
         };
         verdict.map(|verdict| (verdict, omitted))
     };
@@ -94,7 +93,7 @@ fn opening(settings: &Settings) -> Option<Opening> {
 
 impl KeyType for Object {
     type Witness = Option<Vec<Rank>>;
-    type Violation = Classified;
+    type Violation = Violation;
 
     fn name(history: &History, at: usize) -> Option<&[u8]> {
         history.objects[at].key.as_deref()
@@ -106,23 +105,23 @@ impl KeyType for Object {
         let mut operations = history.objects.iter().flat_map(|object| &object.operations);
         !operations.any(|operation| {
             let has_result = match operation.action.function {
-                Function::Add | Function::Enqueue | Function::Transfer => false,
                 Function::Read => operation.action.data != Data::Nil,
-                Function::Dequeue | Function::Drain | Function::Acquire | Function::Release => true,
+                Function::Acquire | Function::Release => true,
+                function => function.returns_data(),
             };
             has_result && !operation.is_indeterminate()
         })
     }
 
-    fn cause(found: &Classified) -> &'static str {
+    fn cause(found: &Violation) -> &'static str {
         found.cause.name()
     }
 
-    fn shows_at(found: &Classified) -> Rank {
-        verdicts::shows_at(&found.violation.operations)
+    fn shows_at(found: &Violation) -> Rank {
+        verdicts::shows_at(&found.operations)
     }
 
-    fn explain(history: &History, at: usize, found: &Classified) -> verdicts::Violation {
+    fn explain(history: &History, at: usize, found: &Violation) -> verdicts::Violation {
         let violation = quorate_consistency::explain::add_failed_insertion(
             history,
             &history.objects[at],
@@ -137,12 +136,11 @@ impl KeyType for Object {
             .explained(found.explanation.as_ref())
     }
 
-    fn violation_json(history: &History, _: usize, found: &Classified) -> Json {
-        let violation = &found.violation;
-        let operations = violation.operations.iter().map(|row| operation(history, row));
+    fn violation_json(history: &History, _: usize, found: &Violation) -> Json {
+        let operations = found.operations.iter().map(|row| operation(history, row));
         let mut json = json!({
             "cause": found.cause.name(),
-            "sentence": violation.sentence,
+            "sentence": found.sentence,
             "operations": operations.collect::<Vec<Json>>(),
         });
         if let Some(explanation) = &found.explanation {
@@ -193,12 +191,12 @@ fn kind_of(history: &History) -> Kind {
     }
     let mut kinds = operations.filter_map(|operation| {
         match (operation.action.function, &operation.action.data) {
-            (Function::Add, _) | (Function::Read, Data::Nil) => None,
             (Function::Read, Data::One(_)) => Some(Kind::Counter),
             (Function::Read, Data::Many(_)) => Some(Kind::Set),
             (Function::Read, Data::Map(_)) | (Function::Transfer, _) => Some(Kind::Bank),
             (Function::Acquire | Function::Release, _) => Some(Kind::Mutex),
             (Function::Enqueue | Function::Dequeue | Function::Drain, _) => Some(Kind::Queue),
+            _ => None,
         }
     });
     kinds.next().unwrap_or(Kind::Set)

@@ -86,7 +86,7 @@ fn facts(settings: &Settings, checked: &CheckedFile<'_>) -> String {
         parts.push(format!("the clock went back {events}, so only the order of the lines counts"));
     }
     parts.extend(settings.notes.iter().cloned());
-    parts.extend(notes::of_reading(&checked.history.events));
+    parts.extend(notes::of_reading(&checked.history));
     parts.push(format!("{} ms", checked.took.as_millis()));
     parts.extend(settings.switches.iter().cloned());
     parts.join(" · ")

@@ -14,7 +14,7 @@ use quorate_consistency::explain::explain_impasse;
 use quorate_consistency::explain::transactions::Explainer;
 use quorate_consistency::history::{History, Nil, ReadError};
 use quorate_consistency::linearizability::{Bounds, Unproven};
-use quorate_consistency::transactions::{Checked, Level, Moment, Status, check_with_impasse};
+use quorate_consistency::transactions::{Checked, Level, Moment, Status, Violation, check_for};
 use serde_json::{Map, Value as Json, json};
 
 use super::json::{add_loss, write_open};
@@ -72,11 +72,16 @@ fn check_and_explain(
 ) -> Result<(Checked, Option<Explanation>), Unproven> {
     let started = Instant::now();
     let bounds = settings.bounds_left();
-    let (checked, impasse) = check_with_impasse(explainer.transactions, Some(level), &bounds)?;
+    let checked = check_for(explainer.transactions, level, &bounds)?;
+    let impasse = checked.violations.iter().find_map(|violation| match violation {
+        Violation::NoOrder(impasse) => Some(impasse),
+        _ => None,
+    });
     let time = bounds.time.map(|time| time.saturating_sub(started.elapsed()));
     let explanation =
         impasse.map(|impasse| explain_impasse(explainer, impasse, &Bounds { time, ..bounds }));
-    Ok((checked, explanation.transpose()?))
+    let explanation = explanation.transpose()?;
+    Ok((checked, explanation))
 }
 
 impl Verdicts for Found {

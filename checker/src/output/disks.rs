@@ -15,7 +15,7 @@ const LINES_MAX: usize = 8;
 /// Describes the power loss of each node that is the likeliest cause of the failure. If that of the `failed`
 /// node has undone something, the others are left out.
 pub(super) fn likely_causes(disks: &Disks, plan: &Plan, failed: Option<u16>) -> Vec<String> {
-    let is_strict = plan.target.hosts().disk.unwrap_or_default() == Rules::Strict;
+    let is_strict = plan.target.disk().unwrap_or_default() == Rules::Strict;
     let describe = |PowerLoss { time_ns, node, call, undone, disk }: &PowerLoss| {
         let call = call.as_ref().map_or(String::new(), |call| format!(", interrupted: {call}"));
         let mut lines = vec![format!(

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
-use crate::checking::{self, CheckedFile};
+use crate::checking;
 use crate::storage::{Calls, Expectation, Results, RuleWithRemedy, ServiceOutage, StoredFinding};
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding};
@@ -80,7 +80,7 @@ impl Output<'_> {
 
     /// Writes all files but the report. `calls`: the record of a deterministic run.
     pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
-        let Output { plan, dir, record, checked, .. } = self;
+        let Output { plan, dir, record, .. } = self;
         let mut json = results.json(&plan.all_functions());
         if !record.ignored.is_empty() {
             json["ignored"] = json!(record.ignored);
@@ -94,9 +94,6 @@ impl Output<'_> {
         json["client_mistakes"] = json!(record.client_mistakes);
         for (key, value) in json!(record.disks).as_object().into_iter().flatten() {
             json[key] = value.clone();
-        }
-        if let Some(checked) = checked {
-            json["live"] = live(checked);
         }
         if let Some(calls) = calls {
             json["deterministic"] = json!(calls);
@@ -146,12 +143,4 @@ impl Output<'_> {
             remedy: Some(remedy),
         }
     }
-}
-
-/// The value of the key `live` in `results.json`. `impossible` has the first violation, if there is
-/// one. `kept` is always 0; scripts for release 0.1 may read it.
-fn live(checked: &CheckedFile<'_>) -> Json {
-    let first = checked.first_violation();
-    let first = first.map(|what| json!({ "time_ns": checked.shows_at_ns(), "what": what }));
-    json!({ "impossible": first.as_slice(), "kept": 0 })
 }

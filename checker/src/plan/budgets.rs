@@ -139,7 +139,7 @@ pub(crate) fn volume(plan: &Plan) -> Volume {
     let entry_bytes =
         OVERHEAD_BYTES + load.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
     // Every second client only reads, but a transaction has several writes.
-    let probes = if load.has_probes && !faults.kinds.is_empty() { probe_rate(plan) } else { 0 };
+    let probes = if load.has_probes() && !faults.kinds.is_empty() { probe_rate(plan) } else { 0 };
     let writes = (u64::from(peak_rate(plan)) + probes) * load.time_limit().as_secs();
     let written_bytes = writes.saturating_mul(entry_bytes);
     let has_fixed_keys = load.workload.is_basic && load.workload.values == Values::Replaced;

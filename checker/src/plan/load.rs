@@ -30,9 +30,6 @@ pub struct Load {
     pub background_bytes_max: Option<usize>,
     /// Whether the load ends after the first violation: as soon as no fault is active, or soon in a search.
     pub ends_at_violation: bool,
-    /// Whether probes ask where the clients have not.
-    pub has_probes: bool,
-    pub endings: Endings,
 }
 
 #[derive(Clone, Debug)]
@@ -47,15 +44,6 @@ pub enum LoadKind {
 pub struct AsMaelstrom {
     /// Operations per second, with random pauses; 0 means none. It replaces [`Load::rate`].
     pub rate: f64,
-}
-
-/// Which of the test commands that end a run take place.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Endings {
-    #[default]
-    All,
-    /// The seed selects one.
-    One,
 }
 
 impl Default for LoadKind {
@@ -83,6 +71,11 @@ impl Load {
             LoadKind::Phased(_) => (self.rate > 0).then_some(self.rate.into()),
             LoadKind::Maelstrom(AsMaelstrom { rate }) => Some(rate),
         }
+    }
+
+    /// Whether probes ask where the clients have not.
+    pub fn has_probes(&self) -> bool {
+        !self.is_maelstrom_test()
     }
 
     /// Whether the run follows the rules of `maelstrom test`.

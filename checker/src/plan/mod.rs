@@ -49,7 +49,7 @@ pub(crate) use faults::{
     Drawn, FaultSource, Faults, Patient, SearchSeed, Selection, Written, latency_of_operation,
 };
 use faults::{draw, selection};
-pub(crate) use load::{AsMaelstrom, Endings, Load, LoadKind, is_pinned};
+pub(crate) use load::{AsMaelstrom, Load, LoadKind, is_pinned};
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
 pub(crate) use policy::known::KnownCauses;
 pub(crate) use policy::parts::*;
@@ -59,7 +59,7 @@ pub(crate) use policy::{
 pub use properties::DEFAULT_STORE;
 pub(crate) use purpose::{Determinism, OriginalRun, Purpose, Time};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
-pub(crate) use target::{Deployment, Hosts, Target};
+pub(crate) use target::{Deployment, Target};
 pub(crate) use test::{Mode, RequestedFaults, SeedCommand, Test, with_schedule_name};
 pub(crate) use test_json::is_default;
 

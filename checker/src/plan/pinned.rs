@@ -27,9 +27,7 @@ fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Plan> {
 /// A hash of the stored plan, without what depends on the release or on this machine.
 fn hash_of(plan: &Plan) -> String {
     let mut stored = plan.json();
-    for field in
-        ["has_one_ending", "has_dead_peers", "has_claims", "has_probes", "has_roles", "format"]
-    {
+    for field in ["has_claims", "format"] {
         stored.as_object_mut().expect("a map").remove(field);
     }
     if !plan.time.is_virtual() {
@@ -37,9 +35,6 @@ fn hash_of(plan: &Plan) -> String {
         for field in ["is_all", "has_opening", "is_shrinking", "node_bin"] {
             stored.as_object_mut().expect("a map").remove(field);
         }
-    }
-    if let Some(search) = stored.get_mut("search") {
-        search.as_object_mut().expect("a map").remove("renews_audit_clients");
     }
     stored["version"].take();
     stored["system"] = json!(plan.target.description().map(|system| (&system.name, &system.set)));

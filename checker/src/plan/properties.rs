@@ -151,7 +151,7 @@ impl Plan {
 
     /// Whether the nodes need disks that the checker simulates.
     pub fn has_disks(&self) -> bool {
-        self.target.hosts().disk.is_some()
+        self.target.disk().is_some()
             || self.faults.kinds.iter().any(|kind| kind.needs == Needs::Disks)
     }
 

@@ -33,54 +33,42 @@ pub enum Deployment {
         node_bin: Option<PathBuf>,
         /// The limits in the cluster file, if a search has drawn them.
         limits: BTreeMap<String, u64>,
-        hosts: Hosts,
+        /// The rules of the disks, if these are simulated whatever the faults are.
+        disk: Option<Rules>,
     },
     /// The checker starts the nodes of a description.
     Described {
         source: Source,
-        /// Whether faults and verdicts distinguish the roles of the description.
-        has_roles: bool,
         /// Whether the only node runs directly on this machine, which offers no sandbox.
         without_sandbox: bool,
-        hosts: Hosts,
+        disk: Option<Rules>,
     },
     /// The user runs the nodes. `client`: the description of their client; `None` for Quorate.
     Running { cluster: RunningCluster, client: Option<Source> },
 }
 
-/// The machines that the checker simulates for its nodes.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Hosts {
-    /// The rules of the disks, if these are simulated whatever the faults are.
-    pub disk: Option<Rules>,
-    /// Whether a host without power is silent, and the timeouts of TCP work in virtual time.
-    pub has_dead_peers: bool,
-}
-
 impl Default for Deployment {
     fn default() -> Deployment {
-        Deployment::local(None, None, Hosts::default())
+        Deployment::local(None, None, None)
     }
 }
 
 impl Deployment {
-    /// The nodes of a description, without roles, or else those of Quorate.
+    /// The nodes of a description, or else those of Quorate.
     pub fn local(
         description: Option<Source>,
         node_bin: Option<PathBuf>,
-        hosts: Hosts,
+        disk: Option<Rules>,
     ) -> Deployment {
         match description {
-            Some(source) => {
-                Deployment::Described { source, has_roles: false, without_sandbox: false, hosts }
-            }
-            None => Deployment::Quorate { node_bin, limits: BTreeMap::new(), hosts },
+            Some(source) => Deployment::Described { source, without_sandbox: false, disk },
+            None => Deployment::Quorate { node_bin, limits: BTreeMap::new(), disk },
         }
     }
 }
 
 impl Target {
-    /// Nodes that the checker starts, with all that it can simulate. `description`: `None` for Quorate.
+    /// Nodes that the checker starts. `description`: `None` for Quorate.
     pub fn local(
         description: Option<Source>,
         node_bin: Option<PathBuf>,
@@ -88,12 +76,7 @@ impl Target {
         nodes: u16,
         partitions: u32,
     ) -> Target {
-        let mut deployment =
-            Deployment::local(description, node_bin, Hosts { disk, has_dead_peers: true });
-        if let Deployment::Described { source, has_roles, .. } = &mut deployment {
-            *has_roles = !source.roles(nodes).is_empty();
-        }
-        Target { deployment, nodes, partitions }
+        Target { deployment: Deployment::local(description, node_bin, disk), nodes, partitions }
     }
 
     /// `None` for Quorate.
@@ -129,10 +112,11 @@ impl Target {
         }
     }
 
-    pub fn hosts(&self) -> Hosts {
+    /// The rules of the disks, if these are simulated whatever the faults are.
+    pub fn disk(&self) -> Option<Rules> {
         match self.deployment {
-            Deployment::Quorate { hosts, .. } | Deployment::Described { hosts, .. } => hosts,
-            Deployment::Running { .. } => Hosts::default(),
+            Deployment::Quorate { disk, .. } | Deployment::Described { disk, .. } => disk,
+            Deployment::Running { .. } => None,
         }
     }
 
@@ -142,7 +126,7 @@ impl Target {
     }
 
     pub fn has_roles(&self) -> bool {
-        matches!(self.deployment, Deployment::Described { has_roles: true, .. })
+        !self.roles().is_empty()
     }
 
     pub fn is_without_sandbox(&self) -> bool {
@@ -151,7 +135,7 @@ impl Target {
 
     pub fn roles(&self) -> Roles {
         match &self.deployment {
-            Deployment::Described { source, has_roles: true, .. } => source.roles(self.nodes),
+            Deployment::Described { source, .. } => source.roles(self.nodes),
             _ => Roles::default(),
         }
     }
@@ -210,7 +194,7 @@ impl Target {
         let uses_pipes = |source: &Source| {
             (source.is_embedded() && self.nodes == 1) || source.maelstrom().is_some()
         };
-        self.hosts().has_dead_peers && !self.description().is_some_and(uses_pipes)
+        !self.is_running() && !self.description().is_some_and(uses_pipes)
     }
 
     /// The built-in kind that a fault of a running cluster names as its alias; otherwise `kind` itself.
@@ -240,9 +224,7 @@ impl Target {
             (Deployment::Running { client, .. }, description) => *client = description,
             (Deployment::Described { source, .. }, Some(description)) => *source = description,
             (Deployment::Quorate { .. }, None) => {}
-            (_, description) => {
-                self.deployment = Deployment::local(description, None, self.hosts())
-            }
+            (_, description) => self.deployment = Deployment::local(description, None, self.disk()),
         }
     }
 
@@ -252,17 +234,17 @@ impl Target {
         }
     }
 
-    pub(super) fn set_disk(&mut self, disk: Option<Rules>) {
-        if let Deployment::Quorate { hosts, .. } | Deployment::Described { hosts, .. } =
+    pub(super) fn set_disk(&mut self, rules: Option<Rules>) {
+        if let Deployment::Quorate { disk, .. } | Deployment::Described { disk, .. } =
             &mut self.deployment
         {
-            hosts.disk = disk;
+            *disk = rules;
         }
     }
 
     /// Simulates the disks whatever the faults are, with the rules that they would have.
     pub(super) fn keep_disks(&mut self) {
-        self.set_disk(Some(self.hosts().disk.unwrap_or_default()));
+        self.set_disk(Some(self.disk().unwrap_or_default()));
     }
 
     pub(super) fn set_without_sandbox(&mut self, lacks_sandbox: bool) {

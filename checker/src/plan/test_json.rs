@@ -1,32 +1,17 @@
 //! Converts a [`Plan`] from and to the contents of `test.json`, in all its formats.
 //!
-//! The file is flat, so it can state what no plan can be. Such a file is refused here. This is also the only code
-//! that knows what an earlier release did: a key that the release lacked has the default that gives its behaviour.
-//!
-//! | key | first in | without it |
-//! |---|---|---|
-//! | `has_one_ending` | 0.5 | all test commands that end a run take place |
-//! | `search.style` | 0.5 | the data is not checked between storms |
-//! | `has_dead_peers` | 0.6 | a host without power resets its connections |
-//! | `has_roles` | 0.6 | only the templates of a description distinguish its roles |
-//! | `search.renews_audit_clients` | 0.6 | an audit first tries the client programs of the previous one |
-//! | `has_claims` | 0.7 | the run must at most kill each node |
-//! | `has_probes` | 0.8 | no probes; the faults of a running cluster lack their aliases |
-//! | `search.patient` | 0.8 | all clients have the usual timeouts |
-//! | `is_whole_test` | 0.9 | the run needs no log for its alarms, and no reached assertion |
+//! The file is flat, so it can state what no plan can be. Such a file is refused here. A run of an earlier release
+//! is replayed by today's rules: the keys with which that release switched on what every run now has are ignored.
 //!
 //! To store a new option, add its field to [`Stored`] with a default, and to both conversions. An earlier program ignores
-//! a key that it does not know. So if the option changes a run, also add a row to [`Stored::format`].
+//! a key that it does not know. So if the option changes a run, also raise [`FORMAT`].
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
 use quorate_consistency::transactions::Level;
-use quorate_harness::faults::kinds::cpu::CPU;
-use quorate_harness::faults::{
-    Aim, Condition, Directive, FaultRequest, HealLines, Kind, Schedule, Step,
-};
+use quorate_harness::faults::{Directive, FaultRequest, HealLines, Kind, Schedule};
 use quorate_harness::nodes::CrashSelection;
 use quorate_harness::workloads::{Phases, Workload};
 use quorate_lab::budget::Budgets;
@@ -37,15 +22,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::{
-    AsMaelstrom, ClaimTests, Crash, Deployment, Determinism, Drawn, Endings, FaultSource, Faults,
-    FinalCrash, Hosts, Load, LoadKind, OriginalRun, Patient, Plan, Purpose, SearchSeed, Selection,
-    Target, Written,
+    AsMaelstrom, ClaimTests, Crash, Deployment, Determinism, Drawn, FaultSource, Faults,
+    FinalCrash, Load, LoadKind, OriginalRun, Patient, Plan, Purpose, SearchSeed, Selection, Target,
+    Written,
 };
 
-/// The latest format. Raise it only if an earlier program would misread a run, and keep reading the earlier formats.
-/// [`Stored::format`] chooses the lowest one that a run allows. A file without the number has format 1.
-/// Format 9 is first written by release 0.8.
-const FORMAT: u64 = 9;
+/// The format that this release writes. It reads all earlier ones. A file without the number has format 1.
+const FORMAT: u64 = 10;
 
 /// The version of this program, which the file contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -130,15 +113,7 @@ struct Stored {
     #[serde(default, skip_serializing_if = "is_default")]
     has_default_faults: bool,
     #[serde(default, skip_serializing_if = "is_default")]
-    has_one_ending: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    has_dead_peers: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    has_roles: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
     has_claims: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    has_probes: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     is_whole_test: bool,
 }
@@ -169,8 +144,6 @@ struct SearchKeys {
     copied_crashes: Vec<Crash>,
     #[serde(default, skip_serializing_if = "is_default")]
     ends_at_timeout: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    renews_audit_clients: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     patient: Option<Patient>,
 }
@@ -203,9 +176,8 @@ impl Plan {
 
     /// The contents of the file.
     pub(crate) fn json(&self) -> Json {
-        let stored = Stored::of(self.clone());
-        let mut json = serde_json::to_value(&stored).expect("all keys are text");
-        json["format"] = stored.format().into();
+        let mut json = serde_json::to_value(Stored::of(self.clone())).expect("all keys are text");
+        json["format"] = FORMAT.into();
         json["version"] = VERSION.into();
         json
     }
@@ -213,15 +185,6 @@ impl Plan {
     /// The version of the checker that has written these contents, unless it is this one.
     pub(crate) fn other_version(json: &Json) -> Option<&str> {
         json["version"].as_str().filter(|version| *version != VERSION)
-    }
-
-    /// Adds what a replay needs, and what the release of the run did not store.
-    pub(super) fn add_unstored(&mut self) {
-        if let Deployment::Running { cluster, .. } = &mut self.target.deployment
-            && !self.load.has_probes
-        {
-            cluster.faults.restore_aliases();
-        }
     }
 }
 
@@ -267,9 +230,7 @@ impl Stored {
             node_bin: target.node_bin().map(PathBuf::from),
             nodes: target.nodes,
             partitions: target.partitions,
-            disk: target.hosts().disk,
-            has_dead_peers: target.hosts().has_dead_peers,
-            has_roles: target.has_roles(),
+            disk: target.disk(),
             without_sandbox: target.is_without_sandbox(),
 
             phases,
@@ -283,8 +244,6 @@ impl Stored {
             value_bytes: load.value_bytes,
             background_bytes_max: load.background_bytes_max,
             ends_at_violation: load.ends_at_violation,
-            has_probes: load.has_probes,
-            has_one_ending: load.endings == Endings::One,
 
             nemesis: faults.kinds,
             requests: faults.requests,
@@ -308,7 +267,7 @@ impl Stored {
     /// Fails if two keys exclude each other, or one lacks another.
     ///
     /// A run that was derived from another may have kept keys that have no effect in it: `node_bin` or `search.limits`
-    /// beside a description, `has_roles` without one, and `heal_lines` in a survey. The plan leaves these out.
+    /// beside a description, and `heal_lines` in a survey. The plan leaves these out.
     fn check_consistency(&self) -> Result<(), String> {
         let running = ("running", self.running.is_some());
         let search = ("search", self.search.is_some());
@@ -318,14 +277,12 @@ impl Stored {
         let default = ("has_default_faults", self.has_default_faults);
         let opening = ("has_opening", self.has_opening);
         let targeted = ("chosen_ms", !self.chosen_ms.is_empty());
-        let roles = ("has_roles", self.has_roles);
         let no_sandbox = ("without_sandbox", self.without_sandbox);
         let deterministic = ("deterministic", self.deterministic.is_some());
         let disk = ("disk", self.disk.is_some());
-        let dead_peers = ("has_dead_peers", self.has_dead_peers);
 
         let exclusions = [
-            (running, &[deterministic, search, maelstrom, disk, dead_peers, roles, no_sandbox][..]),
+            (running, &[deterministic, search, maelstrom, disk, no_sandbox][..]),
             (search, &[written, maelstrom, all, default, opening, targeted]),
             (written, &[maelstrom, all, default, opening, targeted]),
             (maelstrom, &[("phases", !self.phases.is_empty())]),
@@ -379,16 +336,13 @@ impl Stored {
             _ => Selection::Named,
         };
 
-        let hosts = Hosts { disk: self.disk, has_dead_peers: self.has_dead_peers };
-        let Stored { has_roles, without_sandbox, node_bin, .. } = self;
+        let Stored { disk, without_sandbox, node_bin, .. } = self;
         let deployment = match (self.running, self.system) {
             (Some(cluster), client) => Deployment::Running { cluster, client },
-            (None, Some(source)) => {
-                Deployment::Described { source, has_roles, without_sandbox, hosts }
-            }
+            (None, Some(source)) => Deployment::Described { source, without_sandbox, disk },
             (None, None) => {
                 let limits = self.search.as_ref().map(|search| search.limits.clone());
-                Deployment::Quorate { node_bin, limits: limits.unwrap_or_default(), hosts }
+                Deployment::Quorate { node_bin, limits: limits.unwrap_or_default(), disk }
             }
         };
         let source = if let Some(search) = self.search {
@@ -419,8 +373,6 @@ impl Stored {
                 value_bytes: self.value_bytes,
                 background_bytes_max: self.background_bytes_max,
                 ends_at_violation: self.ends_at_violation,
-                has_probes: self.has_probes,
-                endings: if self.has_one_ending { Endings::One } else { Endings::All },
             },
             faults: Faults {
                 source,
@@ -449,39 +401,6 @@ impl Stored {
             campaign: self.campaign,
         }
     }
-
-    /// The lowest format that no earlier program misreads.
-    fn format(&self) -> u64 {
-        let has_step = |is_wanted: fn(&Step) -> bool| self.schedule.steps.iter().any(is_wanted);
-        let search = self.search.as_ref().map(|search| &search.seed);
-        let is_named = |request: &FaultRequest| matches!(request.aim, Some(Aim::Named(_)));
-        let is_in_format_8 = |condition| {
-            use Condition::{NoWrites, SameLeader, Writes, WritesWithin};
-            matches!(
-                condition,
-                Writes { .. } | WritesWithin { .. } | NoWrites { .. } | SameLeader { .. }
-            )
-        };
-
-        let needs = [
-            (9, !self.directives.iter().filter_map(Directive::condition).all(is_in_format_8)),
-            (9, has_step(|step| step.fault.has_clients())),
-            (9, search.is_some_and(|search| search.patient.is_some())),
-            (8, !self.heal_lines.is_empty() || !self.directives.is_empty()),
-            (8, has_step(|step| step.fault.has_sides() || step.awaits_progress)),
-            (8, self.has_written_schedule && self.nemesis.contains(&CPU)),
-            (7, self.has_written_schedule || self.has_roles || self.requests.iter().any(is_named)),
-            (7, has_step(|step| step.trigger.is_some_and(|trigger| trigger.stays))),
-            (7, search.is_some_and(|search| !search.copied_crashes.is_empty())),
-            (6, search.is_some_and(|search| search.style.is_some())),
-            (6, self.is_shrinking && has_step(|step| step.trigger.is_some())),
-            (5, search.is_some() || !self.workload.has_clients()),
-            (4, self.running.is_some()),
-            (1, self.workload.is_basic),
-            (3, self.workload.is_of_maelstrom()),
-        ];
-        needs.into_iter().find(|(_, is_needed)| *is_needed).map_or(2, |(format, _)| format)
-    }
 }
 
 /// For keys that a file leaves out while they have their default.
@@ -497,8 +416,16 @@ mod tests {
     use crate::plan::{Policy, check_bounds, smaller};
     use crate::storage::Found;
 
-    /// Keys of `search` that switched on what every run now has.
-    const RETIRED: [&str; 2] = ["write_once_interval", "awaits_writers"];
+    /// Keys that switched on what every run now has.
+    const RETIRED: [&str; 7] = [
+        "write_once_interval",
+        "awaits_writers",
+        "renews_audit_clients",
+        "has_one_ending",
+        "has_dead_peers",
+        "has_roles",
+        "has_probes",
+    ];
 
     /// The contents of `test.json` of all samples of releases.
     fn samples() -> Vec<Json> {
@@ -524,9 +451,7 @@ mod tests {
     fn each_stored_plan_is_written_back_whole() {
         for mut stored in samples() {
             let written = Plan::from_json(stored.clone()).expect("a release wrote it").json();
-            // This release may give a plan a meaning that its own release would misread.
-            assert!(written["format"].as_u64() >= stored["format"].as_u64(), "{stored}");
-            stored["format"] = written["format"].clone();
+            stored["format"] = FORMAT.into();
             stored["version"] = VERSION.into();
             assert!(contains(&written, &stored), "{stored}\n{written}");
             assert_eq!(Plan::from_json(written.clone()).expect("it is ours").json(), written);
@@ -581,7 +506,7 @@ mod tests {
 
     #[test]
     fn mix_of_stored_plans_is_refused_in_one_line_or_loses_no_key() {
-        const WITHOUT_EFFECT: [&str; 3] = ["node_bin", "has_roles", "heal_lines"];
+        const WITHOUT_EFFECT: [&str; 2] = ["node_bin", "heal_lines"];
         let random = &mut crate::verdict::tests::seeded();
         let samples = samples();
         let mut refusals = 0;
@@ -609,7 +534,7 @@ mod tests {
             let is_derived =
                 |key: &str| ["version", "format", "is_replay", "is_shrinking"].contains(&key);
             for (key, value) in mixed.as_object().expect("a map") {
-                let is_kept = contains(&written[key], value);
+                let is_kept = RETIRED.contains(&key.as_str()) || contains(&written[key], value);
                 assert!(
                     is_kept || is_derived(key) || WITHOUT_EFFECT.contains(&key.as_str()),
                     "{key}: {mixed}"

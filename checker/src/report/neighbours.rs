@@ -108,7 +108,6 @@ fn faults<'a>(
     let rows: Vec<Row> = entries.iter().map(|entry| entry.row.clone()).collect();
     let mut faults: Vec<_> = quorate_consistency::explain::faults_around(history, &rows)
         .into_iter()
-        .map(|event| event.fault)
         .enumerate()
         .collect();
     faults.sort_by_key(|(_, fault)| distance(fault.before, marked));

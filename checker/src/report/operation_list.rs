@@ -46,7 +46,7 @@ pub(super) fn all(history: &History) -> Vec<Recorded<'_>> {
             add(one.invoke, one.complete, one.outcome == Outcome::Aborted, Source::Transaction(at));
         }
     } else if history.keys.is_empty() {
-        for one in history.events.calls() {
+        for one in &history.calls {
             add(one.invoke, one.complete, false, Source::Call(one));
         }
         for (at, object) in (0..).zip(&history.objects) {
@@ -131,21 +131,19 @@ impl Recorded<'_> {
 
 /// The call of an operation on an object, and its result if it has one.
 fn describe(done: &Done, history: &History) -> (String, Option<String>) {
-    if history.events.workload() == Some(Workload::Watch) {
+    if history.workload == Some(Workload::Watch) {
         let call = watches::Call::parse(done, &history.values).expect("the check has parsed it");
         let [call, result] = call.describe();
         return (call, Some(result));
     }
-    if history.events.workload() == Some(Workload::Kafka) {
+    if history.workload == Some(Workload::Kafka) {
         let call = kafka::Call::parse(done, &history.values).expect("the check has parsed it");
         let [call, result] = call.describe();
         return (call, Some(result));
     }
-    let call = match (history.events.workload(), done.function) {
-        (Some(Workload::Echo), _) => String::from("echo"),
-        (Some(Workload::UniqueIds), Function::Read) => String::from("generate"),
+    let call = match (history.workload, done.function) {
         (Some(Workload::Broadcast), Function::Add) => String::from("broadcast"),
-        (_, function) => format!("{function:?}").to_lowercase(),
+        (_, function) => function.name().to_owned(),
     };
     let value = |value: &Value| history.values.shown(*value).to_string();
     let text = match &done.data {
@@ -159,12 +157,8 @@ fn describe(done: &Done, history: &History) -> (String, Option<String>) {
     };
     match done.function {
         Function::Acquire | Function::Release if done.data == Data::Nil => (call, None),
-        Function::Read | Function::Dequeue | Function::Drain | Function::Acquire => {
-            (call, Some(text))
-        }
-        Function::Add | Function::Enqueue | Function::Release | Function::Transfer => {
-            (format!("{call} {text}"), None)
-        }
+        function if function.returns_data() || function == Function::Acquire => (call, Some(text)),
+        _ => (format!("{call} {text}"), None),
     }
 }
 

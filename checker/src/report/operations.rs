@@ -8,6 +8,7 @@ use std::path::Path;
 use hashbrown::HashMap;
 use quorate_consistency::history::Shown;
 use quorate_harness::workloads::commands::RUN_COMMAND;
+use quorate_terminal::shortened;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;
@@ -231,7 +232,7 @@ impl OperationTexts {
 fn reason(error: &Json) -> String {
     const CHARS_MAX: usize = 60;
     let whole = || error.to_string();
-    error[1].as_str().map_or_else(whole, String::from).chars().take(CHARS_MAX).collect()
+    shortened(&error[1].as_str().map_or_else(whole, String::from), CHARS_MAX).into_owned()
 }
 
 /// A key or a value in the format of explanations.

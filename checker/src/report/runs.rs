@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 
 use super::template;
 use crate::plan::Plan;
-use crate::storage::{Found, Label, REPORT, RESULTS, Results, SUMMARY, replace_file};
+use crate::storage::{Found, Label, REPORT, RESULTS, Results, SUMMARY, replace_file, upgrade};
 
 /// The most runs in the list; the latest ones.
 const RUNS_MAX: usize = 500;
@@ -115,9 +115,8 @@ fn start_time(name: &str) -> Option<String> {
 
 fn reason(dir: &Path) -> Option<String> {
     let results: Json = serde_json::from_slice(&fs::read(dir.join(RESULTS)).ok()?).ok()?;
-    // Runs of earlier releases have no findings.
-    let places = ["/findings/0/text", "/live/impossible/0/what", "/reasons/0"];
-    let text = places.iter().find_map(|place| results.pointer(place)?.as_str())?;
+    let text =
+        results["findings"][0]["text"].as_str().or_else(|| upgrade::first_reason(&results))?;
     Some(cut(text, REASON_CHARS_MAX))
 }
 

@@ -1,10 +1,10 @@
 //! The times in which a node did not run, because a fault had ended or paused it.
 
-use quorate_harness::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use quorate_harness::faults::kinds::pause::PAUSE;
-use quorate_harness::faults::kinds::terminate::TERMINATE;
 use quorate_harness::faults::{FaultyState, Phase};
 use quorate_harness::load::FaultRecord;
+
+use crate::storage::upgrade;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Stop {
@@ -26,7 +26,9 @@ pub(super) fn of(faults: &[FaultRecord], end_ns: u64) -> Vec<Stop> {
     for fault in faults {
         let healed_ns = fault.healed.unwrap_or(end_ns);
         let Some(struck) = &fault.struck else {
-            stops.extend(of_old_text(fault, healed_ns));
+            let (from_ns, to_ns, is_pause) = (fault.started, healed_ns, fault.kind == PAUSE);
+            let nodes = upgrade::stopped_nodes(fault).into_iter();
+            stops.extend(nodes.map(|node| Stop { node, from_ns, to_ns, is_pause }));
             continue;
         };
         for (at, Phase { from_ns, nodes, effect }) in struck.phases.iter().enumerate() {
@@ -46,24 +48,9 @@ pub(super) fn of(faults: &[FaultRecord], end_ns: u64) -> Vec<Stop> {
     stops
 }
 
-/// Releases before 0.7 name the nodes of a fault only in its text: `pause one, cut off: n3 cut off from n1 n2`.
-fn of_old_text(fault: &FaultRecord, to_ns: u64) -> Vec<Stop> {
-    // A kill of voters names the leader, which it only cuts off.
-    if ![KILL, POWER_LOSS, RESTART_ALL, TERMINATE, PAUSE].contains(&fault.kind)
-        || fault.what.starts_with("kill voters:")
-    {
-        return Vec::new();
-    }
-    let (_, targets) = fault.what.rsplit_once(": ").unwrap_or_default();
-    let (targets, _) = targets.split_once(',').unwrap_or((targets, ""));
-    let nodes = targets.split(' ').map_while(|name| name.strip_prefix('n')?.parse().ok());
-    nodes
-        .map(|node| Stop { node, from_ns: fault.started, to_ns, is_pause: fault.kind == PAUSE })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
+    use quorate_harness::faults::kinds::kill::KILL;
     use quorate_harness::faults::kinds::partition::PARTITION;
 
     use super::*;

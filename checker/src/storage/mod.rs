@@ -34,12 +34,12 @@ use crate::plan::{self, Plan};
 mod checkout;
 mod copy;
 mod determinism;
-mod final_restarts;
 mod found;
 mod label;
 pub(crate) mod passwords;
 mod replay;
 mod results;
+pub(crate) mod upgrade;
 pub(crate) mod variables;
 
 pub(crate) use copy::copy;
@@ -238,8 +238,8 @@ pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
 /// Reads a file of JSON.
 fn read<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
     let text = fs::read(file).map_err(|error| Error::io(file, error))?;
-    serde_json::from_slice(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
-        .map_err(|error| Error::malformed(file, error))
+    let text = quorate_terminal::text::decode(&text).map_err(|why| Error::malformed(file, why))?;
+    serde_json::from_str(&text).map_err(|error| Error::malformed(file, error))
 }
 
 /// Splits a line into its time, in nanoseconds after `started`, and its text. The time is `None` if
@@ -265,7 +265,10 @@ mod tests {
             let stored: serde_json::Value = read(&dir.join(TEST)).expect("it is there");
             let written = Plan::read(&dir).expect("it is valid").json();
             for (key, value) in stored.as_object().expect("a map") {
-                assert!(key == "version" || written[key] == *value, "{sample}: {key}");
+                assert!(
+                    ["version", "format"].contains(&key.as_str()) || written[key] == *value,
+                    "{sample}: {key}"
+                );
             }
         }
     }

@@ -44,6 +44,7 @@ pub(crate) fn plan_replay(
     probe: impl FnOnce(&Plan) -> Machine,
 ) -> Result<Planned, Error> {
     let dir = &replay.dir;
+    let replay = &Replay { lacks_aliases: storage::upgrade::lacks_aliases(dir), ..replay.clone() };
     let refused = |path: &Path, why: &str| Error::Replay(storage::Error::malformed(path, why));
     let mut plan = Plan::read(dir).map_err(Error::Replay)?.derive(Derived::Replay(replay));
     let mut original = plan.original.clone();

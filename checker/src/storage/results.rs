@@ -10,7 +10,7 @@ use quorate_harness::workloads::key_name;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::{Error, read};
+use super::{Error, RunDir, read, upgrade};
 use crate::exit_code::Verdict;
 use crate::verdict::disks::Disks;
 use crate::verdict::observation::{LineResult, Observation};
@@ -163,23 +163,6 @@ pub(crate) struct Cause {
     pub is_accepted: bool,
 }
 
-impl Cause {
-    /// `stored`: the name of a cause in the results of any release.
-    pub fn has_name(&self, stored: &str) -> bool {
-        // Releases up to 0.8 put lines of source code among the words, and up to 0.7 no full stop.
-        let own = self.name.trim_end_matches('.');
-        let stored = stored.trim_end_matches('.');
-        let (status, report) = stored.split_at(stored.rfind(": ").unwrap_or(0));
-        let words = report.split(' ').filter(|word| word.parse::<u32>().is_err());
-        let without_lines = format!("{status}{}", Vec::from_iter(words).join(" "));
-        match without_lines.rsplit_once(" #") {
-            // Those lines were also a part of the hash of a long report.
-            Some((start, _)) if !self.lines.is_empty() => own.starts_with(start),
-            _ => own == stored || own == without_lines,
-        }
-    }
-}
-
 /// A rule that applies to a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct StoredFinding {
@@ -278,6 +261,18 @@ impl Results {
     /// Whether the run is not valid, but only for causes that its description accepts.
     pub fn is_accepted(&self) -> bool {
         self.exit_code == 0 && self.verdict.is_accusation()
+    }
+
+    /// The restarts before the final reads that preceded the failure of the run in `dir`, each with its time. They
+    /// are no faults of the schedule, but may have caused the failure as well.
+    pub(crate) fn restarts_before_failure(&self, dir: &RunDir) -> Vec<String> {
+        let restarts = match &self.final_restarts {
+            Some(all) => all.iter().map(|(ns, restart)| (*ns, restart.to_string())).collect(),
+            None => upgrade::final_restarts(&dir.history()),
+        };
+        let failure_ns = self.failure_ns().unwrap_or(u64::MAX);
+        let earlier = restarts.into_iter().filter(|(ns, _)| *ns <= failure_ns);
+        earlier.map(|(ns, text)| format!("{:.3} s  {text}", ns as f64 / 1e9)).collect()
     }
 
     /// The time of the finding that decides the verdict, if that is known.

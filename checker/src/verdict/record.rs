@@ -389,6 +389,18 @@ pub(crate) struct FinalRestart {
     pub nodes: Vec<u16>,
 }
 
+impl FinalRestart {
+    /// The words between its kind and its nodes.
+    pub const WHEN: &str = " before the final reads: ";
+}
+
+impl std::fmt::Display for FinalRestart {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let names = Vec::from_iter(self.nodes.iter().map(|node| format!("n{node}")));
+        write!(f, "{}{}{}", self.kind, Self::WHEN, names.join(" "))
+    }
+}
+
 /// A final operation that failed in all its tries.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct FinalFailure {

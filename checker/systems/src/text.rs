@@ -1,6 +1,7 @@
 //! Text from other programs, for messages.
 
 use quorate_terminal::printable::is_unprintable;
+use quorate_terminal::without_middle;
 
 /// The most characters of such text in a message.
 const CHARS_MAX: usize = 400;
@@ -8,16 +9,8 @@ const CHARS_MAX: usize = 400;
 /// Returns `text` as one line that is safe for a terminal. Long text loses its middle.
 pub(crate) fn printable(text: impl AsRef<[u8]>) -> String {
     let text = String::from_utf8_lossy(text.as_ref());
-    let escaped = |part: &str| -> String {
-        let escape = |c| if is_unprintable(c) { c.escape_default().to_string() } else { c.into() };
-        part.chars().map(escape).collect()
-    };
-    let first = text.char_indices().nth(CHARS_MAX / 2).map(|(at, _)| at);
-    let last = text.char_indices().nth_back(CHARS_MAX / 2 - 1).map(|(at, _)| at);
-    match first.zip(last).filter(|(first, last)| first < last) {
-        Some((first, last)) => format!("{} … {}", escaped(&text[..first]), escaped(&text[last..])),
-        None => escaped(&text),
-    }
+    let escape = |c| if is_unprintable(c) { c.escape_default().to_string() } else { c.into() };
+    without_middle(&text, CHARS_MAX, CHARS_MAX / 2, CHARS_MAX / 2).chars().map(escape).collect()
 }
 
 #[cfg(test)]
@@ -30,6 +23,6 @@ mod tests {
         assert_eq!(printable(b"a\xffb"), "a\u{fffd}b");
         assert_eq!(printable("é".repeat(400)), "é".repeat(400));
         let long = format!("a{}z", "é".repeat(1_000));
-        assert_eq!(printable(long), format!("a{0} … {0}z", "é".repeat(199)));
+        assert_eq!(printable(long), format!("a{0}…{0}z", "é".repeat(199)));
     }
 }

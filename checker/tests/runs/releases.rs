@@ -306,8 +306,12 @@ fn assert_replay_keeps_the_plan_and_keys(
     // A replay belongs to no campaign.
     gone.remove("/campaign");
     // Every run has what these keys switched on.
-    gone.remove("/search/write_once_interval");
-    gone.remove("/search/awaits_writers");
+    for key in ["write_once_interval", "awaits_writers", "renews_audit_clients"] {
+        gone.remove(&format!("/search/{key}"));
+    }
+    for key in ["/has_one_ending", "/has_dead_peers", "/has_roles", "/has_probes"] {
+        gone.remove(key);
+    }
     assert!(gone.is_empty(), "{sample}: {gone:?} are gone");
     for key in ["schedule", "requests", "final_crash"] {
         assert_eq!(now[key], then[key], "{sample}: {key}");
@@ -439,7 +443,7 @@ fn seed_of_0_8_is_replayed_with_its_patient_clients_and_its_cause() {
         return;
     }
     let crash = ["causes = [\"node-exited exit status: 1: STORE PANIC two"];
-    let of_test = ["/has_probes", "/search/patient/clients", "/search/patient/wait_ms"];
+    let of_test = ["/search/patient/clients", "/search/patient/wait_ms"];
     let of_results = ["/causes/remedy", "/causes/rule", "/findings/remedy", "/has_compacted"];
     let of_record = ["/record/disks/has_compacted"];
     let kept =

@@ -194,9 +194,9 @@ fn violation_is_reported_at_once_even_if_the_run_continues() {
     said.has_once(&["checker: invalid, the run continues: key k"]);
     let results = project.results();
     assert_eq!(results["stopped_at_first"], false);
-    let first = &results["live"]["impossible"][0];
+    let first = &results["findings"][0];
     assert!(first["time_ns"].is_u64(), "{first}");
-    assert!(first["what"].as_str().is_some_and(|what| what.starts_with("key k")), "{first}");
+    assert!(first["text"].as_str().is_some_and(|text| text.contains("key k")), "{first}");
 }
 
 #[test]

@@ -306,7 +306,7 @@ fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
         let said = run(&format!("run db.toml --workload {workload} {options}"), "valid");
         project.expect(said.line_after("  check again: checker "), 0, &["valid"]);
         let test = project.plan();
-        assert_eq!((&test["workload"], &test["format"]), (&workload.into(), &2.into()));
+        assert_eq!(test["workload"], workload);
         let report = project.read("store/latest/report.html");
         let function = Workload::named(workload).expect("a workload").functions[0].name;
         report.has(&[&format!("<td>{function}</td>")]);

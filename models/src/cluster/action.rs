@@ -6,9 +6,8 @@ use quorate_core::protocol::{Envelope, NodeId};
 /// A choice of the model. All but the last are an event at one node.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum Action {
+    /// A lost message is one that never arrives.
     Deliver(Shared<Envelope>),
-    /// Only in free play. Elsewhere, a lost message is one that never arrives.
-    Lose(Shared<Envelope>),
     Elect(NodeId),
     Propose(NodeId),
     /// Like `Propose`, but the entry waits in a batch until the node's next input.
@@ -47,7 +46,7 @@ impl Action {
     /// The node that acts; none for the fair phase.
     pub fn node(&self) -> Option<NodeId> {
         match self {
-            Action::Deliver(envelope) | Action::Lose(envelope) => Some(envelope.to),
+            Action::Deliver(envelope) => Some(envelope.to),
             Action::Elect(node)
             | Action::Propose(node)
             | Action::Batch(node)
@@ -76,7 +75,6 @@ impl<M: Machine> World<M> {
     /// Adds all possible actions except the arrivals of messages to `actions`.
     pub fn local_actions<A: From<Action>>(&self, bounds: &Bounds, actions: &mut Vec<A>) {
         let left = self.left;
-        let is_random_walk = bounds.is_walk() && !bounds.is_free_play;
         let mut may = |allowed: bool, action: Action| {
             if allowed {
                 actions.push(action.into());
@@ -104,7 +102,7 @@ impl<M: Machine> World<M> {
             if left.crashes > 0 {
                 (0..=disk.unsynced_records()).for_each(|kept| may(true, Action::Crash(node, kept)));
             }
-            if is_random_walk {
+            if bounds.is_walk() {
                 may(true, Action::Read(node));
                 may(bounds.snapshot_every > 0, Action::Compact(node));
                 may(leads, Action::Batch(node));
@@ -112,17 +110,14 @@ impl<M: Machine> World<M> {
                 bounds.ids().for_each(|to| may(leads, Action::HandOver(node, Some(to))));
             }
         }
-        may(is_random_walk, Action::FairPhase);
+        may(bounds.is_walk(), Action::FairPhase);
     }
 
     /// Adds the possible arrivals of messages to `actions`.
-    pub fn deliveries<A: From<Action>>(&self, bounds: &Bounds, actions: &mut Vec<A>) {
+    pub fn deliveries<A: From<Action>>(&self, actions: &mut Vec<A>) {
         for sent in self.network.iter() {
             if (!sent.arrived || self.left.duplicates > 0) && self.is_up(sent.envelope.to) {
                 actions.push(Action::Deliver(sent.envelope.clone()).into());
-                if bounds.is_free_play {
-                    actions.push(Action::Lose(sent.envelope.clone()).into());
-                }
             }
         }
     }

@@ -45,8 +45,6 @@ pub struct Bounds {
     pub has_slow_links: bool,
     /// Whether a search runs the fair phase from each of its states.
     pub checks_progress: bool,
-    /// Whether a user takes the walk. It then has fewer kinds of actions, and messages can be dropped.
-    pub is_free_play: bool,
 }
 
 /// When writes become durable.
@@ -144,7 +142,6 @@ impl Bounds {
             unreachable: None,
             has_slow_links: false,
             checks_progress: false,
-            is_free_play: false,
         }
     }
 

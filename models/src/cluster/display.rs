@@ -25,10 +25,7 @@ pub fn legend(bounds: &Bounds) -> Legend {
     if bounds.budget.heartbeats > 0 {
         legend.push(("heartbeat", "asks a peer for its ballot. Without a leader, a node that hears a majority raises its own"));
     }
-    if bounds.is_free_play {
-        legend.push(("confirm", "before a read, the leader checks that it still leads"));
-        legend.push(("s1#2", "the second write of the session s1"));
-    } else if bounds.is_walk() || bounds.checks_progress {
+    if bounds.is_walk() || bounds.checks_progress {
         legend.push(("fair phase", "old messages are lost; then timers fire, a client writes and reads, and new messages arrive"));
     }
     legend
@@ -38,7 +35,6 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Action::Deliver(envelope) => write!(f, "{envelope}"),
-            Action::Lose(envelope) => write!(f, "dropped: {envelope}"),
             Action::Elect(node) => write!(f, "{node} is elected"),
             Action::Propose(node) => write!(f, "a client appends at {node}"),
             Action::Batch(node) => write!(f, "a client appends at {node}, which waits for more"),

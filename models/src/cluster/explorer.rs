@@ -71,7 +71,6 @@ impl<M: Machine> World<M> {
             Action::Propose(_) | Action::Change(_) => Some(ActionKind::Request),
             Action::Deliver(envelope) if self.network.get(envelope)?.arrived => None,
             Action::Deliver(_) | Action::Sync(_) | Action::Save(_) => Some(ActionKind::Progress),
-            Action::Lose(_) => Some(ActionKind::Loss),
             _ => None,
         }
     }

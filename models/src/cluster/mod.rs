@@ -122,11 +122,6 @@ impl<M: Machine> World<M> {
         reductions: &Reductions<Transition<M>>,
         action: &Action,
     ) -> Stepped<World<M>, M> {
-        if let Action::Lose(envelope) = action {
-            let mut next = self.clone();
-            next.network.remove(envelope);
-            return Stepped { next: Some(next), transition: None };
-        }
         let Some(id) = action.node() else {
             return Stepped { next: self.after_fair_phase(bounds, reductions), transition: None };
         };

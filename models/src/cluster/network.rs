@@ -56,12 +56,6 @@ impl<T: Addressed> Network<T> {
         }
     }
 
-    pub fn remove(&mut self, envelope: &Shared<T>) {
-        if let Ok(at) = self.find(envelope) {
-            self.0.remove(at);
-        }
-    }
-
     pub fn forget_arrived(&mut self) {
         self.0.retain(|sent| !sent.arrived);
     }

@@ -136,7 +136,7 @@ impl<M: Machine> ActiveNode<M> {
                     return Err(Violation::new(RECORDS_REPLAY, refusal.to_string()));
                 }
             }
-            Action::Lose(_) | Action::FairPhase => unreachable!("it is not the action of one node"),
+            Action::FairPhase => unreachable!("it is not the action of one node"),
         }
         Ok(true)
     }

@@ -230,16 +230,6 @@ type Row = [String; 8];
 /// Prints a table, with text aligned to the left and numbers to the right.
 fn print_table(rows: &[Row]) {
     let head = ["model", "bounds", "states", "depth", "seconds", "states/s", "MiB", "verdict"];
-    let head = head.map(str::to_owned);
-    let all = || std::iter::once(&head).chain(rows);
-    let wide: [usize; 7] =
-        std::array::from_fn(|column| all().map(|row| row[column].len()).max().unwrap_or(0));
-    for [model, bounds, numbers @ .., verdict] in all() {
-        let (model_wide, bounds_wide) = (wide[0], wide[1]);
-        print!("{model:<model_wide$}  {bounds:<bounds_wide$}");
-        for (number, wide) in numbers.iter().zip(&wide[2..]) {
-            print!("  {number:>wide$}");
-        }
-        println!("  {verdict}");
-    }
+    let rows = [&[head.map(str::to_owned)], rows].concat();
+    println!("{}", quorate_terminal::aligned(&rows, &[2, 3, 4, 5, 6]).join("\n"));
 }

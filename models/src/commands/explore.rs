@@ -9,7 +9,7 @@ use crate::models;
 use crate::models::overrides::Overrides;
 use crate::search::Search;
 use crate::search::check::Limits;
-use crate::walk::{self, PathArgument};
+use crate::walk::{self, PathArgument, WalkId};
 use clap::Args;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -76,7 +76,10 @@ impl Explore {
         if path.is_some() && self.overrides.nodes.is_some() {
             return Err("--path has its own nodes; leave --nodes out".into());
         }
-        Ok(path.and_then(|path| path.walk).map_or_else(walk::of_released_links, walk::search))
+        let walk = path.map_or(Some(WalkId::new(0)), |path| path.walk);
+        walk.map(walk::search).ok_or_else(|| {
+            "--path names no walk; write the name of its model in place of `walks`".into()
+        })
     }
 
     fn search(&self, path: Option<&PathArgument>) -> Result<(&'static str, Search), String> {

@@ -7,6 +7,7 @@ use crate::scenario::{Scenario, TEXT_BYTES_MAX};
 use clap::Args;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
+use quorate_terminal::text;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -70,8 +71,7 @@ pub fn read(file: &Path) -> Result<(String, Scenario), String> {
     if bytes.len() > TEXT_BYTES_MAX {
         return Err(format!("{name} has more than {} MiB; shorten it", TEXT_BYTES_MAX >> 20));
     }
-    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or(format!("{name} is not text in UTF-8; save it in that encoding"))?;
+    let text = text::decode(&bytes).map_err(|error| format!("{name}: {error}"))?.into_owned();
     let scenario = Scenario::parse(&text)
         .map_err(|wrong| format!("{name}:{}: {}", wrong.number, wrong.cause))?;
     Ok((text, scenario))
@@ -81,9 +81,8 @@ fn rewrite(file: &Path, text: &str, actual: &str) -> Result<(), String> {
     if check::difference(text, actual).is_none() {
         return Ok(());
     }
-    let mark = if text.starts_with('\u{feff}') { "\u{feff}" } else { "" };
     let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
-    let content = format!("{mark}{}", actual.replace('\n', line_end));
+    let content = actual.replace('\n', line_end);
     // A full disk must not leave half of the scenario.
     let replace = || -> io::Result<()> {
         let target = fs::canonicalize(file)?;

@@ -56,7 +56,7 @@ impl Model for AppendModel {
     fn actions(&self, state: &World<Chain>, actions: &mut Vec<Action>) {
         if !self.control.is_stopped() && state.broken.is_none() {
             state.local_actions(&self.bounds, actions);
-            state.deliveries(&self.bounds, actions);
+            state.deliveries(actions);
             if self.bounds.checks_progress {
                 actions.push(Action::FairPhase);
             }

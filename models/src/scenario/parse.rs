@@ -6,6 +6,7 @@ use super::command::{
 use super::language::{self, MESSAGES, OPTIONS};
 use quorate_core::protocol::NodeId;
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
@@ -310,9 +311,7 @@ fn message_name(word: &str) -> Result<&'static str, String> {
 
 /// Quotes the start of a user's text.
 fn shown(text: &str) -> String {
-    let start: String = text.chars().take(SHOWN_CHARS_MAX).collect();
-    let rest = if start.len() < text.len() { "..." } else { "" };
-    format!("`{}{rest}`", printable(&start))
+    format!("`{}`", printable(&shortened(text, SHOWN_CHARS_MAX)))
 }
 
 #[cfg(test)]

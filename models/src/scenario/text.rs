@@ -215,9 +215,9 @@ impl fmt::Display for WrongLine {
     }
 }
 
-/// The lines of a text, without a byte order mark and without spaces at their ends.
+/// The lines of a text, without spaces at their ends.
 pub fn lines_of(text: &str) -> impl Iterator<Item = &str> {
-    text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim_end)
+    text.lines().flat_map(|line| line.split('\r')).map(str::trim_end)
 }
 
 /// Whether a line belongs to a trace. Such a line is indented, and starts with a node, a client or
@@ -310,7 +310,7 @@ mod tests {
             ("until n1 leads within 4000000000", "at most 50,000 steps"),
             ("repeat 10001: get c1 n1 k", "at most 10,000 requests"),
         ] {
-            let text = format!("\u{feff}# a\r\ncluster 3\r\n    n1 leads\r\n\r\n{line}\r\nheal");
+            let text = format!("# a\r\ncluster 3\r\n    n1 leads\r\n\r\n{line}\r\nheal");
             let error = Scenario::parse(&text).err().expect(line).to_string();
             assert!(error.starts_with("line 5: ") && error.contains(words), "{error}");
         }

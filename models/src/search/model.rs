@@ -134,8 +134,6 @@ pub enum ActionKind {
     Request,
     /// A message arrives for the first time, or a disk completes a write.
     Progress,
-    /// It follows the arrival of the same message among the actions.
-    Loss,
 }
 
 /// One node, as a row of the explorer's table.

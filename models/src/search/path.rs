@@ -13,8 +13,6 @@ use std::str::FromStr;
 /// The most steps of a path that the explorer opens.
 const STEPS_MAX: usize = 2_000;
 const DIGEST_DIGITS: usize = 5;
-/// Release 0.6 printed one checksum of this length for all actions.
-const CHECKSUM_DIGITS: usize = 8;
 
 pub const DAMAGED: &str = "the path is damaged; copy all of it, such as 0/2/1@5e1f03a7c4";
 
@@ -92,9 +90,6 @@ pub fn digest<M: CheckedModel>(model: &M, action: &M::Action) -> String {
 impl SavedPath {
     /// Takes the same actions as the build that has made this path, for as long as they are possible.
     pub fn reopen<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
-        if self.digests.len() == CHECKSUM_DIGITS {
-            return self.reopen_by_checksum(model);
-        }
         let positions = positions(&self.address)?;
         let mut state = model.init_states().remove(0);
         let mut address = String::from("0");
@@ -125,18 +120,6 @@ impl SavedPath {
         }
         Ok(Reopened { address, parting: None })
     }
-
-    fn reopen_by_checksum<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
-        let actions = actions_of::<M>(&follow(model, &self.address)?);
-        let checksum =
-            hash_of(&Vec::from_iter(actions.iter().map(|action| model.format_action(action))));
-        if u32::from_str_radix(&self.digests, 16) != Ok(checksum as u32) {
-            return Err(String::from(
-                "the path is from another build or other bounds; run `models check` again",
-            ));
-        }
-        Ok(Reopened { address: self.address.clone(), parting: None })
-    }
 }
 
 impl fmt::Display for SavedPath {
@@ -150,8 +133,7 @@ impl FromStr for SavedPath {
 
     fn from_str(text: &str) -> Result<SavedPath, String> {
         let (address, digests) = text.split_once('@').ok_or(DAMAGED)?;
-        let lengths = [positions(address)?.len() * DIGEST_DIGITS, CHECKSUM_DIGITS];
-        if !lengths.contains(&digests.len())
+        if digests.len() != positions(address)?.len() * DIGEST_DIGITS
             || !digests.bytes().all(|digit| digit.is_ascii_hexdigit())
         {
             return Err(DAMAGED.to_owned());

@@ -91,11 +91,6 @@ pub fn search(walk: WalkId) -> Search {
     }
 }
 
-/// The model of the paths that name no walk. Release 0.7 made such links in its free play.
-pub fn of_released_links() -> Search {
-    Search::new(Size::Full, store_model(Plan::of_free_play()))
-}
-
 fn append_model(plan: Plan) -> AppendModel {
     AppendModel::new(plan.bounds)
 }

@@ -78,16 +78,6 @@ impl Plan {
         Plan { bounds, scripts }
     }
 
-    /// Three nodes, a client that writes, and one that reads.
-    pub fn of_free_play() -> Plan {
-        let budget = Budget { entries: 0, changes: 0, duplicates: 0, ..Budget::UNLIMITED };
-        let bounds =
-            Bounds { elections: Elections::Both, is_free_play: true, ..Bounds::new(budget) };
-        let writes = Vec::from_iter(('a'..='h').map(Call::Put));
-        let reads = vec![Call::Get; writes.len()];
-        Plan { bounds, scripts: vec![writes, reads] }
-    }
-
     pub fn has_clients(&self) -> bool {
         !self.scripts.is_empty()
     }

@@ -292,7 +292,7 @@ impl Schedule {
                 records => 3.0 * weights.crash / (records + 1) as f32,
             },
             Action::Restart(_) => weights.restart,
-            Action::Deliver(_) | Action::Lose(_) | Action::Request(..) | Action::FairPhase => 0.0,
+            Action::Deliver(_) | Action::Request(..) | Action::FairPhase => 0.0,
         }
     }
 

@@ -7,16 +7,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 #[test]
-fn paths_of_0_6_and_0_7_open() {
-    for ending in ["1cb49d2f", "2d21edb6e61e93a918df918df57de9668bd037090e992"] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
-        command.args("explore course --bug index 127.0.0.1:0 --path".split(' '));
-        command.arg(format!("0/0/1/1/0/0/3/2/1/6@{ending}"));
-        let mut explorer = command.stdout(Stdio::piped()).spawn().unwrap();
-        let headline = BufReader::new(explorer.stdout.take().unwrap()).lines().nth(3);
-        explorer.kill().and_then(|()| explorer.wait()).unwrap();
-        assert!(headline.unwrap().unwrap().starts_with("violated in 9 steps"), "{ending}");
-    }
+fn path_of_0_8_opens() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
+    command.args("explore course --bug index 127.0.0.1:0 --path".split(' '));
+    command.arg("0/0/1/1/0/0/3/2/1/6@2d21edb6e61e93a918df918df57de9668bd037090e992");
+    let mut explorer = command.stdout(Stdio::piped()).spawn().unwrap();
+    let headline = BufReader::new(explorer.stdout.take().unwrap()).lines().nth(3);
+    explorer.kill().and_then(|()| explorer.wait()).unwrap();
+    assert!(headline.unwrap().unwrap().starts_with("violated in 9 steps"));
 }
 
 /// The traces follow the protocol, which may change. So a copy gets the present ones.

@@ -164,7 +164,8 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     // An operator gives it to a member that has lost its disk.
-    let copied = founder.as_ref().and_then(|_| fs::read_to_string(dir.join(SECRET_FILE)).ok());
+    let copied =
+        founder.as_ref().and_then(|_| quorate_terminal::text::read(&dir.join(SECRET_FILE)).ok());
     let copied = copied.filter(|_| !dir.join(UNFINISHED).exists());
     if !dir.join(UNFINISHED).exists() {
         let mut names = Disk.list(dir).map_err(failed(dir))?;

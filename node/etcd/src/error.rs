@@ -2,6 +2,7 @@
 
 use quorate_client::client::Unfinished;
 use quorate_core::kv::mvcc::{Invalid, Refusal};
+use quorate_terminal::shortened;
 use tonic::{Code, Status};
 
 /// The result of a call.
@@ -75,10 +76,7 @@ impl Error {
         let text = error.to_string();
         match text.contains("recursion limit") {
             true => Error::Invalid(Invalid::TooManySteps),
-            false => Error::Malformed(format!(
-                "malformed request: {}",
-                text.chars().take(200).collect::<String>()
-            )),
+            false => Error::Malformed(format!("malformed request: {}", shortened(&text, 200))),
         }
     }
 
@@ -164,7 +162,7 @@ impl Error {
                 return "the cluster is at level 1, which has no revisions; run: kv upgrade".into();
             }
             Error::Unsupported(path) => {
-                let path: String = path.chars().take(80).collect();
+                let path = shortened(path, 80);
                 return format!("quorate-etcd does not serve {path}; see the list of calls in docs/reference/etcd-differences.md");
             }
             Error::Malformed(text) | Error::Transport(_, text) => return text.clone(),

@@ -1,8 +1,9 @@
 //! The HTTP server of `quorate-node --metrics`: one page, and one request for each connection.
 
 use super::{CONTENT_TYPE, Probe};
+use httparse::Status;
 use std::collections::VecDeque;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
@@ -15,6 +16,7 @@ const CONNECTIONS_MAX: usize = 16;
 const LIFETIME: Duration = Duration::from_secs(30);
 /// The longest request, with its headers.
 const REQUEST_BYTES_MAX: u64 = 16 << 10;
+const HEADERS_MAX: usize = 128;
 /// The pause after a failure to accept, as without a free file descriptor.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -98,23 +100,22 @@ impl Connection {
 
     /// Reads a request up to its body. Returns its method and its path; none if it is malformed.
     fn request(&mut self) -> io::Result<Option<(String, String)>> {
-        let mut reader = BufReader::new(self.take(REQUEST_BYTES_MAX));
-        // A client of TLS waits for a response, and may never send a line break.
-        if !reader.fill_buf()?.first().is_some_and(u8::is_ascii_uppercase) {
-            return Ok(None);
-        }
-        let mut lines = reader.split(b'\n');
-        let first = lines.next().transpose()?.unwrap_or_default();
-        let first = String::from_utf8_lossy(&first);
-        let words: Vec<&str> = first.split_ascii_whitespace().collect();
-        let [method, target, "HTTP/1.0" | "HTTP/1.1"] = words[..] else { return Ok(None) };
-        let path = target.split_once('?').map_or(target, |(path, _)| path);
-        for line in lines {
-            if line?.trim_ascii().is_empty() {
-                return Ok(Some((method.to_owned(), path.to_owned())));
+        let mut reader = self.take(REQUEST_BYTES_MAX);
+        let (mut bytes, mut buffer) = (Vec::new(), [0; 1024]);
+        loop {
+            let size_bytes = reader.read(&mut buffer)?;
+            bytes.extend(&buffer[..size_bytes]);
+            let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+            let mut request = httparse::Request::new(&mut headers);
+            match (request.parse(&bytes), request.method, request.path) {
+                (Ok(Status::Complete(_)), Some(method), Some(target)) => {
+                    let path = target.split_once('?').map_or(target, |(path, _)| path);
+                    return Ok(Some((method.to_owned(), path.to_owned())));
+                }
+                (Ok(Status::Partial), ..) if size_bytes > 0 => {}
+                _ => return Ok(None),
             }
         }
-        Ok(None)
     }
 
     fn remaining(&self) -> io::Result<Duration> {

@@ -172,13 +172,18 @@ fn files_are_read_in_every_encoding_of_windows() {
     for name in ["cluster.json", "cluster.secret", "client.secret"] {
         let path = file.with_file_name(name);
         let text = fs::read_to_string(&path).expect("text").replace('\n', "\r\n");
-        for text in [format!("\u{feff}{text}"), text] {
-            let little = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-            let big = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-            for bytes in [little, big, text.into_bytes()] {
-                fs::write(&path, &bytes).expect("own file");
-                assert_eq!(load(), expected, "{name}: {:?}", &bytes[..4]);
-            }
+        let marked = format!("\u{feff}{text}");
+        let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let big = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [&little[2..], b"\xe9"] {
+            fs::write(&path, bytes).expect("own file");
+            let refused = Cluster::load_for_node(&file).and(Cluster::load(&file));
+            let error = refused.err().expect("it is not text").to_string();
+            assert!(error.contains(name) && error.contains("line 1 is not text"), "{error}");
+        }
+        for bytes in [little, big, marked.into_bytes(), text.into_bytes()] {
+            fs::write(&path, &bytes).expect("own file");
+            assert_eq!(load(), expected, "{name}: {:?}", &bytes[..4]);
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::history::Operation;
 use crate::linearizability::proof;
 
 /// A call in an order.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Placed {
     /// The index of the call.
     pub call: u32,

@@ -4,6 +4,7 @@ use std::fmt::{self, Write};
 
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 
 use super::diagnosis::RIVALS_MAX;
 use super::replay::replay;
@@ -293,9 +294,8 @@ fn cut(text: &str, focus: usize, chars_max: usize) -> String {
     let is_early = focus + CONTEXT_CHARS < chars_max;
     let start = if is_early { 0 } else { focus.saturating_sub(CONTEXT_CHARS) };
     let start = start.min(length.saturating_sub(chars_max));
-    let part: String = text.chars().skip(start).take(chars_max).collect();
-    let mark = |is_cut: bool| if is_cut { "…" } else { "" };
-    format!("{}{}{}", mark(start > 0), printable(&part), mark(start + chars_max < length))
+    let rest: String = text.chars().skip(start).collect();
+    format!("{}{}", if start > 0 { "…" } else { "" }, printable(&shortened(&rest, chars_max)))
 }
 
 #[cfg(test)]

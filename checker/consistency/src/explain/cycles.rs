@@ -40,8 +40,7 @@ impl Explainer<'_> {
     pub fn cycles(&self, violation: &Violation, all: &[u32]) -> Vec<CycleInWords> {
         let mut cycles = Vec::new();
         match violation {
-            Violation::Observation(_) => {}
-            Violation::Counterexample(one) if one.unplaced().is_some() => {}
+            Violation::Observation(_) | Violation::NoOrder(_) => {}
             Violation::Cycle(cycle) => cycles.push(self.cycle(cycle, &[], all)),
             Violation::Counterexample(one) => self.add_cases(&one.proof, &[], all, &mut cycles),
         }
@@ -94,6 +93,7 @@ fn kind(link: &Link) -> &'static str {
 pub fn keys(violation: &Violation) -> Vec<Key> {
     let links = match violation {
         Violation::Observation(observation) => return vec![observation.key],
+        Violation::NoOrder(_) => return Vec::new(),
         Violation::Counterexample(counterexample) => counterexample.proof.links(),
         Violation::Cycle(cycle) => cycle.links.clone(),
     };

@@ -1,23 +1,23 @@
 //! Selects the events of the nemesis that may have caused a violation.
 
 use super::row_ranks;
-use crate::history::nemesis::{NemesisEvent, Role};
-use crate::history::{History, Rank};
+use crate::history::nemesis::Role;
+use crate::history::{Fault, History, Rank};
 use crate::objects::Row;
 
 /// Returns the starts of the faults that were active at the first event of `operations`, the last
 /// event of the nemesis before it, and all events until their last completion.
-pub fn faults_around<'a>(history: &'a History, operations: &[Row]) -> Vec<NemesisEvent<'a>> {
+pub fn faults_around<'a>(history: &'a History, operations: &[Row]) -> Vec<&'a Fault> {
     let ranks = row_ranks(operations);
     let mut known = ranks.iter().filter(|rank| **rank != Rank::NEVER);
     let start = known.next().copied().unwrap_or(Rank(0));
     let end = known.next_back().copied().unwrap_or(start);
 
-    let events = history.nemesis().enumerate().take_while(|(_, event)| event.fault.before <= end);
+    let events = history.faults.iter().enumerate().take_while(|(_, event)| event.before <= end);
     let mut events = Vec::from_iter(events.filter(|(_, event)| event.role != Role::Effect));
 
     // The last fault before the counterexample may still be active, even if its end is not known.
-    let previous = events.iter().rfind(|(_, event)| event.fault.before <= start);
+    let previous = events.iter().rfind(|(_, event)| event.before <= start);
     let first = previous.map_or(0, |(index, _)| *index);
     events.retain(|(index, event)| {
         let is_active = matches!(event.role, Role::Start { end: Some(healed) } if healed > first);
@@ -28,16 +28,16 @@ pub fn faults_around<'a>(history: &'a History, operations: &[Row]) -> Vec<Nemesi
 
 /// Returns the starts of the faults that may have been active at `write`, and all events from then until the
 /// completion of `read`.
-pub fn faults_between<'a>(history: &'a History, write: &Row, read: &Row) -> Vec<NemesisEvent<'a>> {
+pub fn faults_between<'a>(history: &'a History, write: &Row, read: &Row) -> Vec<&'a Fault> {
     let mut events = faults_around(history, &[write.clone(), read.clone()]);
-    events.retain(|event| event.is_start() || event.fault.before > write.invoke);
+    events.retain(|event| event.is_start() || event.before > write.invoke);
     events
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Fault, nemesis};
+    use crate::history::nemesis;
 
     #[test]
     fn fault_that_is_still_active_is_shown_although_others_followed() {
@@ -52,13 +52,12 @@ mod tests {
             (9, "healed: kill one: n1, affected 1"),
             (9, "healed: partition one: n2 cut off from n1 n3, affected 7"),
         ];
-        let faults =
-            events.map(|(rank, what)| Fault { before: Rank(rank), time: None, what: what.into() });
+        let faults = events.map(|(rank, what)| Fault::new(Rank(rank), None, what.into()));
         let (call, result) = Default::default();
         let row = Row { process: 0, invoke: Rank(5), complete: Rank(7), call, result };
         let mut history = History { faults: faults.to_vec(), ..History::default() };
         nemesis::assign_roles(&mut history);
-        let around = faults_around(&history, &[row]).into_iter().map(|event| event.fault);
+        let around = faults_around(&history, &[row]).into_iter().map(|event| event);
         assert_eq!(Vec::from_iter(around), [&faults[2], &faults[4], &faults[6]]);
     }
 }

@@ -80,7 +80,7 @@ impl LostCommits {
             Violation::Observation(Observation { anomaly, .. }) => {
                 matches!(anomaly, Anomaly::IncompatibleOrder | Anomaly::LostUpdate)
             }
-            Violation::Cycle(_) | Violation::Counterexample(_) => true,
+            Violation::Cycle(_) | Violation::Counterexample(_) | Violation::NoOrder(_) => true,
         };
         is_about_order && keys(violation).iter().any(|key| self.keys.contains(key))
     }

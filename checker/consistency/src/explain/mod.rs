@@ -45,6 +45,17 @@ pub struct Explainer<'a> {
     pub key: &'a KeyHistory,
 }
 
+/// A violation of a register, in words.
+#[derive(Clone, Debug)]
+pub struct Words {
+    /// The violation in one sentence.
+    pub sentence: String,
+    /// The operations that prove it.
+    pub operations: Vec<objects::Row>,
+    /// The index of the operation whose result contradicts the others.
+    pub offending: usize,
+}
+
 impl<'a> Explainer<'a> {
     /// The start of a sentence about the key: `key k7: `. Empty if it has no name.
     pub fn name(&self) -> String {
@@ -53,7 +64,7 @@ impl<'a> Explainer<'a> {
 
     /// Explains `violation` in a sentence that starts with the key, and returns the operations that
     /// prove it.
-    pub fn explain(&self, violation: &Violation) -> objects::Violation {
+    pub fn explain(&self, violation: &Violation) -> Words {
         let sentence = self.name() + &self.sentence(violation);
         let mut operations = self.rows(violation);
         if let Some(write) = self.failed_write(violation) {
@@ -67,7 +78,7 @@ impl<'a> Explainer<'a> {
                 result,
             });
         }
-        objects::Violation { sentence, operations, offending: violation.offending }
+        Words { sentence, operations, offending: violation.offending }
     }
 
     /// Explains `violation` in one sentence, which starts with the name of its cause, such as
@@ -264,9 +275,9 @@ impl<'a> Explainer<'a> {
 pub fn add_failed_insertion(
     history: &History,
     object: &ObjectHistory,
-    found: &crate::objects::Classified,
+    found: &crate::objects::Violation,
 ) -> objects::Violation {
-    let mut violation = found.violation.clone();
+    let mut violation = found.clone();
     let explain = |failed: &Operation<Done>| {
         let Data::One(value) = failed.action.data else { return None };
         let function = failed.action.function.name();
@@ -468,7 +479,7 @@ mod tests {
                 result: String::new(),
             });
         let faults = faults::faults_around(&history, &rows.collect::<Vec<Row>>());
-        let faults: Vec<&str> = faults.iter().map(|event| &*event.fault.what).collect();
+        let faults: Vec<&str> = faults.iter().map(|event| &*event.what).collect();
         assert_eq!(faults, ["cut 1", "heal"]);
     }
 

@@ -10,10 +10,10 @@ use crate::transactions::serial::{Impasse, Registers};
 /// Explains `impasse` with the values of all keys on its longest legal order.
 pub fn explain_impasse(
     explainer: Explainer<'_>,
-    impasse: Impasse,
+    impasse: &Impasse,
     bounds: &Bounds,
 ) -> Result<Explanation, Unproven> {
-    let Impasse { members, offending, order } = impasse;
+    let Impasse { members, offending, order } = impasse.clone();
     let budget = &mut Budget::new(bounds);
     let registers = &mut Registers::new(explainer.transactions, &members, |_, _, _| true);
     let calls = std::mem::take(&mut registers.calls);

@@ -15,6 +15,7 @@ use super::Explainer;
 use crate::history::{Events, Operation, Rank, Shown};
 use crate::linearizability::{Evidence, Violation};
 use crate::objects::Row;
+use quorate_terminal::{aligned, shortened};
 
 /// Maximum number of rows; `checker verify --proof` has all operations.
 const ROWS_MAX: usize = 24;
@@ -38,17 +39,16 @@ pub fn timeline(events: &Events, all: &[Row], offending: Option<usize>, columns:
     if lines[1..].iter().all(|[_, node, ..]| node.is_empty()) {
         lines[0][1].clear();
     }
-    let widths = [0, 1, 2, 3, 4, 5]
-        .map(|cell| lines.iter().map(|line| line[cell].chars().count()).max().unwrap_or(0));
+    let lines = aligned(&lines, &[0, 4, 5]);
     let ranks = row_ranks(rows);
-    let left = line(&lines[0], &widths).chars().count() + 3;
+    let left = lines[0].chars().count() + 3;
     let room = columns.saturating_sub(left).max(BAR_COLUMNS_MIN);
     let step = (room / ranks.len().max(1)).clamp(1, STEP_COLUMNS_MAX);
-    let mut drawn = line(&lines[0], &widths) + " * inconsistent, > indeterminate";
-    for ((index, row), cells) in shown.clone().zip(rows).zip(&lines[1..]) {
+    let mut drawn = lines[0].clone() + " * inconsistent, > indeterminate";
+    for ((index, row), line) in shown.clone().zip(rows).zip(&lines[1..]) {
         let mark = if Some(index) == offending { '*' } else { ' ' };
         let bar = bar(row, &ranks, step);
-        drawn.push_str(&format!("\n{} {mark} {bar}", line(cells, &widths)));
+        drawn.push_str(&format!("\n{line} {mark} {bar}"));
     }
     if rows.len() < all.len() {
         drawn.push_str(&format!("\nand {} more", all.len() - rows.len()));
@@ -101,6 +101,7 @@ pub fn cells(events: &Events, row: &Row) -> [String; 6] {
         });
     let node = events.node(row.invoke, row.complete).unwrap_or_default();
     let [process, result] = [events.who(row.process), row.result.clone()];
+    let cut = |text| shortened(text, CELL_COLUMNS_MAX).into_owned();
     [process, cut(&node), cut(&row.call), cut(&result), invoked, completed]
 }
 
@@ -119,21 +120,6 @@ fn head(events: &Events, rows: &[Row]) -> [String; 6] {
         false => ["invoked", "completed"],
     };
     ["process", "node", "operation", "result", invoked, completed].map(String::from)
-}
-
-fn cut(text: &str) -> String {
-    match text.char_indices().nth(CELL_COLUMNS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_string(),
-    }
-}
-
-/// Joins the texts of a row to a line with columns of these widths.
-fn line(cells: &[String; 6], widths: &[usize; 6]) -> String {
-    let [process, node, call, result, invoked, completed] = cells;
-    let [a, n, b, c, d, e] = widths;
-    let node = if *n == 0 { String::new() } else { format!("{node:<n$}  ") };
-    format!("{process:>a$}  {node}{call:<b$}  {result:<c$}  {invoked:>d$}  {completed:>e$}")
 }
 
 fn bar(row: &Row, ranks: &[Rank], step: usize) -> String {

@@ -80,12 +80,16 @@ impl Explainer<'_> {
                 let sentence = format!("{title} ({name} in Elle): {meaning}");
                 Explanation { sentence, transactions, reasons }
             }
-            Violation::Counterexample(one) if let Some(unplaced) = one.unplaced() => {
+            Violation::NoOrder(impasse) => {
                 let sentence = String::from(
                     "no order: no order that respects real time explains the reads of T1, and those of all \
                      transactions that completed before it",
                 );
-                Explanation { sentence, transactions: vec![unplaced], reasons: Vec::new() }
+                Explanation {
+                    sentence,
+                    transactions: vec![impasse.transaction()],
+                    reasons: Vec::new(),
+                }
             }
             Violation::Counterexample(counterexample) => {
                 let sentence = format!(

@@ -10,7 +10,7 @@ use super::outcome::Answer;
 use super::processes::{At, Processes};
 use super::roles::{self, Role};
 use super::speller::{Speller, json};
-use super::{Counts, Events, Operation, Rank, Value, Values};
+use super::{Counts, Events, History, Operation, Rank, Value, Values};
 
 /// An operation with its result. Each part is a JSON text in [`History::values`](super::History::values),
 /// or [`Value::MISSING`].
@@ -139,15 +139,15 @@ impl Builder {
         }
     }
 
-    /// Moves the calls to `events`, ordered by invocation.
-    pub fn finish(mut self, events: &mut Events, counts: &mut Counts) {
+    /// Moves the calls to `history`, ordered by invocation.
+    pub fn finish(mut self, history: &mut History) {
         for (process, invoked) in self.processes.take_open() {
-            counts.indeterminate += 1;
+            history.counts.indeterminate += 1;
             self.calls.push(invoked.without_result(process));
         }
-        events.calls = self.calls;
-        events.failed_calls = self.failed.into_values().collect();
-        for calls in [&mut events.calls, &mut events.failed_calls] {
+        history.calls = self.calls;
+        history.failed_calls = self.failed.into_values().collect();
+        for calls in [&mut history.calls, &mut history.failed_calls] {
             calls.sort_unstable_by_key(|call| call.invoke);
         }
     }

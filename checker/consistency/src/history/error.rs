@@ -4,8 +4,9 @@ use std::fmt;
 use std::io;
 
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 
-use crate::shorten::without_middle;
+use quorate_terminal::without_middle;
 
 /// The reason why a history cannot be read.
 #[derive(Debug)]
@@ -54,10 +55,10 @@ fn one_line(why: &str) -> String {
     let why = words.collect::<Vec<_>>().join(" ");
     let advice = why.rsplit_once("; ").map(|(_, advice)| advice.chars().count());
     let advice = advice.filter(|count| *count < MESSAGE_CHARS_MAX - 120);
-    without_middle(&why, MESSAGE_CHARS_MAX, 80, advice.map_or(60, |count| count + 20))
+    without_middle(&why, MESSAGE_CHARS_MAX, 80, advice.map_or(60, |count| count + 20)).into_owned()
 }
 
 /// The start of `text`, for an error message.
 pub(super) fn start(text: &str) -> String {
-    text.chars().take(40).collect()
+    shortened(text, 40).into_owned()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::event::Datum;
 use super::{Operation, Rank};
+use quorate_terminal::shortened;
 
 /// The most different errors that are kept, and the most characters of each.
 const ERRORS_MAX: usize = 1_000;
@@ -25,7 +26,7 @@ impl Failures {
         if matches!(error, Datum::Nil) {
             return;
         }
-        let text: String = error.to_string().chars().take(ERROR_CHARS_MAX).collect();
+        let text = shortened(&error.to_string(), ERROR_CHARS_MAX).into_owned();
         if self.errors.len() < ERRORS_MAX || self.errors.contains_key(&text) {
             self.errors.entry(text).or_default().push(rank);
         }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::event::{Arena, Datum, Event, Fields, Process};
 use super::maps::{Converted, Maps, Timed};
-use super::objects::{Data, Function};
+use super::objects::Data;
 use super::order::{Order, Own};
 use super::pairing::Pairs;
 use super::time::Skew;
@@ -134,10 +134,10 @@ impl Intake<'_> {
             outcome::expect_missing_for_empty(&mut history);
         }
         order.finish(&mut history)?;
-        history.events.notes.finals = maps.finals;
-        history.events.notes.ignored = maps.ignored.into_iter().collect();
-        history.events.notes.unchecked_results = maps.results.lines;
-        history.events.notes.ignored_by_format = ignored_by_format;
+        history.notes.finals = maps.finals;
+        history.notes.ignored = maps.ignored.into_iter().collect();
+        history.notes.unchecked_results = maps.results.lines;
+        history.notes.ignored_by_format = ignored_by_format;
         Ok(history)
     }
 
@@ -170,10 +170,7 @@ fn has_results(history: &History) -> bool {
     let mut registers = history.keys.iter().flat_map(|key| &key.operations);
     let mut objects = history.objects.iter().flat_map(|object| &object.operations);
     registers.any(|one| matches!(one.action, Action::Read(value) if value != Value::MISSING))
-        || objects.any(|one| {
-            matches!(one.action.function, Function::Read | Function::Dequeue | Function::Drain)
-                && one.action.data != Data::Nil
-        })
+        || objects.any(|one| one.action.function.returns_data() && one.action.data != Data::Nil)
 }
 
 /// Decisions of the reader that a user should know.

@@ -58,10 +58,12 @@ impl Call {
             let steps = list(arena, spelled::datum(arena, values, value)).unwrap_or_default();
             steps.into_iter().any(|step| list(arena, step).is_some())
         };
-        let is_poll = has_steps(argument) || result.is_some_and(has_steps);
+        let is_poll = (done.function == Function::Poll && argument == super::Value::MISSING)
+            || has_steps(argument)
+            || result.is_some_and(has_steps);
         let reported = || committed(arena, spelled::datum(arena, values, result?));
         let (argument, result) = (step(argument).unwrap_or_default(), result.map(step));
-        if done.function == Function::Add {
+        if done.function == Function::Send {
             return send(arena, &argument, result).ok_or(
                 "expected [[send KEY MESSAGE]] as the value of send, and [[send KEY [OFFSET MESSAGE]]] \
                  with the same key and message as its result",

@@ -55,7 +55,7 @@ mod window;
 pub use self::{
     calls::{Doubt, RecordedCall},
     intake::Notes,
-    nemesis::{NemesisEvent, Role},
+    nemesis::Role,
     order::ranks,
     read::{read_any, read_calls},
     spelled::{Workload, total},
@@ -87,6 +87,14 @@ pub struct History {
     pub faults: Vec<Fault>,
     /// Numbers of operations, by outcome.
     pub counts: Counts,
+    /// The workload, if the names of the functions show it.
+    pub workload: Option<Workload>,
+    /// The operations for a model of the user, ordered by invocation. Empty for other histories.
+    pub calls: Vec<Operation<RecordedCall>>,
+    /// The first of each different call that definitely did not happen, for a model of the user.
+    pub failed_calls: Vec<Operation<RecordedCall>>,
+    /// The decisions of the reader.
+    pub notes: Notes,
 }
 
 /// The line number and the recorded time of each event, by [`Rank`].
@@ -97,21 +105,11 @@ pub struct Events {
     times: Vec<i64>,
     lines: Vec<u32>,
     nodes: nodes::Nodes,
-    /// The workload that the names of the functions show, if [`objects::Function`] lacks them.
-    pub(crate) workload: Option<Workload>,
-    initial: transactions::Initial,
     clients: Clients,
     /// `None` if `times` are nanoseconds. Otherwise their unit is unknown, and they have this number
     /// of implied decimals.
     decimals: Option<u32>,
-    notes: Notes,
-    /// The role of each event in [`History::faults`].
-    nemesis_roles: Vec<nemesis::Role>,
     pub(crate) failures: failures::Failures,
-    /// See [`Events::calls`].
-    calls: Vec<Operation<calls::RecordedCall>>,
-    /// See [`Events::failed_calls`].
-    failed_calls: Vec<Operation<calls::RecordedCall>>,
 }
 
 /// An event that is not an operation of a client: usually the start or the end of a fault.
@@ -124,6 +122,8 @@ pub struct Fault {
     pub time: Option<i64>,
     /// The description of the event, as it was recorded.
     pub what: String,
+    /// What the event means for its fault.
+    pub role: Role,
 }
 
 /// Numbers of operations, by outcome, and of unusual events.
@@ -297,31 +297,6 @@ impl Events {
     /// The name of the client with this number, or else that number.
     pub fn who(&self, process: u64) -> String {
         self.clients.who(process).to_string()
-    }
-
-    /// The workload that the names of the functions show, if [`objects::Function`] lacks them.
-    pub fn workload(&self) -> Option<Workload> {
-        self.workload
-    }
-
-    /// The operations for a model of the user, ordered by invocation. Empty for other histories.
-    pub fn calls(&self) -> &[Operation<calls::RecordedCall>] {
-        &self.calls
-    }
-
-    /// The first of each different call that definitely did not happen, for a model of the user.
-    pub fn failed_calls(&self) -> &[Operation<calls::RecordedCall>] {
-        &self.failed_calls
-    }
-
-    /// The decisions of the reader.
-    pub fn notes(&self) -> &Notes {
-        &self.notes
-    }
-
-    /// Adds fields with results that no model has checked, each with its first line.
-    pub fn add_unchecked_results(&mut self, results: impl IntoIterator<Item = (String, u64)>) {
-        self.notes.unchecked_results.extend(results);
     }
 }
 

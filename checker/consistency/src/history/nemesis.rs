@@ -33,23 +33,17 @@ pub enum Role {
     Note,
 }
 
-/// An event of the nemesis, with its meaning.
-#[derive(Clone, Copy, Debug)]
-pub struct NemesisEvent<'a> {
-    /// The event as it was recorded.
-    pub fault: &'a Fault,
-    /// Its meaning.
-    pub role: Role,
-}
+impl Fault {
+    /// An event that counts as the start of a fault whose end is not known.
+    pub fn new(before: Rank, time: Option<i64>, what: String) -> Fault {
+        Fault { before, time, what, role: Role::Start { end: None } }
+    }
 
-impl NemesisEvent<'_> {
     /// Whether a fault starts with it.
     pub fn is_start(&self) -> bool {
         matches!(self.role, Role::Start { .. })
     }
-}
 
-impl Fault {
     /// The event for a reader: without the word that marks a note in the file.
     #[doc(hidden)]
     pub fn text(&self) -> &str {
@@ -62,12 +56,6 @@ impl History {
     pub(crate) fn has_fault_between(&self, after: Rank, before: Rank) -> bool {
         let next = self.faults.partition_point(|fault| fault.before <= after);
         self.faults.get(next).is_some_and(|fault| fault.before <= before)
-    }
-
-    /// The events of the nemesis, in order. Empty unless the history was read from a file.
-    pub(crate) fn nemesis(&self) -> impl Iterator<Item = NemesisEvent<'_>> {
-        let events = self.faults.iter().zip(&self.events.nemesis_roles);
-        events.map(|(fault, &role)| NemesisEvent { fault, role })
     }
 }
 
@@ -94,5 +82,5 @@ pub(crate) fn assign_roles(history: &mut History) {
             roles.push(Role::Start { end: None });
         }
     }
-    history.events.nemesis_roles = roles;
+    history.faults.iter_mut().zip(roles).for_each(|(event, role)| event.role = role);
 }

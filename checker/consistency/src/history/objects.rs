@@ -7,11 +7,11 @@
 //! acquire             release                   a lock; with keys, acquire -> TOKEN for fencing
 //!                     release -> "lost"         the lock was gone before its lease
 //! transfer {from ACCOUNT, to ACCOUNT, amount NUMBER}     read -> {ACCOUNT BALANCE ...}
-//! broadcast MESSAGE   read -> [MESSAGE ...]     kept as a set
-//! generate -> ID                                kept as reads
-//! change WRITES       watch FROM                kept as adds and reads; see `watches`
-//! echo PAYLOAD -> PAYLOAD                       kept as reads
-//! send, poll, assign, crash                     kept as adds and reads; see `kafka`
+//! broadcast MESSAGE   read -> [MESSAGE ...]     a set, whose add has another name
+//! generate -> ID                                unique ids
+//! change WRITES       watch FROM                see `watches`
+//! echo PAYLOAD -> PAYLOAD                       a service that returns its argument
+//! send, poll, assign, crash                     see `kafka`
 //! ```
 //! With keys, each value is a pair of key and value. Operations are kept as they were recorded,
 //! because only all of them together show the type of the object.
@@ -65,6 +65,22 @@ pub enum Function {
     Release,
     /// Moves money from one account to another.
     Transfer,
+    /// Returns a unique id.
+    Generate,
+    /// Returns its argument.
+    Echo,
+    /// Writes keys that clients watch.
+    Change,
+    /// Returns the changes from a revision on.
+    Watch,
+    /// Appends a message to a log.
+    Send,
+    /// Returns the next messages of the assigned logs.
+    Poll,
+    /// Chooses the logs that a client polls.
+    Assign,
+    /// Replaces a client of logs with a new one.
+    Crash,
 }
 
 /// A value of an event.
@@ -79,9 +95,6 @@ pub enum Data {
     /// The fields of a map.
     Map(Vec<(Value, Value)>),
 }
-
-/// The usual argument of a poll.
-const POLL: Datum<'static> = Datum::List(&[Datum::List(&[Datum::String("poll")])]);
 
 /// Builds the histories of objects from events.
 #[derive(Default)]
@@ -142,8 +155,7 @@ impl Builder {
                     && function == Function::Add;
                 // A record may have its result here: two elements, or two balances.
                 let is_result = *keys_are == Some(KeysAre::Nowhere)
-                    && workload != Some(Workload::Watch)
-                    && matches!(function, Function::Read | Function::Drain)
+                    && matches!(function, Function::Read | Function::Drain | Function::Generate)
                     && matches!(event.value, Datum::List([_, last]) if *last != Datum::Nil);
                 let is_unkeyed = matches!(workload, Some(Workload::Echo | Workload::Kafka));
                 let keyed =
@@ -151,8 +163,6 @@ impl Builder {
                 let (key, value) = key_and_value(keys_are, keyed, false, event.key, event.value)?;
                 check_lock(function, &value, event)?;
                 let place = self.place(&key)?;
-                // A poll is kept as a read, so only its argument shows what it is.
-                let value = if *name == "poll" && value == Datum::Nil { POLL } else { value };
                 let action = Done { function, data: Data::of_event(event, &value, values) };
                 let operation = Operation { process, invoke: rank, complete: Rank::NEVER, action };
                 self.open.invoke(at, (place, operation), events)?;
@@ -310,7 +320,7 @@ pub(super) fn unknown(function: &str) -> String {
 }
 
 impl Function {
-    const ALL: [Function; 8] = [
+    const ALL: [Function; 16] = [
         Function::Read,
         Function::Add,
         Function::Enqueue,
@@ -319,6 +329,14 @@ impl Function {
         Function::Acquire,
         Function::Release,
         Function::Transfer,
+        Function::Generate,
+        Function::Echo,
+        Function::Change,
+        Function::Watch,
+        Function::Send,
+        Function::Poll,
+        Function::Assign,
+        Function::Crash,
     ];
 
     /// The name of the function in recorded histories.
@@ -332,7 +350,21 @@ impl Function {
             Function::Acquire => "acquire",
             Function::Release => "release",
             Function::Transfer => "transfer",
+            Function::Generate => "generate",
+            Function::Echo => "echo",
+            Function::Change => "change",
+            Function::Watch => "watch",
+            Function::Send => "send",
+            Function::Poll => "poll",
+            Function::Assign => "assign",
+            Function::Crash => "crash",
         }
+    }
+
+    /// Whether the function returns something of the object.
+    pub fn returns_data(self) -> bool {
+        use Function::{Acquire, Add, Change, Enqueue, Release, Send, Transfer};
+        !matches!(self, Add | Enqueue | Acquire | Release | Transfer | Change | Send)
     }
 
     /// Whether the function has an argument. The completion of a call may repeat it.
@@ -341,12 +373,8 @@ impl Function {
     }
 
     pub(super) fn named(name: &str) -> Option<Function> {
-        match Workload::of(name) {
-            Some(Workload::Broadcast) => Some(Function::Add),
-            Some(_) if matches!(name, "change" | "send") => Some(Function::Add),
-            Some(_) => Some(Function::Read),
-            None => Function::ALL.into_iter().find(|function| function.name() == name),
-        }
+        let name = if name == "broadcast" { "add" } else { name };
+        Function::ALL.into_iter().find(|function| function.name() == name)
     }
 }
 

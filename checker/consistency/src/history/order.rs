@@ -92,8 +92,8 @@ impl Order {
         self.scale(history, unit_ns);
         if let Some(Sorted { order, overlapping, .. }) = order {
             history.counts.times_going_back = 0;
-            history.events.notes.is_ordered_by_time = self.own == Own::Lines;
-            history.events.notes.overlapping = overlapping;
+            history.notes.is_ordered_by_time = self.own == Own::Lines;
+            history.notes.overlapping = overlapping;
             rerank(history, &order);
         }
         Ok(())
@@ -367,7 +367,7 @@ fn line(events: &Events, at: usize) -> u64 {
 
 /// Replaces all ranks in `history`. `order`: the old ranks in the new order.
 fn rerank(history: &mut History, order: &[u32]) {
-    let History { keys, transactions, objects, events, faults, .. } = history;
+    let History { keys, transactions, objects, events, faults, calls, failed_calls, .. } = history;
     assert_eq!(order.len(), events.lines.len(), "every event is placed");
     let mut ranks = vec![Rank::NEVER; order.len()];
     (0..).zip(order).for_each(|(new, &old)| ranks[old as usize] = Rank(new));
@@ -388,9 +388,9 @@ fn rerank(history: &mut History, order: &[u32]) {
         rerank!(operations);
         operations.sort_unstable_by_key(|operation| operation.invoke);
     }
-    rerank!(events.failed_calls);
-    rerank!(events.calls);
-    events.calls.sort_unstable_by_key(|call| call.invoke);
+    rerank!(failed_calls);
+    rerank!(calls);
+    calls.sort_unstable_by_key(|call| call.invoke);
     if let Some(transactions) = transactions {
         rerank!(transactions.all);
         let mut members: Vec<u32> = (0..transactions.all.len() as u32).collect();

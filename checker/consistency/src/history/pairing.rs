@@ -209,8 +209,7 @@ impl Pairs<'_> {
     /// Returns the history. Operations without a completion are indeterminate.
     pub fn into_history(mut self) -> Result<History, ReadError> {
         if let Some(calls) = self.calls.take() {
-            let History { events, counts, .. } = &mut self.history;
-            calls.finish(events, counts);
+            calls.finish(&mut self.history);
             return Ok(self.history);
         }
         if let Some(transactions) = self.transactions.take() {
@@ -220,7 +219,7 @@ impl Pairs<'_> {
         }
         if let Some(objects) = self.objects.take_if(|objects| objects.are_certain()) {
             self.history.keys.clear();
-            self.history.events.workload = objects.workload;
+            self.history.workload = objects.workload;
             self.history.objects = objects.finish(&mut self.history.counts);
             return Ok(self.history);
         }
@@ -440,7 +439,7 @@ impl Pairs<'_> {
             value => format!("{} {value}", event.function),
         };
         let what = what.chars().take(FAULT_CHARS_MAX).collect();
-        self.history.faults.push(Fault { before, time: event.time, what });
+        self.history.faults.push(Fault::new(before, event.time, what));
     }
 
     /// The value of a completion, without its key. Nil if it repeats nothing of the invocation.

@@ -7,6 +7,7 @@ use super::event::{Arena, Datum, Event};
 use super::intake::Intake;
 use super::window::Window;
 use super::{History, Pairing, Skew, edn, etcd, gzip, jsonl, log, sessions, table, text};
+use quorate_terminal::text::NotText;
 
 /// The format of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -74,10 +75,27 @@ pub fn read_calls(
 fn read_contents(
     input: &mut dyn Read,
     format: Option<Format>,
-    mut intake: Intake<'_>,
+    intake: Intake<'_>,
 ) -> Result<History, ReadError> {
     let mut window = Window::new(input);
-    check_encoding(&mut window)?;
+    refuse_archive(&mut window)?;
+    // Without a mark, the parsers check the UTF-8 in place, and the size of the file does not matter.
+    if quorate_terminal::text::has_mark(window.unread()) {
+        let bytes = window.rest()?;
+        let not_text = |NotText { line }| {
+            ReadError::malformed(line as u64, format!("it is not text; {}", NotText::REMEDY))
+        };
+        let text = quorate_terminal::text::decode(&bytes).map_err(not_text)?;
+        return read_text(Window::new(&mut text.as_bytes()), format, intake);
+    }
+    read_text(window, format, intake)
+}
+
+fn read_text(
+    mut window: Window<&mut dyn Read>,
+    format: Option<Format>,
+    mut intake: Intake<'_>,
+) -> Result<History, ReadError> {
     let comment = skip_comments(&mut window)?;
     let format = match format {
         Some(format) => Some(format),
@@ -124,16 +142,12 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
     Ok(datum.bytes(&mut Vec::new()).map(<[u8]>::to_vec))
 }
 
-/// Skips the byte order mark of UTF-8. Fails if the first bytes show that the file is compressed or
-/// in another encoding.
-fn check_encoding(window: &mut Window<impl Read>) -> Result<(), ReadError> {
-    const UTF_16: &str = "UTF-16; convert it to UTF-8: iconv -f UTF-16 -t UTF-8 FILE";
+/// Fails if the first bytes show that the file is compressed, or an archive.
+fn refuse_archive(window: &mut Window<impl Read>) -> Result<(), ReadError> {
     const ARCHIVE: &str = "an archive; unpack it, and check the directory of the test";
     /// The mark of a tar file, and its place.
     const TAR: (&[u8], usize) = (b"\0ustar", 256);
-    const FIRST: [(&[u8], &str); 8] = [
-        (b"\xff\xfe", UTF_16),
-        (b"\xfe\xff", UTF_16),
+    const FIRST: [(&[u8], &str); 6] = [
         (gzip::MAGIC, "compressed twice; use: zcat FILE | checker verify -"),
         (b"BZh", "compressed; use: bzcat FILE | checker verify -"),
         (b"PK\x03\x04", ARCHIVE),
@@ -144,9 +158,6 @@ fn check_encoding(window: &mut Window<impl Read>) -> Result<(), ReadError> {
     while window.unread().len() < TAR.1 + TAR.0.len() && window.fill()? {}
     if window.unread().get(TAR.1..).is_some_and(|rest| rest.starts_with(TAR.0)) {
         return Err(ReadError::malformed(1, format!("the file is {ARCHIVE}")));
-    }
-    if window.unread().starts_with("\u{feff}".as_bytes()) {
-        window.consume(3, 0);
     }
     match FIRST.iter().find(|(first, _)| window.unread().starts_with(first)) {
         Some((_, what)) => Err(ReadError::malformed(1, format!("the file is {what}"))),

@@ -91,8 +91,7 @@ pub(super) fn read(
         });
         builder.add_unordered(session, rank, outcome, steps)?;
     }
-    events.initial = Initial::Zero;
-    builder.into_transactions(events)
+    Ok(Transactions { initial: Initial::Zero, ..builder.into_transactions(events)? })
 }
 
 /// Whether `text` is a step, so that the file has this format.

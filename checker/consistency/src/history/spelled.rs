@@ -8,20 +8,18 @@ use super::objects::Function;
 use super::values::NO_STRING;
 use super::{Value, Values, edn};
 
-/// A workload whose function is kept as another [`Function`].
+/// A workload that the names of its functions show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Workload {
-    /// `broadcast` is kept as [`Function::Add`].
+    /// `broadcast`, which is another name of [`Function::Add`].
     Broadcast,
-    /// `generate` is kept as [`Function::Read`].
+    /// `generate`.
     UniqueIds,
-    /// `change` is kept as [`Function::Add`], and `watch` as [`Function::Read`]. The data of a
-    /// successful operation are its argument and its result.
+    /// `change` and `watch`.
     Watch,
-    /// `echo` is kept as [`Function::Read`], with its argument and its result.
+    /// `echo`.
     Echo,
-    /// `send` is kept as [`Function::Add`], and the other operations of Kafka as [`Function::Read`], each
-    /// with its argument and its result.
+    /// `send`, `poll`, `assign` and `crash`.
     Kafka,
 }
 

@@ -39,13 +39,14 @@ pub struct Transactions {
     pub lists: Vec<Lists>,
     /// For each key, the write of each value. One table for each key is faster than a common one,
     /// because a processor can cache it.
-    pub writes: Vec<HashMap<Value, Write>>,
+    pub(crate) writes: Vec<HashMap<Value, Write>>,
     /// Registers to which the same value was written more than once, or nil, their initial state. A
     /// read of such a register does not show which write it saw.
     pub ambiguous: BTreeSet<Key>,
     /// Whether the order of events of different processes is their real order. It is not if
     /// invocations were not recorded, or in the text format of sessions.
     pub has_real_time: bool,
+    pub(super) initial: Initial,
 }
 
 /// The type of the keys of a history.

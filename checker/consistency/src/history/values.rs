@@ -1,5 +1,6 @@
 //! Assigns numbers to the values of a history.
 
+use std::borrow::Cow;
 use std::fmt::{self, Write};
 use std::hash::BuildHasher;
 
@@ -9,6 +10,7 @@ use super::Value;
 use super::clients::{Clients, Who};
 use crate::hash::spread;
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 
 /// The bytes of all values of a history, by number. Equal values have equal numbers.
 ///
@@ -153,9 +155,9 @@ impl fmt::Display for Shown<'_> {
 }
 
 fn write_cut(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
-    match text.char_indices().nth(Shown::CHARS_MAX) {
-        Some((end, _)) => write!(f, "{}…({} bytes)", printable(&text[..end]), text.len()),
-        None => f.write_str(&printable(text)),
+    match shortened(text, Shown::CHARS_MAX) {
+        Cow::Owned(start) => write!(f, "{}({} bytes)", printable(&start), text.len()),
+        Cow::Borrowed(whole) => f.write_str(&printable(whole)),
     }
 }
 

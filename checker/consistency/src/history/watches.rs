@@ -84,7 +84,7 @@ impl Call {
         let (argument, result) = spelled::argument_and_result(&done.data);
         let (argument, result) = (datum(argument), result.map(datum));
         match done.function {
-            Function::Add => Change::parse(argument, result).map(Call::Change),
+            Function::Change => Change::parse(argument, result).map(Call::Change),
             _ => Watch::parse(argument, result).map(Call::Watch),
         }
         .map_err(String::from)

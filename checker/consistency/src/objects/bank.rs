@@ -17,7 +17,7 @@ use std::fmt;
 use self::ledger::Ledger;
 use self::subset::Effort;
 use super::causes::{Cause, Causes};
-use super::check::{ClassifiedVerdict, calls_of, check_by};
+use super::check::{Verdict, calls_of, check_by};
 use super::rules::{Calls, Contradiction, Decision, Object, unexpected};
 use super::weak::Finals;
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
@@ -67,7 +67,7 @@ pub(super) enum Op {
     FreshRead,
 }
 
-/// As [`check_with_causes`](super::check::check_with_causes), for a bank that starts with `opening`.
+/// As [`check`](super::check::check), for a bank that starts with `opening`.
 pub fn check_opened(
     opening: &Opening,
     history: &ObjectHistory,
@@ -75,7 +75,7 @@ pub fn check_opened(
     finals: &Finals,
     bounds: &Bounds,
     omitted: &mut Causes,
-) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
+) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
     let balances = Some(opening.named_as_in(history, values)?);
     let initial = Bank { total: Some(opening.total()), balances };
     check_by(initial, history, values, bounds, omitted, |calls| {

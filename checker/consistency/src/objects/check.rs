@@ -52,23 +52,16 @@ pub type Verdict = linearizability::Verdict<Option<Vec<Rank>>, Violation>;
 /// Operations that contradict each other, whatever else happened. If only a search finds that there is no
 /// order, they are the call that cannot be placed, and those that decide what it could have returned.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Violation {
+    /// The kind of the violation.
+    pub cause: Cause,
     /// The violation in one sentence.
     pub sentence: String,
     /// The operations, ordered by invocation.
     pub operations: Vec<Row>,
     /// The index of the operation whose result contradicts the others.
     pub offending: usize,
-}
-
-/// A violation with its kind. [`Violation`] is a released type, and cannot get further fields.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Classified {
-    /// The kind of the violation.
-    pub cause: Cause,
-    /// Its sentence and its operations.
-    pub violation: Violation,
     /// The invocation of the write that the offending operation lacks, if that is the violation.
     pub missed_write: Option<Rank>,
     /// The longest legal order, if no rule names the violation.
@@ -77,22 +70,34 @@ pub struct Classified {
     pub(crate) failed_element: Option<crate::history::Value>,
 }
 
-impl Classified {
-    /// The violation of a history for which a search has found no order.
-    pub fn without_order(explanation: Explanation) -> Classified {
-        let Explanation { sentence, rows, offending, .. } = explanation.clone();
-        Classified {
-            cause: Cause::NoOrder,
-            violation: Violation { sentence, operations: rows, offending },
+impl Violation {
+    /// `offending`: an index into `operations`.
+    pub(super) fn new(
+        cause: Cause,
+        sentence: String,
+        operations: Vec<Row>,
+        offending: usize,
+    ) -> Violation {
+        Violation {
+            cause,
+            sentence,
+            operations,
+            offending,
             missed_write: None,
-            explanation: Some(explanation),
+            explanation: None,
             failed_element: None,
         }
     }
-}
 
-/// A [`Verdict`] with the kind of each violation.
-pub type ClassifiedVerdict = linearizability::Verdict<Option<Vec<Rank>>, Classified>;
+    /// The violation of a history for which a search has found no order.
+    pub fn without_order(explanation: Explanation) -> Violation {
+        let Explanation { sentence, rows, offending, .. } = explanation.clone();
+        Violation {
+            explanation: Some(explanation),
+            ..Violation::new(Cause::NoOrder, sentence, rows, offending)
+        }
+    }
+}
 
 /// An operation of a [`Violation`], described in words.
 #[derive(Clone, Debug)]
@@ -118,27 +123,19 @@ pub fn check(
     values: &Values,
     bounds: &Bounds,
 ) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
-    let checked = check_with_causes(kind, history, values, None, bounds, &mut Causes::new())?;
-    Ok(checked.map(|verdict| match verdict {
-        ClassifiedVerdict::Valid { witness } => Verdict::Valid { witness },
-        ClassifiedVerdict::Unknown(undecided) => Verdict::Unknown(undecided),
-        ClassifiedVerdict::Invalid { violations, omitted } => {
-            let violations = violations.into_iter().map(|found| found.violation).collect();
-            Verdict::Invalid { violations, omitted }
-        }
-    }))
+    check_from(kind, history, values, None, bounds, &mut Causes::new())
 }
 
-/// As [`check`]. Adds the violations that the verdict omits to `omitted`.
-/// `initial`: the first value of a counter, or the total of a bank.
-pub fn check_with_causes(
+/// As [`check`]. `initial`: the first value of a counter, or the total of a bank. Adds the violations that the verdict
+/// omits to `omitted`.
+pub fn check_from(
     kind: Kind,
     history: &ObjectHistory,
     values: &Values,
     initial: Option<i128>,
     bounds: &Bounds,
     omitted: &mut Causes,
-) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
+) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
     macro_rules! check {
         ($initial:expr) => {
             check_by($initial, history, values, bounds, omitted, Object::decide)
@@ -176,7 +173,7 @@ pub(super) fn check_by<S: Object>(
     bounds: &Bounds,
     omitted: &mut Causes,
     rules: impl FnOnce(&Calls<'_, S>) -> Decision<S>,
-) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
+) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
     let deadline = bounds.time.and_then(|time| Instant::now().checked_add(time));
     let all = calls_of::<S>(history, values)?;
     let mut failed = Vec::new();
@@ -219,7 +216,7 @@ fn verify<S: Object>(
     calls: &Calls<'_, S>,
     decision: Decision<S>,
     omitted: &mut Causes,
-) -> Result<ClassifiedVerdict, Unproven> {
+) -> Result<Verdict, Unproven> {
     let invoked = |call: &CallOf<S>| rank(call.invoked);
     let initial = || calls.initial.clone();
     let is_by_rules = matches!(decision, Decision::Impossible(_));
@@ -228,18 +225,18 @@ fn verify<S: Object>(
         Decision::WithoutOrder { prefix, part } => {
             match search::explain_part(calls, prefix, &part)? {
                 Some(found) => {
-                    return Ok(ClassifiedVerdict::Invalid { violations: vec![found], omitted: 0 });
+                    return Ok(Verdict::Invalid { violations: vec![found], omitted: 0 });
                 }
                 None => vec![Contradiction::without_order(part)],
             }
         }
-        Decision::Unknown(undecided) => return Ok(ClassifiedVerdict::Unknown(undecided)),
-        Decision::Legal(None) => return Ok(ClassifiedVerdict::Valid { witness: None }),
+        Decision::Unknown(undecided) => return Ok(Verdict::Unknown(undecided)),
+        Decision::Legal(None) => return Ok(Verdict::Valid { witness: None }),
         Decision::Legal(Some(order))
             if object::check_order(initial(), &calls.all, &order).is_ok() =>
         {
             let order = order.iter().map(|&at| invoked(&calls.all[at as usize]));
-            return Ok(ClassifiedVerdict::Valid { witness: Some(order.collect()) });
+            return Ok(Verdict::Valid { witness: Some(order.collect()) });
         }
         Decision::Legal(_) | Decision::Open => return search::decide(calls),
     };
@@ -269,16 +266,13 @@ fn verify<S: Object>(
             one.calls.iter().map(|call| row::<S>(call, &one.calls, calls.values)).collect();
         let is_offending = |call: &CallOf<S>| Some((call.invoked, call.process)) == offending;
         let offending = one.calls.iter().rposition(is_offending).unwrap_or(0);
-        let violation = Violation { sentence: one.sentence, operations, offending };
-        Ok(Classified {
-            cause: one.cause,
-            violation,
+        Ok(Violation {
             missed_write: one.missed_write.map(rank),
-            explanation: None,
             failed_element: one.failed_element,
+            ..Violation::new(one.cause, one.sentence, operations, offending)
         })
     });
-    Ok(ClassifiedVerdict::Invalid { violations: violations.collect::<Result<_, _>>()?, omitted })
+    Ok(Verdict::Invalid { violations: violations.collect::<Result<_, _>>()?, omitted })
 }
 
 /// Converts a time of a call back to a rank.

@@ -25,7 +25,6 @@ pub(crate) mod weak;
 pub use self::{
     bank::{Opening, Settlement, check_opened},
     causes::{Cause, Causes},
-    check::{Classified, ClassifiedVerdict, check_with_causes},
     weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads},
 };
-pub use check::{Kind, Row, Verdict, Violation, check};
+pub use check::{Kind, Row, Verdict, Violation, check, check_from};

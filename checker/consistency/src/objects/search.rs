@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::check::{Classified, ClassifiedVerdict, rank};
+use super::check::{self, Verdict, rank};
 use super::rules::{CallOf, Calls, Object};
 use crate::engine::{self, ActionId, Budget, Decision, Describe, Placed, Violation};
 use crate::history::{Operation, Values};
@@ -13,19 +13,19 @@ use crate::object::prefix;
 /// Number of calls up to which a part without an order is its own explanation.
 const LISTED_CALLS_MAX: usize = 10;
 
-pub(super) fn decide<S: Object>(calls: &Calls<'_, S>) -> Result<ClassifiedVerdict, Unproven> {
+pub(super) fn decide<S: Object>(calls: &Calls<'_, S>) -> Result<Verdict, Unproven> {
     let budget = &mut budget(calls);
     let machine = &mut Modelled(&calls.all);
     let operations = machine.operations();
     Ok(match engine::decide(machine, &calls.initial, &operations, budget)? {
-        Decision::Unknown(undecided) => ClassifiedVerdict::Unknown(undecided),
+        Decision::Unknown(undecided) => Verdict::Unknown(undecided),
         Decision::Valid(order) => {
             let invocations = order.iter().map(|&at| rank(calls.all[at as usize].invoked));
-            ClassifiedVerdict::Valid { witness: Some(invocations.collect()) }
+            Verdict::Valid { witness: Some(invocations.collect()) }
         }
         Decision::Invalid(violation) => {
             let found = classified(calls, machine, &operations, &violation, budget)?;
-            ClassifiedVerdict::Invalid { violations: vec![found], omitted: 0 }
+            Verdict::Invalid { violations: vec![found], omitted: 0 }
         }
     })
 }
@@ -56,7 +56,7 @@ pub(super) fn explain_part<S: Object>(
     calls: &Calls<'_, S>,
     mut known: Vec<CallOf<S>>,
     part: &[CallOf<S>],
-) -> Result<Option<Classified>, Unproven> {
+) -> Result<Option<check::Violation>, Unproven> {
     if part.len() <= LISTED_CALLS_MAX {
         return Ok(None);
     }
@@ -112,7 +112,7 @@ fn classified<'a, S: Object>(
     operations: &[Operation<ActionId>],
     violation: &Violation<Modelled<'a, S>>,
     budget: &mut Budget,
-) -> Result<Classified, Unproven> {
+) -> Result<check::Violation, Unproven> {
     let texts = Texts::<S> { calls: machine.0, values: calls.values };
     // The search has ranked the events of this object alone.
     let recorded = operations.iter().zip(machine.0).map(|(operation, call)| Operation {
@@ -122,7 +122,7 @@ fn classified<'a, S: Object>(
     });
     let recorded = Vec::from_iter(recorded);
     let words = engine::explain(machine, &texts, &calls.initial, &recorded, violation, budget)?;
-    Ok(Classified::without_order(words))
+    Ok(check::Violation::without_order(words))
 }
 
 struct Texts<'a, S: Object> {

@@ -20,7 +20,7 @@
 use std::collections::BTreeMap;
 
 use super::causes::{Cause, Causes};
-use super::check::{Classified, ClassifiedVerdict, Row, Violation, check_by, check_function};
+use super::check::{Row, Verdict, Violation, check_by, check_function};
 use super::counter::{self, Counter, settled};
 use super::rules::VIOLATIONS_MAX;
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
@@ -72,7 +72,7 @@ pub type Tally = BTreeMap<&'static str, u64>;
 #[non_exhaustive]
 pub struct Tallied {
     /// The verdict, with the first violations.
-    pub verdict: Result<ClassifiedVerdict, Unproven>,
+    pub verdict: Result<Verdict, Unproven>,
     /// The violations that the verdict omits.
     pub omitted: Causes,
     /// The numbers that Jepsen reports.
@@ -143,7 +143,10 @@ impl Weak {
             Weak::TotalQueue | Weak::AtLeastOnce => {
                 &[Function::Enqueue, Function::Dequeue, Function::Drain]
             }
-            Weak::UniqueIds | Weak::Echo => &[Function::Read],
+            Weak::UniqueIds => &[Function::Generate, Function::Read],
+            Weak::Echo => &[Function::Echo],
+            Weak::Watch => &[Function::Change, Function::Watch],
+            Weak::Kafka => &[Function::Send, Function::Poll, Function::Assign, Function::Crash],
             _ => &[Function::Add, Function::Read],
         };
         let mut all = history.operations.iter().chain(&history.failed);
@@ -165,9 +168,9 @@ impl Weak {
         };
         let Found { violations, omitted, tally, lags, .. } = found;
         let verdict = if violations.is_empty() {
-            ClassifiedVerdict::Valid { witness: None }
+            Verdict::Valid { witness: None }
         } else {
-            ClassifiedVerdict::Invalid { violations, omitted: omitted.values().sum() }
+            Verdict::Invalid { violations, omitted: omitted.values().sum() }
         };
         Ok(Tallied { verdict: Ok(verdict), omitted, tally, is_vacuous, lags })
     }
@@ -206,7 +209,7 @@ struct Found<'a> {
     values: &'a Values,
     finals: &'a Finals,
     lags: Vec<Option<(Rank, Rank)>>,
-    violations: Vec<Classified>,
+    violations: Vec<Violation>,
     omitted: Causes,
     tally: Tally,
 }
@@ -220,7 +223,7 @@ impl Found<'_> {
     /// lost write.
     fn violation(&mut self, cause: Cause, sentence: String, mut operations: Vec<Row>) {
         // Many violations with one cause must not hide another cause.
-        let is_listed = |listed: &Classified| listed.cause == cause;
+        let is_listed = |listed: &Violation| listed.cause == cause;
         if self.violations.len() >= VIOLATIONS_MAX && self.violations.iter().any(is_listed) {
             *self.omitted.entry(cause).or_default() += 1;
             return;
@@ -231,14 +234,8 @@ impl Found<'_> {
         operations.sort_by_key(|row| row.invoke);
         operations.dedup_by_key(|row| row.invoke);
         let offending = operations.iter().position(|row| Some(row.invoke) == last).unwrap_or(0);
-        let violation = Violation { sentence, operations, offending };
-        self.violations.push(Classified {
-            cause,
-            violation,
-            missed_write,
-            explanation: None,
-            failed_element: None,
-        });
+        let violation = Violation::new(cause, sentence, operations, offending);
+        self.violations.push(Violation { missed_write, ..violation });
     }
 }
 

@@ -11,7 +11,7 @@
 use crate::explain::Duration;
 use crate::history::{Events, Fault, Rank};
 use crate::objects::Row;
-use crate::shorten::without_middle;
+use quorate_terminal::without_middle;
 use serde::Serialize;
 
 use super::text::cut;

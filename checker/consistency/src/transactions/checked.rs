@@ -43,6 +43,7 @@ pub enum Status {
 
 /// A contradiction in the history. Each kind is impossible at some levels.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Violation {
     /// A single result that is impossible.
     Observation(Observation),
@@ -50,6 +51,8 @@ pub enum Violation {
     Cycle(Cycle),
     /// Results that are impossible together, whatever the order in which keys were written.
     Counterexample(Counterexample),
+    /// A transaction that fits no strictly serializable order. If values repeat, only a search shows that.
+    NoOrder(Impasse),
 }
 
 impl Violation {
@@ -58,7 +61,7 @@ impl Violation {
         match self {
             Violation::Observation(observation) => String::from(observation.anomaly.name()),
             Violation::Cycle(cycle) => cycle.name(),
-            Violation::Counterexample(one) if one.unplaced().is_some() => String::from("no-order"),
+            Violation::NoOrder(_) => String::from("no-order"),
             Violation::Counterexample(_) => String::from("cyclic-versions"),
         }
     }
@@ -90,6 +93,7 @@ impl Violation {
             Violation::Observation(observation) => observation.anomaly.violates(level),
             Violation::Cycle(cycle) => cycle.violates(level),
             Violation::Counterexample(counterexample) => level.implies(counterexample.level),
+            Violation::NoOrder(_) => level == Level::StrictSerializable,
         }
     }
 }
@@ -125,16 +129,14 @@ impl Checked {
         self.violations.push(violation);
     }
 
-    /// Takes the verdict of a search for a strictly serializable order. Returns its end if there is none.
-    pub(super) fn adopt_search(&mut self, searched: Searched) -> Option<Impasse> {
+    /// Takes the verdict of a search for a strictly serializable order.
+    pub(super) fn adopt_search(&mut self, searched: Searched) {
         let (_, strict) = self.levels.last_mut().expect("the strongest level is the last");
         match searched {
             Searched::Unknown(limit) => self.limit = Some(limit),
             Searched::Violated(impasse) => {
                 *strict = Status::Violated(self.violations.len());
-                let counterexample = Counterexample::without_order(impasse.transaction());
-                self.violations.push(Violation::Counterexample(counterexample));
-                return Some(impasse);
+                self.violations.push(Violation::NoOrder(impasse));
             }
             Searched::Holds(schedule) => {
                 *strict = Status::Holds(schedule);
@@ -145,7 +147,6 @@ impl Checked {
                 }
             }
         }
-        None
     }
 
     /// Takes the proofs of undecided levels from `guessed`, the result for the same history with

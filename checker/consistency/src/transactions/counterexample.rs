@@ -4,10 +4,8 @@
 use std::collections::BTreeSet;
 
 use super::anomaly::read;
-use super::cycle::{Cycle, Link};
 use super::level::Level;
 use super::limits::Limits;
-use super::reason::Why;
 use super::refutation::Refutation;
 use crate::history::transactions::{Outcome, Transactions};
 
@@ -16,30 +14,11 @@ use crate::history::transactions::{Outcome, Transactions};
 pub struct Counterexample {
     /// The level at which the transactions of the proof are impossible.
     pub level: Level,
-    /// The proof that they are impossible. If values repeat, and only a search shows that a transaction
-    /// fits no strictly serializable order, it is one link from that transaction to itself.
+    /// The proof that they are impossible.
     pub proof: Refutation,
 }
 
 impl Counterexample {
-    /// The counterexample for a `transaction` that a search cannot place. The types of violations are
-    /// released, and cannot get a variant for it.
-    pub(super) fn without_order(transaction: u32) -> Counterexample {
-        let links = vec![Link { from: transaction, to: transaction, why: Why::RealTime }];
-        Counterexample {
-            level: Level::StrictSerializable,
-            proof: Refutation::Cycle(Cycle { links }),
-        }
-    }
-
-    /// The argument of [`Self::without_order`]. `None` for other counterexamples.
-    #[doc(hidden)]
-    pub fn unplaced(&self) -> Option<u32> {
-        let Refutation::Cycle(cycle) = &self.proof else { return None };
-        let [link] = cycle.links[..] else { return None };
-        (link.from == link.to).then_some(link.from)
-    }
-
     /// Finds a small set of transactions that are impossible together at `level`. `None` if there
     /// is no proof within `limits`.
     /// `suspects`: transactions that probably contain such a set.

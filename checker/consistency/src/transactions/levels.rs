@@ -14,7 +14,7 @@ use super::limits::{Effort, FEW_TRANSACTIONS, Limits};
 use super::orders::{Order, Orders};
 use super::repeated::{self, Guess};
 use super::replay::Moment;
-use super::serial::{self, Impasse};
+use super::serial;
 use super::weak::Weak;
 use super::{dependencies, mismatches, replay};
 use crate::history::Transactions;
@@ -31,7 +31,7 @@ const GUESS_CONFIGURATIONS: u64 = 100;
 /// `bounds`: the time for all levels together, and the memory of each search.
 /// Fails if the proof of a verdict is wrong, which is a bug of the checker.
 pub fn check(transactions: &Transactions, bounds: &Bounds) -> Result<Checked, Unproven> {
-    check_with_impasse(transactions, None, bounds).map(|(checked, _)| checked)
+    check_required(transactions, None, bounds)
 }
 
 /// As [`check`], but only the level `required` may use up `bounds`. Other levels are unknown if they
@@ -41,19 +41,18 @@ pub fn check_for(
     required: Level,
     bounds: &Bounds,
 ) -> Result<Checked, Unproven> {
-    check_with_impasse(transactions, Some(required), bounds).map(|(checked, _)| checked)
+    check_required(transactions, Some(required), bounds)
 }
 
 /// As [`check_for`], or as [`check`] if no level is `required`. If values repeat, the dependencies show only
-/// violations. Then guesses prove levels, and a search decides strict serializability; the result has the
-/// end of that search if it found no order.
-pub fn check_with_impasse(
+/// violations. Then guesses prove levels, and a search decides strict serializability.
+fn check_required(
     transactions: &Transactions,
     required: Option<Level>,
     bounds: &Bounds,
-) -> Result<(Checked, Option<Impasse>), Unproven> {
+) -> Result<Checked, Unproven> {
     if transactions.ambiguous.is_empty() {
-        return Ok((mismatches::check(transactions, transactions, required, bounds)?, None));
+        return mismatches::check(transactions, transactions, required, bounds);
     }
     let started = Instant::now();
     let share = |parts: u32| Bounds {
@@ -72,12 +71,11 @@ pub fn check_with_impasse(
     // Half of the time is kept for finding violations.
     let guessed = check_guess(Guess::LastInvoked, 2)?;
     if guessed.violations.is_empty() && !is_undecided(&guessed) {
-        return Ok((guessed, None));
+        return Ok(guessed);
     }
     let mut checked = mismatches::check(transactions, transactions, required, &share(1))?;
     checked.adopt_proofs(guessed);
 
-    let mut impasse = None;
     let strict = Level::StrictSerializable;
     let is_open = is_undecided(&checked) && checked.status(strict) == Some(&Status::Unknown);
     if is_open && !transactions.has_mismatches() {
@@ -87,15 +85,15 @@ pub fn check_with_impasse(
             let effort = GUESS_CONFIGURATIONS * transactions.all.len().max(FEW_TRANSACTIONS) as u64;
             bounds = Bounds { configurations: effort.min(bounds.configurations), ..share(2) };
         }
-        impasse = checked.adopt_search(serial::search(transactions, &bounds)?);
+        checked.adopt_search(serial::search(transactions, &bounds)?);
     }
     if is_undecided(&checked) {
         checked.adopt_proofs(check_guess(Guess::LastCompleted, 1)?);
     }
-    Ok((checked, impasse))
+    Ok(checked)
 }
 
-/// As [`check_with_impasse`], but ignores mismatches and repeated values.
+/// As [`check_required`], but ignores mismatches and repeated values.
 pub(super) fn check_levels(
     transactions: &Transactions,
     required: Option<Level>,

@@ -62,8 +62,6 @@ mod timeline;
 mod weak;
 
 pub use self::counterexample::Counterexample;
-#[doc(hidden)]
-pub use self::levels::check_with_impasse;
 pub use anomaly::{Anomaly, Observation};
 pub use checked::{Checked, Status, Violation};
 pub use cycle::{Cycle, Link};
@@ -72,4 +70,5 @@ pub use levels::{check, check_for};
 pub use reason::{Why, WriteOrder};
 pub use refutation::Refutation;
 pub use replay::Moment;
+pub use serial::Impasse;
 pub use weak::Older;

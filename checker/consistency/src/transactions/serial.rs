@@ -20,6 +20,7 @@ pub(super) enum Searched {
 }
 
 /// A transaction that cannot be placed, with the longest legal order of those that are connected to it.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Impasse {
     pub(crate) members: Vec<u32>,
     /// These have indexes into `members`.

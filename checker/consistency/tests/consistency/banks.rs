@@ -5,7 +5,7 @@ use quorate_consistency::Bounds;
 use quorate_consistency::history::{self, Pairing};
 use quorate_consistency::linearizability::Limit;
 use quorate_consistency::objects::{
-    Causes, ClassifiedVerdict, FinalPhase, Opening, check_opened, final_reads,
+    Causes, FinalPhase, Opening, Verdict, check_opened, final_reads,
 };
 
 use crate::random;
@@ -109,11 +109,11 @@ impl Bank {
         })
     }
 
-    fn verdict(&self, bounds: &Bounds) -> ClassifiedVerdict {
+    fn verdict(&self, bounds: &Bounds) -> Verdict {
         let history = history::read(self.text.as_bytes(), None, &Pairing::default());
         let history = history.expect("it is a history");
         let (bank, opening) = (&history.objects[0], Opening::of(&self.snapshots[0]));
-        let finals = final_reads(bank, &history.events, FinalPhase::Unknown);
+        let finals = final_reads(bank, &history, FinalPhase::Unknown);
         let verdict =
             check_opened(&opening, bank, &history.values, &finals, bounds, &mut Causes::new());
         verdict.expect("the calls fit").expect("its proof is right")
@@ -138,8 +138,8 @@ fn converged_final_reads_agree_with_all_subsets_of_indeterminate_transfers() {
         }
 
         match (bank.verdict(&Bounds::default()), bank.fits(&found)) {
-            (ClassifiedVerdict::Valid { .. }, true) => Some(true),
-            (ClassifiedVerdict::Invalid { .. }, false) => Some(false),
+            (Verdict::Valid { .. }, true) => Some(true),
+            (Verdict::Invalid { .. }, false) => Some(false),
             (verdict, _) => panic!("SEED={seed}: {verdict:?}\n{}", bank.text),
         }
     });
@@ -158,10 +158,8 @@ fn stale_last_read_beside_a_fresh_one_is_neither_accused_nor_passed() {
 
         let is_valid = if is_marked { stale == fresh } else { bank.fits(&stale) };
         match bank.verdict(&Bounds::default()) {
-            ClassifiedVerdict::Valid { .. } if is_valid => Some(true),
-            ClassifiedVerdict::Unknown(why) if !is_valid && why.limit == Limit::Unconverged => {
-                Some(false)
-            }
+            Verdict::Valid { .. } if is_valid => Some(true),
+            Verdict::Unknown(why) if !is_valid && why.limit == Limit::Unconverged => Some(false),
             verdict => panic!("SEED={seed}: {verdict:?}\n{}", bank.text),
         }
     });
@@ -182,12 +180,12 @@ fn hundreds_of_indeterminate_transfers_are_decided_in_few_steps() {
         bank.read(&found, true);
 
         let verdict = bank.verdict(&bounds);
-        let is_valid = matches!(verdict, ClassifiedVerdict::Valid { .. });
+        let is_valid = matches!(verdict, Verdict::Valid { .. });
         assert!(
             is_valid || is_changed && !verdict.violations().is_empty(),
             "SEED={seed}: {verdict:?}"
         );
         let verdict = bank.verdict(&Bounds { configurations: 10, ..bounds });
-        assert!(!matches!(verdict, ClassifiedVerdict::Valid { .. }), "SEED={seed}");
+        assert!(!matches!(verdict, Verdict::Valid { .. }), "SEED={seed}");
     }
 }

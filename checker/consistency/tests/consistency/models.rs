@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fastrand::Rng;
 use quorate_consistency::history::{self, Pairing};
 use quorate_consistency::linearizability::Bounds;
-use quorate_consistency::objects::{ClassifiedVerdict, Kind, Tallied, Verdict, Weak};
+use quorate_consistency::objects::{Kind, Tallied, Verdict, Weak};
 
 use crate::objects::verdict;
 use crate::random;
@@ -70,7 +70,7 @@ fn agrees(
             &Bounds::default(),
         );
         let Tallied { verdict, tally, .. } = checked.expect("it fits");
-        let found = matches!(verdict.expect("the proof is right"), ClassifiedVerdict::Valid { .. });
+        let found = matches!(verdict.expect("the proof is right"), Verdict::Valid { .. });
         assert_eq!(found, is_valid, "SEED={seed}\n{text}");
         for (name, count) in counts {
             assert_eq!(*tally.get(name).unwrap_or(&0), count as u64, "SEED={seed} {name}\n{text}");

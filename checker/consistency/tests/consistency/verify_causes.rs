@@ -95,7 +95,7 @@ fn cause_of_a_violation_is_true() {
         let verdict = verdict.expect("the proof is correct");
         if let Verdict::Invalid { violations, .. } = verdict {
             let before = Rank(random.u32(..2 * shape.operations as u32));
-            let faults = vec![Fault { before, time: None, what: String::from("kill") }];
+            let faults = vec![Fault::new(before, None, String::from("kill"))];
             let whole = History { values, faults, ..History::default() };
             let mut narrowed = violations.clone();
             narrow_to_missed_writes(&whole, &history, Value::MISSING, &mut narrowed);

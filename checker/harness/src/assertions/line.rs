@@ -1,5 +1,6 @@
 //! Parses one line in the format of Antithesis' SDKs.
 
+use quorate_terminal::shortened;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -220,9 +221,7 @@ impl Fields {
 
 /// The start of a text, on one line.
 fn cut(text: &str, chars_max: usize) -> String {
-    let start: String = text.chars().take(chars_max).collect();
-    let end = if start.len() < text.len() { "…" } else { "" };
-    start.replace(char::is_control, " ") + end
+    shortened(text, chars_max).replace(char::is_control, " ")
 }
 
 #[cfg(test)]

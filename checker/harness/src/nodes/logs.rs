@@ -11,6 +11,7 @@ use std::process::ExitStatus;
 use quorate_client::wire::NodeId;
 use quorate_lab::sandbox::ENDED_PROCESS;
 use quorate_terminal::printable::is_unprintable;
+use quorate_terminal::shortened;
 
 use super::crash_report::{self, TAIL_LINES};
 use super::log_entries::Line;
@@ -161,7 +162,7 @@ fn report_lines(log: &[&str], has_exit_code: bool) -> Vec<usize> {
 
 pub(super) fn escape(line: &str) -> String {
     let mut escaped = String::new();
-    for character in line.chars().take(LINE_CHARS_MAX) {
+    for character in shortened(line, LINE_CHARS_MAX).chars() {
         if character == '\t' {
             escaped.push_str("    ");
         } else if is_unprintable(character) {
@@ -169,9 +170,6 @@ pub(super) fn escape(line: &str) -> String {
         } else {
             escaped.push(character);
         }
-    }
-    if line.chars().nth(LINE_CHARS_MAX).is_some() {
-        escaped.push('…');
     }
     escaped
 }

@@ -4,7 +4,8 @@
 //! request without an implementation here gets ENOSYS. Linux then handles such requests itself, for
 //! example to open, close and lock files.
 //!
-//! The trait of a FUSE library would take as much code as the protocol itself.
+//! The crate `fuser` (0.23) does not fit. Its session reads the device in a loop of its own, and takes no request
+//! from elsewhere. In virtual time, the scheduler must not see that read, so it must be [`guest::read_freely`].
 
 use std::ffi::CStr;
 use std::fs::File;

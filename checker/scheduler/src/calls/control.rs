@@ -79,10 +79,9 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         }
         Request::EndRecord => {
             world.record.end();
-            if let Some(peers) = &mut world.network.dead_peers {
-                peers.update_all(world.now);
-                world.half_open = peers.connections.half_open();
-            }
+            let peers = &mut world.network.dead_peers;
+            peers.update_all(world.now);
+            world.half_open = peers.connections.half_open();
         }
         Request::GetHalt => {
             return Ok(Action::Reply(world.real_time.halt.map_or(0, |(halt, _)| halt as i64)));

@@ -39,11 +39,9 @@ const IGNORED: [(i32, i32); 8] = [
 /// arrive without a stamp.
 const TIMESTAMPS: [i32; 3] = [SO_TIMESTAMP, SO_TIMESTAMPNS, SO_TIMESTAMPING];
 
-/// The names of all these options, whatever their level.
-pub(super) const NAMES: &[i32] = NAMES_WITH_TIMERS.split_at(IGNORED.len() + TIMESTAMPS.len()).0;
-
-/// The same, and then the times of keepalive. One of these has the number of `SO_ERROR`.
-pub(super) const NAMES_WITH_TIMERS: &[i32] = &{
+/// The names of all these options, whatever their level, and then the times of keepalive. One of the latter has the
+/// number of `SO_ERROR`.
+pub(super) const NAMES: &[i32] = &{
     let mut names = [0; IGNORED.len() + TIMESTAMPS.len() + tcp_timeouts::TIMES.len()];
     let (ignored, rest) = names.split_at_mut(IGNORED.len());
     let mut index = 0;
@@ -86,7 +84,7 @@ pub(super) fn note_missing_stamp(world: &mut World, call: &Call) {
 
 fn defers_accept(world: &World, listener: &Stream) -> bool {
     let seconds = world.sockets.ignored_options.get(&(listener.inode, SOL_TCP, TCP_DEFER_ACCEPT));
-    world.network.dead_peers.is_some() && seconds > Some(&0)
+    seconds > Some(&0)
 }
 
 pub(super) fn is_tcp(socket: &Stream) -> bool {
@@ -97,8 +95,7 @@ pub(super) fn is_tcp(socket: &Stream) -> bool {
 pub(super) fn setsockopt(world: &mut World, call: &mut Call) -> Outcome {
     let (fd, level, name, address, size_bytes): (Fd, i32, i32, Address, i32) = call.arguments();
     if level == SOL_SOCKET && TIMESTAMPS.contains(&name) {
-        if world.network.dead_peers.is_some()
-            && call.read_int(address) != Some(0)
+        if call.read_int(address) != Some(0)
             && let Some(socket) = world.descriptors(call.tid).stream(fd)
         {
             world.sockets.stamped.insert(socket.inode);

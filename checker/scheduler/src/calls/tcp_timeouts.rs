@@ -23,7 +23,7 @@ const ERRORS_OF_RESET: [i32; 3] = [ECONNRESET, ECONNREFUSED, EPIPE];
 
 /// Whether a program has set an option for which [`watch`] must be called.
 pub(super) fn has_timeouts(world: &World, socket: &Stream) -> bool {
-    world.network.dead_peers.is_some() && switches(world, socket) != [None; 2]
+    switches(world, socket) != [None; 2]
 }
 
 /// Call it after a socket has got a peer, or another option.
@@ -40,16 +40,14 @@ pub(super) fn watch(world: &mut World, socket: &Stream) {
         keepalive: (keepalive != 0).then_some(times),
         user_timeout_ns: (user_timeout_ms > 0).then(|| user_timeout_ms as u64 * MILLISECOND),
     };
-    if let Some(end) = end_of(world, socket)
-        && let Some(peers) = &mut world.network.dead_peers
-    {
-        peers.watch(end, socket.inode.number, timeouts, world.now);
+    if let Some(end) = end_of(world, socket) {
+        world.network.dead_peers.watch(end, socket.inode.number, timeouts, world.now);
     }
 }
 
 /// The socket of a call, if it has timed out, and has not reported that yet.
 pub(super) fn timed_out(world: &World, call: &Call) -> Option<Stream> {
-    let peers = world.network.dead_peers.as_ref()?;
+    let peers = &world.network.dead_peers;
     if peers.timed_out.is_empty() || call.transferred() > 0 {
         return None;
     }
@@ -80,10 +78,8 @@ pub(super) fn read_error(
 }
 
 fn real_error(world: &mut World, socket: &Stream, error: i32) -> i32 {
-    if ERRORS_OF_RESET.contains(&error)
-        && let Some(peers) = &mut world.network.dead_peers
-    {
-        peers.timed_out.remove(&socket.inode.number);
+    if ERRORS_OF_RESET.contains(&error) {
+        world.network.dead_peers.timed_out.remove(&socket.inode.number);
         return ETIMEDOUT;
     }
     error

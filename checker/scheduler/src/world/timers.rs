@@ -103,7 +103,7 @@ impl World {
     }
 
     fn first_timer_of_tcp(&self) -> u64 {
-        self.network.dead_peers.as_ref().map_or(NEVER, DeadPeers::due)
+        self.network.dead_peers.due()
     }
 
     pub(super) fn fire_timers(&mut self) {

@@ -206,7 +206,10 @@ impl StoredJournal {
             return entry;
         };
         let requirements = self.header.requirements.as_ref();
-        coverage.upgrade_from_format_1(requirements.is_some_and(|search| !search.kinds.is_empty()));
+        // A test command had ended only if its seed had a fault.
+        if requirements.is_none_or(|search| search.kinds.is_empty()) {
+            coverage.covered.commands.clear();
+        }
         if run.verdict == Verdict::Vacuous && !coverage.may_hide_failure {
             let name = run.cause.as_deref().unwrap_or_default().trim();
             let rule = rules::ALL.iter().find(|rule| rule.name == name);

@@ -150,13 +150,6 @@ pub(crate) struct Growth {
 }
 
 impl SeedCoverage {
-    /// In format 1, a test command had ended only if its seed had a fault.
-    pub(crate) fn upgrade_from_format_1(&mut self, has_faults: bool) {
-        if !has_faults {
-            self.covered.commands.clear();
-        }
-    }
-
     pub(in crate::campaign) fn of(run: &FinishedRun, plan: &Plan) -> SeedCoverage {
         let mut rare = plan.all_functions();
         rare.retain(|name| !plan.functions().contains(name));

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use quorate_terminal::aligned;
 use quorate_terminal::printable::printable;
 
 use crate::campaign::results::row::{Finished, Row, State};
@@ -21,24 +22,36 @@ impl Table<'_> {
     }
 }
 
+fn cells(row: &Row) -> [String; 6] {
+    let (operations, effective) = match &row.state {
+        State::Finished(Finished { operations, faults: (effective, all), .. }) => {
+            (operations.to_string(), format!("{effective}/{all}"))
+        }
+        State::NotRun | State::Failed { .. } => (String::from("-"), String::from("-")),
+    };
+    let seconds = format!("{:.1}", row.took.as_secs_f64());
+    [
+        row.seed.to_string(),
+        row.word().to_string(),
+        operations,
+        effective,
+        seconds,
+        row.replay().to_string(),
+    ]
+}
+
 impl fmt::Display for Table<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let width = self.rows.iter().map(|row| row.seed.to_string().len()).fold(4, usize::max);
-        writeln!(f, "\n{}", self.label)?;
-        writeln!(f, "{:>width$}  verdict     operations  effective  seconds  replay", "seed")?;
-        for row in self.rows {
-            let (operations, effective) = match &row.state {
-                State::NotRun => continue,
-                State::Failed { .. } => (String::from("-"), String::from("-")),
-                State::Finished(Finished { operations, faults: (effective, all), .. }) => {
-                    (operations.to_string(), format!("{effective}/{all}"))
-                }
-            };
-            let (seed, word, seconds) = (row.seed, row.word(), row.took.as_secs_f64());
-            let cells = format!("{word:<10}  {operations:>10}  {effective:>9}  {seconds:>7.1}");
-            writeln!(f, "{seed:>width$}  {cells}  {}", row.replay())?;
+        let rows = || self.rows.iter().filter(|row| !matches!(row.state, State::NotRun));
+        let head = ["seed", "verdict", "operations", "effective", "seconds", "replay"];
+        let all = Vec::from_iter([head.map(String::from)].into_iter().chain(rows().map(cells)));
+        let lines = aligned(&all, &[0, 2, 3, 4]);
+        writeln!(f, "\n{}\n{}", self.label, lines[0])?;
+        let indent = " ".repeat(lines[0].find("verdict").expect("it is in the head") + 2);
+        for (row, line) in rows().zip(&lines[1..]) {
+            writeln!(f, "{line}")?;
             for reason in row.by_cause().iter().filter_map(Row::reason) {
-                writeln!(f, "{:width$}    {reason}", "")?;
+                writeln!(f, "{indent}{reason}")?;
             }
         }
         Ok(())

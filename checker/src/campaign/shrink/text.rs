@@ -62,7 +62,7 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
         let word = if shrinker.needed.contains_key(&number) { "needed" } else { "remains" };
         text += &format!("  {word}: {}\n", printable(&fault.to_string()));
     }
-    let restarts = run.dir.final_restarts(&run.results);
+    let restarts = run.results.restarts_before_failure(&run.dir);
     for restart in &restarts {
         text += &format!("  also: {}\n", printable(restart));
     }

@@ -5,6 +5,7 @@ use std::fmt::{self, Write as _};
 
 use quorate_harness::faults::Kind;
 use quorate_harness::workloads::Workload;
+use quorate_terminal::aligned;
 use quorate_terminal::counted;
 
 use super::Run;
@@ -96,50 +97,29 @@ impl Table<'_> {
         Ok(())
     }
 
-    fn write_rows(&self, f: &mut impl fmt::Write) -> fmt::Result {
-        let width = self.0.iter().map(|run| run.nemesis().chars().count()).fold(7, usize::max);
-        writeln!(
-            f,
-            "{:<10} {:>5} {:>6} {:>10} {:>10} {:>13} {:>9}  {:<width$}  workload     settings",
-            "verdict",
-            "nodes",
-            "groups",
-            "seed",
-            "operations",
-            "indeterminate",
-            "effective",
-            "nemesis"
-        )?;
+    fn wide_rows(&self) -> String {
+        let head = "verdict nodes groups seed operations indeterminate effective nemesis workload settings";
+        let mut rows = vec![Vec::from_iter(head.split(' ').map(String::from))];
         for run @ Run { test, label, results, .. } in self.0 {
-            let nemesis = run.nemesis();
             let schedule = test
                 .schedule_name
                 .iter()
                 .map(|name| format!("schedule={}", crate::terminal::typed(name)));
-            let settings = Vec::from_iter(label.settings.iter().cloned().chain(schedule)).join(" ");
-            let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
-            let names = names.trim_end();
-            let nodes = test.target.nodes;
-            let partitions = test.target.partitions;
-            let seed = test.seed;
-            let Some(results) = results else {
-                writeln!(
-                    f,
-                    "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>34}  {names}",
-                    "unfinished", ""
-                )?;
-                continue;
-            };
-            writeln!(
-                f,
-                "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>10} {:>13} {:>9}  {names}",
-                results.verdict.name(),
-                results.totals.invoked,
-                results.totals.indeterminate,
-                effective(results),
-            )?;
+            let of_results = |cell: fn(&Results) -> String| results.as_ref().map(cell);
+            rows.push(vec![
+                results.as_ref().map_or("unfinished", |results| results.verdict.name()).into(),
+                test.target.nodes.to_string(),
+                test.target.partitions.to_string(),
+                test.seed.to_string(),
+                of_results(|results| results.totals.invoked.to_string()).unwrap_or_default(),
+                of_results(|results| results.totals.indeterminate.to_string()).unwrap_or_default(),
+                of_results(effective).unwrap_or_default(),
+                run.nemesis().to_string(),
+                label.workload.to_string(),
+                Vec::from_iter(label.settings.iter().cloned().chain(schedule)).join(" "),
+            ]);
         }
-        Ok(())
+        aligned(&rows, &[1, 2, 3, 4, 5, 6]).join("\n") + "\n"
     }
 }
 
@@ -151,8 +131,7 @@ fn effective(results: &Results) -> String {
 
 impl fmt::Display for Table<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut rows = String::new();
-        self.write_rows(&mut rows)?;
+        let rows = self.wide_rows();
         if fits(&rows) {
             f.write_str(&rows)?;
         } else {
@@ -174,15 +153,18 @@ impl fmt::Display for Table<'_> {
         if self.costs().is_empty() {
             return Ok(());
         }
-        let width = self.costs().keys().map(|name| name.len()).fold(24, usize::max);
-        writeln!(f, "\n{:<width$} {:>6} {:>15} {:>6}", "fault", "count", "write outage ms", "max")?;
+        let mut rows = vec![["fault", "count", "write outage ms", "max"].map(String::from)];
         for (name, mut cost) in self.costs() {
             cost.outages_ns.sort_unstable();
             let ms =
                 |ns: Option<&u64>| ns.map_or(String::from("-"), |ns| (ns / 1_000_000).to_string());
             let median = ms(cost.outages_ns.get(cost.outages_ns.len() / 2));
             let max = ms(cost.outages_ns.last());
-            let mut line = format!("{name:<width$} {:>6} {median:>15} {max:>6}", cost.count);
+            rows.push([name.to_string(), cost.count.to_string(), median, max]);
+        }
+        let mut lines = aligned(&rows, &[1, 2, 3]).into_iter();
+        writeln!(f, "\n{}", lines.next().expect("it has a head"))?;
+        for (mut line, cost) in lines.zip(self.costs().into_values()) {
             if cost.idle > 0 {
                 write!(line, "  {} without effect", cost.idle)?;
             }

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use hashbrown::DefaultHashBuilder;
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
@@ -354,8 +355,5 @@ fn main_error(errors: &str) -> Option<&str> {
 }
 
 pub(super) fn quoted(text: &str) -> String {
-    match text.char_indices().nth(QUOTED_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", printable(&text[..end])),
-        None => printable(text).into_owned(),
-    }
+    printable(&shortened(text, QUOTED_CHARS_MAX)).into_owned()
 }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use quorate_consistency::engine::{self, Budget, Decision, Failure};
 use quorate_consistency::history::{History, ObjectHistory, Operation, ReadError, Value};
 use quorate_consistency::linearizability::{Bounds, Limit};
-use quorate_consistency::objects::{Classified, ClassifiedVerdict};
+use quorate_consistency::objects;
 
 use self::dialogue::{Dialogue, MEMORY_PARTS, ModelError};
 use self::machine::{Calls, Remote};
@@ -42,8 +42,7 @@ pub(super) fn check(
     });
     let (partition, verdicts) = match checked {
         Err(ModelError::Late) => {
-            let parts =
-                vec![Part { key: String::from("null"), calls: history.events.calls().to_vec() }];
+            let parts = vec![Part { key: String::from("null"), calls: history.calls.clone() }];
             (Partition { parts, ..Partition::default() }, vec![out_of_time()])
         }
         checked => checked.map_err(unreadable)?,
@@ -62,7 +61,7 @@ pub(super) fn check(
         ObjectHistory { key, operations: vec![], failed: vec![] }
     };
     history.objects = partition.parts.iter().map(object).collect();
-    history.events.add_unchecked_results(partition.unchecked_results);
+    history.notes.unchecked_results.extend(partition.unchecked_results);
     Ok(Keys { model: Model::Program, initial: Value::MISSING, verdicts, omitted: vec![], remarks })
 }
 
@@ -123,16 +122,16 @@ fn check_part(
     let machine = &mut Remote::new(dialogue, calls);
     let verdict = engine::decide(machine, initial, &operations, budget).and_then(|decision| {
         Ok(match decision {
-            Decision::Unknown(undecided) => ClassifiedVerdict::Unknown(undecided),
+            Decision::Unknown(undecided) => objects::Verdict::Unknown(undecided),
             Decision::Valid(order) => {
                 let invocations = order.iter().map(|&index| operations[index as usize].invoke);
-                ClassifiedVerdict::Valid { witness: Some(invocations.collect()) }
+                objects::Verdict::Valid { witness: Some(invocations.collect()) }
             }
             Decision::Invalid(violation) => {
                 let words =
                     engine::explain(machine, &calls, initial, &operations, &violation, budget)?;
-                ClassifiedVerdict::Invalid {
-                    violations: vec![Classified::without_order(words)],
+                objects::Verdict::Invalid {
+                    violations: vec![objects::Violation::without_order(words)],
                     omitted: 0,
                 }
             }
@@ -141,7 +140,7 @@ fn check_part(
 
     // No witness shows that an answer has hidden an order, so all recent ones are confirmed.
     match &verdict {
-        Ok(ClassifiedVerdict::Invalid { .. }) | Err(Failure::Unproven(_)) => dialogue.repeat()?,
+        Ok(objects::Verdict::Invalid { .. }) | Err(Failure::Unproven(_)) => dialogue.repeat()?,
         _ => dialogue.keep_latest(REPEATED_STEPS),
     }
     match verdict {
@@ -164,5 +163,5 @@ fn unreadable(error: ModelError) -> ReadError {
 
 /// The verdict on a key for which no time was left.
 fn out_of_time() -> KeyVerdict<Object> {
-    Ok(ClassifiedVerdict::Unknown(Budget::new(&Bounds::default()).undecided(Limit::Time)))
+    Ok(objects::Verdict::Unknown(Budget::new(&Bounds::default()).undecided(Limit::Time)))
 }

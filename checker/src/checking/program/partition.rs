@@ -57,7 +57,7 @@ pub(super) fn partition(
     dialogue: &mut Dialogue,
     history: &History,
 ) -> Result<Partition, ModelError> {
-    let calls = Calls { history, all: history.events.calls() };
+    let calls = Calls { history, all: &history.calls };
     let mut numbers: HashMap<RecordedCall, usize> = HashMap::new();
     let mut first_calls = Vec::new();
     let number = |(index, call): (u32, &Operation<RecordedCall>)| {

@@ -19,7 +19,7 @@ pub(super) fn have_all_failed(
     partition: &Partition,
     initial: &[Rc<str>],
 ) -> Result<bool, ModelError> {
-    let failed = [history.events.failed_calls(), &partition.failed].concat();
+    let failed = [&history.failed_calls[..], &partition.failed].concat();
     let mut all = partition.parts.iter().flat_map(|part| &part.calls);
     if failed.is_empty() && !all.any(Operation::is_indeterminate) {
         return Ok(false);

@@ -110,7 +110,7 @@ impl Report<'_> {
             all.add(gets).expect("both histograms have the same bounds");
             row("both", &all);
         }
-        aligned(&rows)
+        table(&rows)
     }
 
     /// The numbers of failed, indeterminate and late operations, also if they are zero.
@@ -172,7 +172,7 @@ impl Report<'_> {
         let Traffic { received, received_bytes, sent, sent_bytes, .. } = self.measured.traffic;
         let counts = [received, sent, received_bytes, sent_bytes];
         row("clients".to_string(), self.measured.used.own, Some(counts), None);
-        aligned(&rows)
+        table(&rows)
     }
 
     fn cpu_cells(&self, cpu: Option<Cpu>) -> [String; 3] {
@@ -197,7 +197,7 @@ impl Report<'_> {
             rows.push(row("one append and fdatasync", baseline.sync));
             rows.push(row("both", baseline.echo + baseline.sync));
         }
-        aligned(&rows)
+        table(&rows)
     }
 
     fn json(&self) -> Json {
@@ -287,22 +287,8 @@ fn ms(time_ns: u64) -> String {
     format!("{:.3}", time_ns as f64 / 1e6)
 }
 
-/// Formats a table: the first column is aligned left, the others right.
-fn aligned(rows: &[Vec<String>]) -> String {
+/// The first column is aligned left, the others right.
+fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..columns)
-        .map(|column| rows.iter().filter_map(|row| row.get(column)).map(String::len).max())
-        .map(Option::unwrap_or_default)
-        .collect();
-    let mut text = String::new();
-    for row in rows {
-        for (column, (cell, width)) in row.iter().zip(&widths).enumerate() {
-            let _ = match column {
-                0 => write!(text, "{cell:<width$}"),
-                _ => write!(text, "  {cell:>width$}"),
-            };
-        }
-        text.push('\n');
-    }
-    text
+    quorate_terminal::aligned(rows, &Vec::from_iter(1..columns)).join("\n") + "\n"
 }

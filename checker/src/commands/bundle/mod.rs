@@ -146,7 +146,7 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let mut faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));
-    faults.extend(run.final_restarts(results));
+    faults.extend(results.restarts_before_failure(run));
     let repeats = match is_exact {
         Some(true) => {
             "The run is deterministic: with the same programs, the faults strike at the same calls."

@@ -202,6 +202,7 @@ impl RunLine {
                 )));
             }
             let replay = Replay {
+                lacks_aliases: false,
                 accepted_risks: self.running.accept_risk,
                 dir,
                 is_of_user: true,

@@ -61,6 +61,8 @@ pub struct Replay {
     pub deterministic: Option<Determinism>,
     pub budgets: Vec<BudgetOption>,
     pub accepted_risks: Vec<Risk>,
+    /// Whether the run has not stored the aliases of its faults. They are then taken from its file of faults.
+    pub lacks_aliases: bool,
 }
 
 impl Replay {
@@ -119,8 +121,10 @@ impl Plan {
         }
         if let Deployment::Running { cluster, .. } = &mut self.target.deployment {
             cluster.accepted_risks.extend(&replay.accepted_risks);
+            if replay.lacks_aliases {
+                cluster.faults.restore_aliases();
+            }
         }
-        self.add_unstored();
 
         if self.time.is_virtual() {
             self.original.repeats = Some(replay.dir.clone());

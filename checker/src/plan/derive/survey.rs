@@ -3,7 +3,7 @@
 use quorate_harness::faults::{FaultRequest, Needs, Schedule};
 
 use crate::plan::{
-    Deployment, Derived, Determinism, Drawn, Endings, FaultSource, Machine, Plan, Test, Time,
+    Deployment, Derived, Determinism, Drawn, FaultSource, Machine, Plan, Test, Time,
 };
 
 /// The duration of the load after its faults. Test commands need longer, until each was drawn.
@@ -29,7 +29,6 @@ pub(super) fn reduced(outline: Plan) -> Plan {
     load.rate = RATE;
     load.keys = 1;
     load.concurrency = load.concurrency.min(CLIENTS_MAX);
-    load.endings = Endings::All;
     load.ends_at_violation = false;
 
     if !matches!(plan.faults.source, FaultSource::Drawn(_)) {

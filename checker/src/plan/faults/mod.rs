@@ -84,8 +84,6 @@ pub struct SearchSeed {
     pub style: Option<String>,
     /// Whether no further storm starts after a trigger has timed out.
     pub ends_at_timeout: bool,
-    /// Whether each audit starts its own client programs, instead of trying those of the previous audit.
-    pub renews_audit_clients: bool,
     /// The crashes that it tests on copies of its disks.
     pub copied_crashes: Vec<Crash>,
     /// The crash that confirms what a copy of a disk has shown.

@@ -335,7 +335,7 @@ impl DigestSource {
 impl Probes {
     fn of(plan: &Plan) -> Probes {
         let has_faults = !plan.faults.kinds.is_empty() || !plan.faults.directives().is_empty();
-        if !plan.load.has_probes || !has_faults || !plan.load.workload.has_writes() {
+        if !plan.load.has_probes() || !has_faults || !plan.load.workload.has_writes() {
             Probes::None
         } else if plan.load.concurrency == 1 {
             Probes::ThroughOnlyClient

@@ -19,7 +19,8 @@ use quorate_harness::workloads::{Generator, RateLimit, SeenValues};
 
 use crate::checking;
 use crate::plan::search::position;
-use crate::plan::{Coverage, Crash, Endings, Faults, FinalCrash, LoadKind, Patient, Plan, Purpose};
+use crate::plan::{Coverage, Crash, Faults, FinalCrash, LoadKind, Patient, Plan, Purpose};
+use quorate_systems::described::Source;
 
 /// The most bytes that the background client writes in a run, and in a seed of a search.
 const BACKGROUND_BYTES: usize = 512 << 20;
@@ -250,9 +251,9 @@ impl Plan {
             checks_watches: target.description().is_some_and(|source| !source.has_client_program()),
             storm_failover,
             ends_at_timeout: search.is_some_and(|search| search.ends_at_timeout),
-            audits: audited.map_or(AuditPlan::ColdKeys, |search| AuditPlan::AllKeys {
+            audits: audited.map_or(AuditPlan::ColdKeys, |_| AuditPlan::AllKeys {
                 failover: storm_failover,
-                renews_clients: search.renews_audit_clients,
+                renews_clients: target.description().is_some_and(Source::has_client_program),
             }),
         }
     }
@@ -308,10 +309,10 @@ impl Plan {
             // Without any pause, a lane whose node is down would spin.
             pause = lanes.checked_div(load.rate).unwrap_or_default().max(Duration::from_millis(5));
         }
-        let ending = match (load.endings, self.faults.search()) {
-            (Endings::All, _) => Ending::All,
-            (Endings::One, None) => Ending::AtIndex(self.seed),
-            (Endings::One, Some(search)) => {
+        let ending = match self.faults.search() {
+            _ if self.purpose == Purpose::Survey => Ending::All,
+            None => Ending::AtIndex(self.seed),
+            Some(search) => {
                 Ending::AtShare(position(search.continued_by.unwrap_or(self.seed), ENDING_STEP))
             }
         };

@@ -273,13 +273,8 @@ impl<'a> SearchPlanner<'a> {
     fn blank(&self, seed: u64, failover_ms: u64) -> Plan {
         let command = self.test.command.with_seed(seed);
         let mut plan = Plan { seed, command, stop_at_first: false, ..self.base.clone() };
-        let renews_audit_clients =
-            plan.target.description().is_some_and(Source::has_client_program);
-        plan.faults.source = FaultSource::Search(SearchSeed {
-            failover_ms,
-            renews_audit_clients,
-            ..SearchSeed::default()
-        });
+        plan.faults.source =
+            FaultSource::Search(SearchSeed { failover_ms, ..SearchSeed::default() });
         plan.load.make_steady();
         plan.load.ends_at_violation = true;
         plan

@@ -288,7 +288,6 @@ fn each_seed_has_patient_clients_beside_a_quick_reader_at_each_node() {
         assert_eq!(patient(&seed).count, 3);
         assert!(patient(&seed).wait.as_millis() >= 3 * 1_500, "{}", style(&seed));
         assert!(seed.load.concurrency >= 2 + 2 * usize::from(seed.target.nodes));
-        assert_eq!(seed.json()["format"], 9);
     }
 
     for (concurrency, count) in [(1, 0), (2, 0), (3, 2), (4, 2), (5, 3)] {

@@ -43,7 +43,7 @@ impl Test {
             "files": files,
             "machine": [
                 outline.faults.kinds,
-                outline.target.hosts().disk,
+                outline.target.disk(),
                 outline.time.is_virtual(),
                 outline.target.is_without_sandbox(),
             ],

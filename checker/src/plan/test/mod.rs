@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use quorate_harness::faults::written::WrittenSchedule;
 use quorate_harness::faults::{FaultRequest, Kind};
 use quorate_harness::workloads::Phases;
-use quorate_systems::described::Source;
 
 use super::{
-    AsMaelstrom, BudgetOption, ClaimTests, Derived, Drawn, Endings, FaultSource, Faults, Load,
-    LoadKind, Plan, SearchOptions, Selection, Target, Time, Written,
+    AsMaelstrom, BudgetOption, ClaimTests, Derived, Drawn, FaultSource, Faults, Load, LoadKind,
+    Plan, SearchOptions, Selection, Target, Time, Written,
 };
 
 mod identity;
@@ -116,15 +115,10 @@ impl Test {
 
     fn load_of(&self, seed: u64) -> Load {
         let mut load = self.load.clone();
-        let description = self.target.description();
-        if description.is_some_and(Source::has_commands) {
-            load.endings = Endings::One;
-        }
         if let Mode::Maelstrom(rules) = self.mode {
             return Load { kind: LoadKind::Maelstrom(rules), ..load };
         }
 
-        load.has_probes = true;
         if self.has_phases {
             // A single program that takes one request after another has no races to provoke.
             let peak_rate =

@@ -151,7 +151,6 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         let own = plan.time.determinism().cloned().unwrap_or_default();
         options.seed = plan.seed ^ own.order.rotate_right(16);
         options.date_s = own.date_s;
-        options.has_dead_peers = plan.target.hosts().has_dead_peers;
         options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
         budgets::create_limited_dirs(plan, &RunDir::at(inside))?;
         let request = read_text()?;

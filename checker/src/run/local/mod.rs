@@ -238,7 +238,7 @@ fn install(
 
     seccomp::prepare(&plan.faults, &plan.kinds_that_need_seccomp(), &nodes);
     for disk in nodes.ids().into_iter().filter_map(|id| nodes.disk(id)) {
-        disk.set_rules(plan.target.hosts().disk.unwrap_or_default());
+        disk.set_rules(plan.target.disk().unwrap_or_default());
     }
     let call_timeout = Policy::of(plan).pace.call_timeout;
     nodes.select_crash_points(plan.faults.crash_selection.clone(), call_timeout, plan.seed);

@@ -13,6 +13,7 @@ use quorate_harness::load::COMMAND_PROCESSES;
 use quorate_harness::workloads::{Completion, commands};
 use quorate_lab::sandbox::Job;
 use quorate_scheduler::guest;
+use quorate_terminal::shortened;
 
 use super::{CommandRunner, State};
 use crate::storage::passwords;
@@ -116,8 +117,7 @@ impl CommandRunner<'_> {
                 // A full disk ends the run through its history.
                 let _ = log.write_all(format!("{time} {name}: {text}\n").as_bytes());
             }
-            let start: String = text.chars().take(TAIL_LINE_CHARS_MAX).collect();
-            tail.push_back(if start.len() < text.len() { start + "…" } else { start });
+            tail.push_back(shortened(text, TAIL_LINE_CHARS_MAX).into_owned());
             if tail.len() > TAIL_LINES {
                 tail.pop_front();
             }

@@ -4,6 +4,8 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
+const HEADERS_MAX: usize = 128;
+
 /// The reply to a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Reply {
@@ -62,7 +64,7 @@ impl Stream {
         while !reply.ends_with(b"\r\n\r\n") {
             reply.extend(stream.line(deadline)?.ok_or(io::ErrorKind::TimedOut)?);
         }
-        match status(&String::from_utf8_lossy(&reply)) {
+        match parse_head(&reply).map(|head| head.status) {
             Some(200) => Ok(stream),
             Some(status) => Err(io::Error::other(format!("status {status}"))),
             None => Err(io::Error::other("the reply is not HTTP")),
@@ -102,11 +104,6 @@ fn head(to: SocketAddr, method: &str, path: &str, headers: &str, body_bytes: usi
     )
 }
 
-/// The status in the head of a reply.
-fn status(head: &str) -> Option<u16> {
-    head.strip_prefix("HTTP/1.")?.split(' ').nth(1)?.parse().ok()
-}
-
 fn exchange(mut stream: TcpStream, request: &str, deadline: Instant) -> io::Result<Reply> {
     stream.write_all(request.as_bytes())?;
     let (mut reply, mut buffer) = (Vec::new(), [0; 4096]);
@@ -123,16 +120,30 @@ fn exchange(mut stream: TcpStream, request: &str, deadline: Instant) -> io::Resu
     parse(&reply).ok_or_else(|| io::Error::other("the reply is not HTTP"))
 }
 
+/// What the head of a reply says.
+struct Head {
+    status: u16,
+    size_bytes: usize,
+    content_length: Option<usize>,
+}
+
+fn parse_head(reply: &[u8]) -> Option<Head> {
+    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+    let mut response = httparse::Response::new(&mut headers);
+    let Ok(httparse::Status::Complete(size_bytes)) = response.parse(reply) else { return None };
+    let length = response.headers.iter().find(|it| it.name.eq_ignore_ascii_case("content-length"));
+    let content_length = match length {
+        Some(length) => Some(str::from_utf8(length.value).ok()?.parse().ok()?),
+        None => None,
+    };
+    Some(Head { status: response.code?, size_bytes, content_length })
+}
+
 fn parse(reply: &[u8]) -> Option<Reply> {
-    let end = reply.windows(4).position(|part| part == b"\r\n\r\n")?;
-    let head = str::from_utf8(&reply[..end]).ok()?;
-    let status = status(head)?;
-    let body = reply[end + 4..].to_vec();
+    let Head { status, size_bytes, content_length } = parse_head(reply)?;
+    let body = reply[size_bytes..].to_vec();
     // A connection that breaks inside the body also ends the input.
-    let length = head.lines().filter_map(|line| line.split_once(':'));
-    let mut length = length.filter(|(name, _)| name.eq_ignore_ascii_case("content-length"));
-    let length = length.next().map(|(_, length)| length.trim().parse());
-    length.is_none_or(|length| length == Ok(body.len())).then_some(Reply { status, body })
+    content_length.is_none_or(|length| length == body.len()).then_some(Reply { status, body })
 }
 
 /// Whether a GET of this URL returns 200. Fails if the URL is not valid, or without a reply.

@@ -613,20 +613,10 @@ impl Description {
     }
 }
 
-/// Returns the text of a file as editors save it: in UTF-8 or UTF-16, with any line ends.
+/// Returns the text of a file with commands. All its lines end with a line feed, because a shell would take a
+/// carriage return for a part of a word.
 pub fn decode(bytes: Vec<u8>) -> io::Result<String> {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
-        String::from_utf16(&units).ok()
-    };
-    let text = match bytes[..] {
-        [0xff, 0xfe, ..] => utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => utf16(u16::from_be_bytes),
-        _ => String::from_utf8(bytes).ok(),
-    };
-    let text = text.ok_or_else(|| io::Error::other("unknown encoding; save the file as UTF-8"))?;
-    // A shell would take a carriage return for a part of a word.
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
+    Ok(quorate_terminal::text::decode(&bytes)?.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use quorate_client::wire::NodeId;
 use quorate_terminal::printable::printable;
+use quorate_terminal::shortened;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, json};
@@ -75,9 +76,7 @@ pub(super) fn number(name: &str, letter: char) -> Option<u64> {
 /// The start of a line, for an error.
 pub(super) fn excerpt(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(&line[..line.len().min(4 * QUOTED_MAX + 4)]);
-    let mut rest = text.trim().chars();
-    let start: String = rest.by_ref().take(QUOTED_MAX).collect();
-    format!("'{}{}'", printable(&start), if rest.next().is_some() { "…" } else { "" })
+    format!("'{}'", printable(&shortened(text.trim(), QUOTED_MAX)))
 }
 
 #[cfg(test)]

@@ -113,16 +113,10 @@ const hasMessages = () => choices()?.some((choice) => choice.group === "messages
 /** The outcome of a step has its effects, an empty line, and then the state. */
 const effectsOf = (outcome) => (outcome ?? "").split("\n\n")[0].split("\n").filter(Boolean);
 
-/** The next steps in the order of their groups. A message has the step that drops it, if there is one. */
+/** The next steps in the order of their groups. */
 function choicesOf(path, nextSteps) {
   const inGroup = (group) => nextSteps.filter((next) => next.group === group);
-  const losses = new Set(inGroup("losses").map((loss) => loss.position));
-  const choice = ({ action, group, position }) => ({
-    action,
-    group,
-    path: `${path}/${position}`,
-    lossPath: losses.has(position + 1) ? `${path}/${position + 1}` : null,
-  });
+  const choice = ({ action, group, position }) => ({ action, group, path: `${path}/${position}` });
   return ["clients", "messages", "others"].flatMap(inGroup).map(choice);
 }
 

@@ -99,7 +99,7 @@ impl Model for StoreModel {
     fn actions(&self, state: &State, steps: &mut Vec<Step>) {
         if !self.control.is_stopped() && state.world.broken.is_none() {
             state.world.local_actions(&self.bounds, steps);
-            state.world.deliveries(&self.bounds, steps);
+            state.world.deliveries(steps);
             self.client_steps(state, steps);
         }
     }
@@ -449,9 +449,6 @@ impl fmt::Debug for State {
 impl fmt::Display for StoreModel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.bounds)?;
-        if self.bounds.is_free_play {
-            return write!(f, "; c0 puts a to h, and c1 gets the same key");
-        }
         for (client, script) in self.scripts.iter().enumerate() {
             let calls: Vec<String> = script.iter().map(Call::to_string).collect();
             write!(f, ", c{client}: {}", calls.join(" "))?;

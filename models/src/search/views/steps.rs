@@ -49,7 +49,6 @@ pub fn after<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<NextStep>,
             position,
             group: match model.kind(&state, &action) {
                 Some(ActionKind::Progress) => "messages",
-                Some(ActionKind::Loss) => "losses",
                 Some(ActionKind::Request) => "clients",
                 Some(ActionKind::Election(_)) | None => "others",
             },

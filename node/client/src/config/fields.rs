@@ -99,8 +99,8 @@ impl Cluster {
 
     /// As [`Cluster::parse`], but resolves no name. Also returns the addresses as they are written.
     pub(super) fn parse_written(file: &Path, text: &[u8]) -> Result<(Cluster, Hosts), Error> {
-        let text = super::text::utf8(text);
-        let mut json = serde_json::Deserializer::from_slice(&text);
+        let text = super::text::decode(file, text)?;
+        let mut json = serde_json::Deserializer::from_str(&text);
         let written = serde_path_to_error::deserialize(&mut json)
             .map_err(|error| (error.path().to_string(), error.into_inner()))
             .and_then(|written| match json.end() {

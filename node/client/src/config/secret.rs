@@ -76,8 +76,8 @@ impl Secret {
     /// Parses the content of a secret file. Surrounding white space is ignored, because editors and `echo`
     /// add it. Errors name positions, never the digits.
     pub(super) fn parse(file: &Path, text: &[u8], holder: Holder) -> Result<Secret, Error> {
-        let text = super::text::utf8(text);
-        let lines = text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+        let text = super::text::decode(file, text)?;
+        let lines = text.lines().map(|line| line.trim_ascii().as_bytes());
         let lines: Vec<&[u8]> = lines.filter(|line| !line.is_empty()).collect();
         let first = Secret::parse_line(file, lines.first().copied().unwrap_or_default(), holder)?;
         match (holder, &lines[1..]) {

@@ -1,5 +1,6 @@
 //! Reads etcd's `--config-file`, in YAML, as names and values of flags.
 
+use quorate_terminal::text;
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::Read;
@@ -23,13 +24,14 @@ pub fn read(file: &Path) -> Result<Vec<(String, String)>, String> {
             "--config-file {file:?}: {why}; give a YAML file with a line such as `name: a` for each setting"
         )
     };
-    let mut text = String::new();
+    let mut bytes = Vec::new();
     let read =
-        File::open(file).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
+        File::open(file).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
     if read.map_err(|error| failed(&error))? as u64 > FILE_BYTES_MAX {
         return Err(failed(&"it has more than 1 MiB"));
     }
-    settings(text.trim_start_matches('\u{feff}')).map_err(|why| failed(&why))
+    let text = text::decode(&bytes).map_err(|error| format!("--config-file {file:?}: {error}"))?;
+    settings(&text).map_err(|why| failed(&why))
 }
 
 fn settings(text: &str) -> Result<Vec<(String, String)>, String> {

@@ -5,11 +5,11 @@
 //! the modes of the secrets are reset to 0600 if Kubernetes' `fsGroup` has widened them.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fs, io};
 
 use node::storage::{self, Disk};
 use quorate_client::config::{CLUSTER_FILE, Cluster, Timing};
@@ -143,8 +143,8 @@ fn set_addresses(fields: &mut Fields, wanted: &Addresses, earlier: &Addresses) {
 }
 
 fn read(dir: &Path) -> io::Result<Fields> {
-    let text = fs::read_to_string(dir.join(CLUSTER_FILE))?;
-    Ok(serde_json::from_str(text.trim_start_matches('\u{feff}'))?)
+    let text = quorate_terminal::text::read(&dir.join(CLUSTER_FILE))?;
+    Ok(serde_json::from_str(&text)?)
 }
 
 /// Writes the file only if `change` makes a difference.

@@ -4,11 +4,11 @@ mod remedies;
 mod trust;
 
 use std::fmt::Display;
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::client::danger::ServerCertVerifier;
@@ -219,8 +219,11 @@ pub fn provider() -> Arc<CryptoProvider> {
 
 /// Reads a PEM file. Here and below, an error is a line for the user.
 fn read_file(file: &Path) -> Result<Vec<u8>, String> {
-    match fs::read(file) {
-        Ok(text) => Ok(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text).to_vec()),
+    match quorate_terminal::text::read(file) {
+        Ok(text) => Ok(text.into_bytes()),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            Err(format!("{}: it is not text; give a file in the format PEM", file.display()))
+        }
         Err(error) => Err(format!(
             "{}: cannot be read: {error}; check the path and its rights",
             file.display()

@@ -1,8 +1,8 @@
 //! Decides who gets the secret of the cluster. docs/reference/security.md states these rules.
 
+use std::io;
 use std::path::PathBuf;
 use std::sync::Mutex;
-use std::{fs, io};
 
 use quorate_core::protocol::NodeId;
 use serde::{Deserialize, Serialize};
@@ -83,7 +83,7 @@ impl Offer {
             return Ok(format!("{REFUSED}{reason}"));
         }
 
-        let secret = format!("{}\n", fs::read_to_string(&self.secret)?.trim_end());
+        let secret = format!("{}\n", quorate_terminal::text::read(&self.secret)?.trim_end());
         let (Claim::Awaited(id, _) | Claim::Listed(id)) = claim else { return Ok(secret) };
         let invitation = Invitation {
             id: id.0,
@@ -179,7 +179,7 @@ mod tests {
     fn offer(dir: &Path) -> Offer {
         let place = |id, url: &str| (NodeId(id), vec![url.to_owned()]);
         let founder = |name: &str| (name.into(), Url::parse(&format!("http://{name}:1")).unwrap());
-        fs::write(dir.join("secret"), "s").unwrap();
+        std::fs::write(dir.join("secret"), "s").unwrap();
         let places = Places {
             awaited: vec![place(3, "http://10.0.0.3:1"), place(4, "https://10.0.0.4:1")],
             listed: vec![place(2, "http://10.0.0.2:1")],
@@ -225,7 +225,7 @@ mod tests {
         ] {
             assert_eq!(offer.reply(request, &caller("10.9.9.9")).await.unwrap(), reply);
         }
-        fs::remove_file(&offer.secret).unwrap();
+        std::fs::remove_file(&offer.secret).unwrap();
         assert_eq!(offer.reply(FOUNDER, &caller("10.9.9.9")).await.unwrap(), "none");
     }
 

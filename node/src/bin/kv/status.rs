@@ -265,24 +265,8 @@ fn of_groups(groups: &[&Group]) -> String {
     format!("\n{}", aligned(&rows))
 }
 
-/// Aligns the columns. The last cell of a row may be longer than its column.
 pub fn aligned(rows: &[Vec<String>]) -> String {
-    let mut widths = Vec::new();
-    for row in rows {
-        widths.resize(widths.len().max(row.len()), 0);
-        for (width, cell) in widths.iter_mut().zip(&row[..row.len() - 1]) {
-            *width = cell.len().max(*width);
-        }
-    }
-    let mut text = String::new();
-    for row in rows {
-        let (last, others) = row.split_last().expect("no row is empty");
-        for (cell, width) in others.iter().zip(&widths) {
-            let _ = write!(text, "{cell:width$}  ");
-        }
-        let _ = writeln!(text, "{last}");
-    }
-    text
+    quorate_terminal::aligned(rows, &[]).join("\n") + "\n"
 }
 
 /// Formats a time in its two largest units.

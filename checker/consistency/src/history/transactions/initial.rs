@@ -28,7 +28,7 @@ impl History {
     pub fn start_transactions_with(&mut self, initial: &[u8]) -> Result<(), String> {
         let transactions = self.transactions.as_mut().ok_or("there are no transactions")?;
         let spelled = initial.strip_prefix(&[NO_STRING]);
-        match (transactions.objects, &self.events.initial) {
+        match (transactions.objects, &transactions.initial) {
             (Objects::Lists, _) if spelled == Some(b"[]") => return Ok(()),
             (Objects::Lists, _) => return Err("lists are empty at first".into()),
             (_, Initial::Zero) if spelled == Some(b"0") => return Ok(()),
@@ -41,14 +41,14 @@ impl History {
             None => vec![transactions.values.intern(initial); transactions.keys.len()],
         };
         transactions.start_with(&values);
-        self.events.initial = Initial::Given(values);
+        transactions.initial = Initial::Given(values);
         Ok(())
     }
 
     /// The value that was recorded for `value` in a step on `key`.
     pub(crate) fn recorded(&self, key: Key, value: Value) -> Value {
-        match &self.events.initial {
-            Initial::Given(values) if value == Value::MISSING => values[key.0 as usize],
+        match self.transactions.as_ref().map(|all| &all.initial) {
+            Some(Initial::Given(values)) if value == Value::MISSING => values[key.0 as usize],
             _ => value,
         }
     }

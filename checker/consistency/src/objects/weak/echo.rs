@@ -6,7 +6,7 @@ use crate::history::spelled::{argument_and_result, is_echo};
 
 /// Returns whether the history is vacuous.
 pub(super) fn check(history: &ObjectHistory, found: &mut Found<'_>) -> bool {
-    for echo in completed(history, Function::Read) {
+    for echo in completed(history, Function::Echo) {
         let (sent, got) = argument_and_result(&echo.action.data);
         let got = got.unwrap_or_default();
         let is_right = is_echo(found.values, sent, got);
@@ -22,5 +22,5 @@ pub(super) fn check(history: &ObjectHistory, found: &mut Found<'_>) -> bool {
             );
         }
     }
-    completed(history, Function::Read).next().is_none()
+    completed(history, Function::Echo).next().is_none()
 }

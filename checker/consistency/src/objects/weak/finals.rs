@@ -3,7 +3,7 @@
 use hashbrown::HashMap;
 
 use crate::history::objects::{Function, ObjectHistory};
-use crate::history::{Events, Rank};
+use crate::history::{History, Rank};
 
 /// What is known about the end of a test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -27,8 +27,8 @@ pub struct Finals {
 }
 
 /// Of the reads that are marked `final?`, returns the last successful one of each process.
-pub fn final_reads(history: &ObjectHistory, events: &Events, phase: FinalPhase) -> Finals {
-    let marked = &events.notes().finals;
+pub fn final_reads(history: &ObjectHistory, whole: &History, phase: FinalPhase) -> Finals {
+    let (events, marked) = (&whole.events, &whole.notes.finals);
     if marked.is_empty() && phase == FinalPhase::Certain {
         return Finals { reads: inferred(history), are_missing: false };
     }

@@ -2,14 +2,14 @@
 
 use hashbrown::HashMap;
 
-use super::{Cause, Found, completed, row};
+use super::{Cause, Found, row};
 use crate::history::Value;
-use crate::history::objects::{Data, Function, ObjectHistory};
+use crate::history::objects::{Data, ObjectHistory};
 
 /// Returns whether the history is vacuous.
 pub(super) fn check(history: &ObjectHistory, found: &mut Found<'_>) -> bool {
     let (mut ids, mut count) = (HashMap::new(), 0);
-    for operation in completed(history, Function::Read) {
+    for operation in history.operations.iter().filter(|one| !one.is_indeterminate()) {
         let id = if let Data::One(id) = operation.action.data { id } else { Value::MISSING };
         let (first, times) = ids.entry(id).or_insert((operation, 0_usize));
         (*times, count) = (*times + 1, count + 1);

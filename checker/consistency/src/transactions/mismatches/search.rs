@@ -232,6 +232,7 @@ fn named(violation: &Violation) -> BTreeSet<u32> {
         Violation::Cycle(cycle) => cycle.links.clone(),
         Violation::Counterexample(counterexample) => counterexample.proof.links(),
         Violation::Observation(observation) => return BTreeSet::from([observation.by]),
+        Violation::NoOrder(impasse) => return BTreeSet::from([impasse.transaction()]),
     };
     let of_link = |link: Link| match link.why {
         Why::Older(older, _) => [link.from, link.to, older.reader],

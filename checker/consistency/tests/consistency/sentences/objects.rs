@@ -3,7 +3,7 @@
 use fastrand::Rng;
 use quorate_consistency::history::{self, Keyed, Pairing, Rank};
 use quorate_consistency::linearizability::Bounds;
-use quorate_consistency::objects::{Cause, Causes, Classified, Kind, check_with_causes};
+use quorate_consistency::objects::{self, Cause, Kind, Violation};
 
 use super::{Claims, Step, assert_true_claims, has_order};
 
@@ -61,8 +61,7 @@ fn check(kind: Kind, random: &mut Rng) -> Claims {
     let history = history.expect("it is a history");
     let object = &history.objects[0];
     let bounds = Bounds::default();
-    let verdict =
-        check_with_causes(kind, object, &history.values, None, &bounds, &mut Causes::new());
+    let verdict = objects::check(kind, object, &history.values, &bounds);
     let verdict = verdict.expect("the calls fit").expect("its proof is right");
 
     let mut claims = Claims::default();
@@ -198,7 +197,7 @@ fn text(calls: &[Call]) -> String {
 struct Case<'a> {
     kind: Kind,
     calls: &'a [Call],
-    found: &'a Classified,
+    found: &'a Violation,
 }
 
 impl Case<'_> {
@@ -323,11 +322,11 @@ impl Case<'_> {
     }
 
     fn listed(&self) -> impl Iterator<Item = &Call> {
-        self.found.violation.operations.iter().map(|row| self.call_at(row.invoke))
+        self.found.operations.iter().map(|row| self.call_at(row.invoke))
     }
 
     fn accused(&self) -> &Call {
-        self.listed().nth(self.found.violation.offending).expect("it is listed")
+        self.listed().nth(self.found.offending).expect("it is listed")
     }
 
     fn call_at(&self, invoke: Rank) -> &Call {
@@ -337,7 +336,7 @@ impl Case<'_> {
     fn describe(&self) -> String {
         let listed = Vec::from_iter(self.listed().map(|call| call.invoke.0));
         let calls = Vec::from_iter(self.calls.iter().map(|call| format!("{call:?}")));
-        let sentence = &self.found.violation.sentence;
+        let sentence = &self.found.sentence;
         let accused = self.accused().invoke;
         format!("{sentence}\nlisted: {listed:?}, accused: {accused}\n{}", calls.join("\n"))
     }

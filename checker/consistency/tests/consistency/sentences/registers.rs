@@ -64,7 +64,7 @@ fn draw(random: &mut Rng) -> History {
     }
     if random.bool() {
         let before = Rank(random.u32(..2 * shape.operations as u32) * SPACING);
-        history.faults.push(Fault { before, time: None, what: String::from("kill") });
+        history.faults.push(Fault::new(before, None, String::from("kill")));
     }
     history.keys.push(key);
     history

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use percent_encoding::percent_decode_str;
 use serde_json::Value as Json;
 
 use super::endpoint::Error;
@@ -78,20 +79,9 @@ fn check(fields: &BTreeMap<String, String>) -> Result<(), Error> {
         return Err(Error::NoReply(format!("status {status}, not gRPC")));
     }
     let Some(code) = other_than("grpc-status", "0") else { return Ok(()) };
-    let message = other_than("grpc-message", "").map(|message| unescaped(message));
+    let message = other_than("grpc-message", "")
+        .map(|message| percent_decode_str(message).decode_utf8_lossy().into_owned());
     Err(Error::Refused(message.unwrap_or_else(|| format!("gRPC status {code}"))))
-}
-
-/// Decodes the percent signs in the message of a status.
-fn unescaped(message: &str) -> String {
-    let mut parts = message.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        let byte = part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(byte.unwrap_or(b'%'));
-        bytes.extend(&part.as_bytes()[if byte.is_some() { 2 } else { 0 }..]);
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 #[cfg(test)]

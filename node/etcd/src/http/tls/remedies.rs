@@ -70,5 +70,5 @@ pub fn explained(error: &str, peer: Peer) -> String {
             "check that etcd serves clients at this URL, and check --cacert, --cert and --key"
         }
     };
-    format!("{}; {remedy}", error.chars().take(200).collect::<String>())
+    format!("{}; {remedy}", quorate_terminal::shortened(error, 200))
 }
