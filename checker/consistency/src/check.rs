@@ -19,8 +19,9 @@ use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::hash::Hash;
 
+use crate::bounds::{Bounds, Undecided, Unproven};
 use crate::history::{self, KeyHistory, Value, Values};
-use crate::linearizability::{self, Bounds, Cause, Undecided, Unproven};
+use crate::linearizability::{self, Cause};
 
 pub use crate::history::{Action, Seen};
 

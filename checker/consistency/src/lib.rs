@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod bounds;
 pub mod check;
 #[doc(hidden)]
 pub mod engine;
@@ -8,10 +9,13 @@ pub mod explain;
 mod hash;
 pub mod history;
 pub mod linearizability;
+mod model;
 pub mod object;
 pub mod objects;
 #[doc(hidden)]
 pub mod page;
+mod proof;
+mod row;
 #[doc(hidden)]
 pub mod smallest;
 mod specification;
@@ -19,6 +23,6 @@ mod trail;
 pub mod transactions;
 mod violation_kinds;
 
-pub use linearizability::Bounds;
+pub use bounds::Bounds;
 #[doc(hidden)]
 pub use violation_kinds::violation_kinds;

@@ -3,11 +3,10 @@
 use std::cmp::Reverse;
 use std::io::{self, Write};
 
-use quorate_consistency::explain::Explainer;
+use quorate_consistency::explain::{Explainer, narrow_to_missed_writes};
 use quorate_consistency::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
 use quorate_consistency::linearizability::{
-    self, Cause, Evidence, Verdict, Violation, check_all_until, check_eventual,
-    narrow_to_missed_writes, observed,
+    self, Cause, Evidence, Verdict, Violation, check_all_until, check_eventual, observed,
 };
 use serde_json::{Value as Json, json};
 

@@ -7,8 +7,8 @@ use hashbrown::DefaultHashBuilder;
 
 use super::Failure;
 use super::gauge::Gauge;
+use crate::bounds::{Bounds, Limit, Undecided};
 use crate::history::Rank;
-use crate::linearizability::{Bounds, Limit, Undecided};
 
 /// What is left of the bounds of a check.
 pub struct Budget {

@@ -29,8 +29,8 @@ use search::Found;
 pub(crate) use words::debugged;
 pub use words::{Describe, Explanation, Step, explain};
 
+use crate::bounds::{Undecided, Unproven};
 use crate::history::Operation;
-use crate::linearizability::{Undecided, Unproven};
 
 /// The number of an operation with its recorded result, or without one if it is indeterminate.
 /// Equal calls should have equal numbers.

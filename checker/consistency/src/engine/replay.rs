@@ -2,7 +2,7 @@
 
 use super::{ActionId, Budget, Failure, Machine, Stop};
 use crate::history::Operation;
-use crate::linearizability::proof;
+use crate::proof;
 
 /// A call in an order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -27,8 +27,8 @@ use super::levels::{Draft, Layout, Levels, Node, Open, Taken};
 use super::replay::Choice;
 use super::states::{StateId, States};
 use super::{ActionId, Budget, Machine, Placed, Stop};
+use crate::bounds::Limit;
 use crate::history::Operation;
-use crate::linearizability::Limit;
 use crate::trail::{self, Trail};
 
 /// The result of a search.

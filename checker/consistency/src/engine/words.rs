@@ -10,7 +10,7 @@ use super::diagnosis::RIVALS_MAX;
 use super::replay::replay;
 use super::{ActionId, Budget, Diagnosis, Failure, Machine, Stop, Violation};
 use crate::history::Operation;
-use crate::objects::Row;
+use crate::row::Row;
 
 /// The texts of the calls, results and states of the model `M`.
 pub trait Describe<M: Machine> {

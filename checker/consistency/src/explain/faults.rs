@@ -3,7 +3,7 @@
 use super::row_ranks;
 use crate::history::nemesis::Role;
 use crate::history::{Fault, History, Rank};
-use crate::objects::Row;
+use crate::row::Row;
 
 /// Returns the starts of the faults that were active at the first event of `operations`, the last
 /// event of the nemesis before it, and all events until their last completion.

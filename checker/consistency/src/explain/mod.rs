@@ -10,6 +10,8 @@
 
 use std::fmt;
 
+#[doc(hidden)]
+pub use self::missed_write::narrow_to_missed_writes;
 use crate::history::objects::{Data, Done};
 use crate::history::{
     Action, Events, History, KeyHistory, ObjectHistory, Operation, Rank, Seen, Shown, Value,
@@ -21,6 +23,8 @@ use crate::objects;
 pub(crate) mod cycles;
 pub(crate) mod faults;
 pub(crate) mod lost;
+mod missed_write;
+pub(crate) mod model;
 pub(crate) mod proof_of_data;
 pub(crate) mod serial;
 pub(crate) mod timeline;
@@ -350,7 +354,7 @@ mod tests {
     use super::*;
     use crate::history::{self, Pairing};
     use crate::linearizability::Evidence;
-    use crate::objects::Row;
+    use crate::row::Row;
 
     /// A history with keys, and 1.5 ms between events.
     fn history(events: &[&str]) -> History {

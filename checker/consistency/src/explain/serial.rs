@@ -1,10 +1,10 @@
 //! Explains why a transaction cannot be placed in any serial order.
 
 use super::transactions::Explainer;
+use crate::bounds::{Bounds, Unproven};
 use crate::engine::{self, Budget, Describe, Explanation};
 use crate::history::Value;
 use crate::history::transactions::{Access, Key, Step};
-use crate::linearizability::{Bounds, Unproven};
 use crate::transactions::serial::{Impasse, Registers};
 
 /// Explains `impasse` with the values of all keys on its longest legal order.

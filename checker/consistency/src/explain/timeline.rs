@@ -14,7 +14,7 @@ use std::ops::Range;
 use super::Explainer;
 use crate::history::{Events, Operation, Rank, Shown};
 use crate::linearizability::{Evidence, Violation};
-use crate::objects::Row;
+use crate::row::Row;
 use quorate_terminal::{aligned, shortened};
 
 /// Maximum number of rows; `checker verify --proof` has all operations.

@@ -16,9 +16,9 @@ use quorate_terminal::counted;
 
 pub(super) use super::cycles::keys;
 use super::{duration, failure, on_node};
+use crate::bounds::Limit;
 use crate::history::transactions::{Access, Key, Objects, Outcome, Step, Transactions};
 use crate::history::{Action, History, Operation, Shown, Value};
-use crate::linearizability::Limit;
 use crate::transactions::{
     Anomaly, Cycle, Level, Link, Observation, Older, Refutation, Violation, Why, WriteOrder,
 };

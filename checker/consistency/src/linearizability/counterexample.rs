@@ -10,12 +10,14 @@ use hashbrown::HashMap;
 
 use super::appended::Appended;
 use super::claims::Claims;
-use super::proof::{self, Replay};
 use super::search::{Outcome, search};
 use super::spec::{Register, is_observer, observed, written};
-use super::verdict::{Bounds, Cause, Evidence, Undecided, Unproven, Violation};
+use super::verdict::{Cause, Evidence, Violation};
 use super::zones::{self, Decision};
+use crate::bounds::{Bounds, Undecided, Unproven};
 use crate::history::{Action, Operation, Rank, Seen, Value, Values};
+use crate::linearizability::replay::Replay;
+use crate::proof;
 
 /// Work that may be spent on shrinking, in configurations searched and operations compared.
 const EFFORT_MAX: u64 = 2_000_000;
@@ -27,7 +29,7 @@ const FEW_OPERATIONS: usize = 8;
 const UNREDUCED_MAX: usize = 24;
 
 /// Shrinks and verifies the counterexamples of one key, within a budget that they share.
-pub(super) struct Shrinker<'a> {
+pub(crate) struct Shrinker<'a> {
     values: &'a Values,
     initial: Value,
     bounds: &'a Bounds,
@@ -42,7 +44,7 @@ pub(super) struct Shrinker<'a> {
 }
 
 /// A violation whose proof was verified, or the bound that prevented this.
-pub(super) type Confirmed = Result<Violation, Undecided>;
+pub(crate) type Confirmed = Result<Violation, Undecided>;
 
 /// Searches for a linearization of `operations`, with the specification that they need.
 pub(super) fn search_any(
@@ -59,7 +61,7 @@ pub(super) fn search_any(
 
 impl<'a> Shrinker<'a> {
     /// `operations`: all operations of the key.
-    pub(super) fn new(
+    pub(crate) fn new(
         operations: &'a [Operation],
         values: &'a Values,
         initial: Value,
@@ -124,7 +126,7 @@ impl<'a> Shrinker<'a> {
 
     /// Shrinks the counterexample of `violation` and verifies it.
     /// `anchor`: the invocation of an operation that must stay, if there is one.
-    pub(super) fn finish(
+    pub(crate) fn finish(
         &mut self,
         violation: Violation,
         anchor: Option<Rank>,

@@ -29,22 +29,20 @@
 //! For histories of your own types, see [`crate::check`].
 
 mod appended;
-pub(crate) mod check;
 mod claims;
-mod counterexample;
+pub(crate) mod counterexample;
 pub(crate) mod eventual;
-pub(crate) mod missed_write;
-pub(crate) mod proof;
+mod keys;
 mod repeated;
+pub(crate) mod replay;
 pub mod search;
 pub mod spec;
 pub(crate) mod verdict;
 mod zones;
 
 #[doc(hidden)]
-pub use self::{
-    check::check_all_until, eventual::check_eventual, missed_write::narrow_to_missed_writes,
-    verdict::observed,
-};
-pub use check::{check, check_all};
-pub use verdict::{Bounds, Cause, Evidence, Limit, Undecided, Unproven, Verdict, Violation};
+pub use self::{eventual::check_eventual, keys::check_all_until, verdict::observed};
+pub use keys::{check, check_all};
+pub use verdict::{Cause, Evidence, Verdict, Violation};
+
+pub use crate::bounds::{Bounds, Limit, Undecided, Unproven};

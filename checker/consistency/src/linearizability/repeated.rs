@@ -5,8 +5,8 @@ use std::time::Instant;
 use super::counterexample::{counted, prefix};
 use super::search::{self, Outcome};
 use super::spec::Register;
-use super::verdict::Bounds;
 use super::zones::{self, Decision, Numbering};
+use crate::bounds::Bounds;
 use crate::history::{Operation, Value};
 
 /// Configurations per operation within which a search of the whole history counts as easy.

@@ -17,12 +17,12 @@ use std::fmt;
 use self::ledger::Ledger;
 use self::subset::Effort;
 use super::causes::{Cause, Causes};
-use super::check::{Verdict, calls_of, check_by};
+use super::decide::{Verdict, calls_of, check_by};
 use super::rules::{Calls, Contradiction, Decision, Object, unexpected};
 use super::weak::Finals;
+use crate::bounds::{Bounds, Unproven};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Rank, Shown, Value, Values, spelled};
-use crate::linearizability::{Bounds, Unproven};
 use crate::specification::SequentialSpec;
 
 /// The balances with which a bank starts.
@@ -67,7 +67,7 @@ pub(super) enum Op {
     FreshRead,
 }
 
-/// As [`check`](super::check::check), for a bank that starts with `opening`.
+/// As [`check`](super::decide::check), for a bank that starts with `opening`.
 pub fn check_opened(
     opening: &Opening,
     history: &ObjectHistory,
@@ -185,7 +185,7 @@ impl Settlement {
 
     /// The last event of a transfer that moves money. `None` if there is none.
     pub fn quiet_after(&self) -> Option<Rank> {
-        self.0.quiet_after().map(super::check::rank)
+        self.0.quiet_after().map(super::decide::rank)
     }
 
     /// Whether the balances of the accounts from 0 on are certain to lack a completed transfer, or to

@@ -11,8 +11,8 @@
 
 pub(crate) mod bank;
 pub(crate) mod causes;
-pub(crate) mod check;
 mod counter;
+mod decide;
 mod fenced;
 mod mutex;
 mod queue;
@@ -27,4 +27,6 @@ pub use self::{
     causes::{Cause, Causes},
     weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads},
 };
-pub use check::{Kind, Row, Verdict, Violation, check, check_from};
+pub use decide::{Kind, Verdict, Violation, check, check_from};
+
+pub use crate::row::Row;

@@ -11,7 +11,7 @@ use super::causes::Cause;
 use super::rules::{Calls, Contradiction, Decision, Object};
 use crate::history::objects::{Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
-use crate::object::is_refuted;
+use crate::model::is_refuted;
 use crate::specification::SequentialSpec;
 
 /// Whether the lock is held. The client does not matter, because a new process may release what a

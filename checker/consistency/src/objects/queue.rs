@@ -19,7 +19,7 @@ use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MA
 use super::search::impossible_prefix;
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Value, Values};
-use crate::object::{Call, check_order};
+use crate::model::{Call, check_order};
 use crate::smallest::smallest;
 use crate::specification::SequentialSpec;
 use hashbrown::HashMap;

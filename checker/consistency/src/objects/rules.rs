@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use super::causes::Cause;
+use crate::bounds::{Bounds, Undecided};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
-use crate::linearizability::{Bounds, Undecided};
-use crate::object::{Call, Specification};
+use crate::model::{Call, Specification};
 use crate::specification::SequentialSpec;
 
 /// An operation of an object, with its result and times.

@@ -2,13 +2,13 @@
 
 use std::time::Instant;
 
-use super::check::{self, Verdict, rank};
+use super::decide::{self, Verdict, rank};
 use super::rules::{CallOf, Calls, Object};
+use crate::bounds::{Bounds, Unproven};
 use crate::engine::{self, ActionId, Budget, Decision, Describe, Placed, Violation};
 use crate::history::{Operation, Values};
-use crate::linearizability::{Bounds, Unproven};
-use crate::object::model::Modelled;
-use crate::object::prefix;
+use crate::model::machine::Modelled;
+use crate::model::prefix;
 
 /// Number of calls up to which a part without an order is its own explanation.
 const LISTED_CALLS_MAX: usize = 10;
@@ -56,7 +56,7 @@ pub(super) fn explain_part<S: Object>(
     calls: &Calls<'_, S>,
     mut known: Vec<CallOf<S>>,
     part: &[CallOf<S>],
-) -> Result<Option<check::Violation>, Unproven> {
+) -> Result<Option<decide::Violation>, Unproven> {
     if part.len() <= LISTED_CALLS_MAX {
         return Ok(None);
     }
@@ -112,7 +112,7 @@ fn classified<'a, S: Object>(
     operations: &[Operation<ActionId>],
     violation: &Violation<Modelled<'a, S>>,
     budget: &mut Budget,
-) -> Result<check::Violation, Unproven> {
+) -> Result<decide::Violation, Unproven> {
     let texts = Texts::<S> { calls: machine.0, values: calls.values };
     // The search has ranked the events of this object alone.
     let recorded = operations.iter().zip(machine.0).map(|(operation, call)| Operation {
@@ -122,7 +122,7 @@ fn classified<'a, S: Object>(
     });
     let recorded = Vec::from_iter(recorded);
     let words = engine::explain(machine, &texts, &calls.initial, &recorded, violation, budget)?;
-    Ok(check::Violation::without_order(words))
+    Ok(decide::Violation::without_order(words))
 }
 
 struct Texts<'a, S: Object> {

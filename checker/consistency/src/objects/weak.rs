@@ -20,12 +20,13 @@
 use std::collections::BTreeMap;
 
 use super::causes::{Cause, Causes};
-use super::check::{Row, Verdict, Violation, check_by, check_function};
 use super::counter::{self, Counter, settled};
+use super::decide::{Verdict, Violation, check_by, check_function};
 use super::rules::VIOLATIONS_MAX;
+use crate::bounds::{Bounds, Unproven};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Rank, Value, Values};
-use crate::linearizability::{Bounds, Unproven};
+use crate::row::Row;
 
 mod echo;
 mod finals;

@@ -10,7 +10,7 @@
 
 use crate::explain::Duration;
 use crate::history::{Events, Fault, Rank};
-use crate::objects::Row;
+use crate::row::Row;
 use quorate_terminal::without_middle;
 use serde::Serialize;
 

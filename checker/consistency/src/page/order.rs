@@ -8,7 +8,7 @@ use super::lanes::{Entry, Lanes, Note, Role, States};
 use super::template::{SCRIPT, STYLE, render};
 use crate::engine::{Explanation, Step};
 use crate::history::{Events, Fault, Rank};
-use crate::objects::Row;
+use crate::row::Row;
 
 /// Maximum number of calls in the picture, and the width up to which it gains neighbours.
 const CALLS_MAX: usize = 10;

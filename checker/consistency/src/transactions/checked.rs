@@ -9,7 +9,7 @@ use super::level::Level;
 use super::reason::Why;
 use super::replay::Moment;
 use super::serial::{Impasse, Searched};
-use crate::linearizability::Limit;
+use crate::bounds::Limit;
 
 /// The result of [`check`](super::check).
 #[derive(Clone, Debug)]

@@ -17,9 +17,9 @@ use super::replay::Moment;
 use super::serial;
 use super::weak::Weak;
 use super::{dependencies, mismatches, replay};
+use crate::bounds::{Bounds, Unproven};
 use crate::history::Transactions;
 use crate::history::transactions::{Access, Objects, Outcome, Step};
-use crate::linearizability::{Bounds, Unproven};
 
 /// Up to this number of steps, all levels are checked for cycles, because that takes little time.
 const FEW_STEPS: usize = 100_000;

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Instant;
 
-use crate::linearizability::{Bounds, Limit};
+use crate::bounds::{Bounds, Limit};
 
 /// Up to this number of transactions, methods with quadratic costs are cheap. They find the
 /// shortest explanations.

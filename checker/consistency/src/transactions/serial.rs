@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use hashbrown::HashMap;
 
 use super::replay::Moment;
+use crate::bounds::{Bounds, Limit, Unproven};
 use crate::engine::{self, ActionId, Budget, Decision, Machine, Placed, Stop};
 use crate::history::transactions::{Access, Key, Outcome, Transactions};
 use crate::history::{Operation, Rank, Value};
-use crate::linearizability::{Bounds, Limit, Unproven};
 
 pub(super) enum Searched {
     Holds(Vec<Moment>),

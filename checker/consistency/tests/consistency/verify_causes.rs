@@ -4,12 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use quorate_consistency::explain::narrow_to_missed_writes;
 use quorate_consistency::history::{
     Action, Fault, History, KeyHistory, Operation, Rank, Seen, Value, Values,
 };
-use quorate_consistency::linearizability::{
-    Bounds, Cause, Verdict, Violation, check, narrow_to_missed_writes,
-};
+use quorate_consistency::linearizability::{Bounds, Cause, Verdict, Violation, check};
 use random::Shape;
 
 use crate::random;

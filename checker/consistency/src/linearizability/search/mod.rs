@@ -43,7 +43,7 @@
 use std::time::Instant;
 
 use super::spec::{Effect, Spec, State};
-use super::verdict::{Bounds, Limit, Undecided};
+use crate::bounds::{Bounds, Limit, Undecided};
 use crate::history::{Operation, Rank};
 use crate::trail::{self, Trail};
 

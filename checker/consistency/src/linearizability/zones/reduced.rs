@@ -14,12 +14,12 @@
 
 use super::super::search::{Outcome, search};
 use super::super::spec::Register;
-use super::super::verdict::{Bounds, Undecided};
 use super::blocks::{BEFORE_ALL, Blocks};
 use super::explain::Found;
 use super::facts::{Facts, INITIAL, NONE, Numbering};
 use super::order::Zones;
 use super::periods;
+use crate::bounds::{Bounds, Undecided};
 use crate::history::{Action, Operation, Rank, Seen, Value};
 
 /// The result of [`decide`].

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::subset::{self, Effort};
 use super::{Account, Balances, Bank, Op};
-use crate::linearizability::Undecided;
+use crate::bounds::Undecided;
 use crate::objects::rules::CallOf;
 
 /// Numbers the accounts. An account that the opening balances or a read lack has the balance 0.

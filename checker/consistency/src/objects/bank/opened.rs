@@ -21,9 +21,9 @@ use hashbrown::HashMap;
 use super::ledger::Ledger;
 use super::subset::Effort;
 use super::{Bank, Op, Read};
-use crate::linearizability::{Limit, Undecided};
+use crate::bounds::{Limit, Undecided};
 use crate::objects::causes::Cause;
-use crate::objects::check::rank;
+use crate::objects::decide::rank;
 use crate::objects::rules::{Calls, Contradiction};
 use crate::objects::weak::Finals;
 

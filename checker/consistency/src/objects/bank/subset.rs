@@ -12,8 +12,8 @@ use std::time::Instant;
 use hashbrown::HashSet;
 
 use super::ledger::Transfer;
+use crate::bounds::{Bounds, Limit, Undecided};
 use crate::history::Rank;
-use crate::linearizability::{Bounds, Limit, Undecided};
 
 /// Up to this number of accounts, all cuts are tested. Above it, only single accounts are.
 const ALL_CUTS_ACCOUNTS_MAX: usize = 8;

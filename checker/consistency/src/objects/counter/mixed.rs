@@ -9,8 +9,8 @@ use std::time::Instant;
 use super::order::{Budget, Order, Outcome, Weights};
 use super::ranges::{Jump, Ranges};
 use super::{Cause, Counter, Event, Search};
+use crate::bounds::{Limit, Undecided};
 use crate::history::Rank;
-use crate::linearizability::{Limit, Undecided};
 use crate::objects::rules::{Contradiction, Decision};
 
 /// The searches use these in turn, because each is slow on some histories.

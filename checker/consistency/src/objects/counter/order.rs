@@ -19,7 +19,7 @@ use hashbrown::HashSet;
 
 use super::Event;
 use super::ranges::Ranges;
-use crate::linearizability::Limit;
+use crate::bounds::Limit;
 
 pub(super) enum Outcome {
     /// The indexes of the calls, in a legal order.

@@ -2,8 +2,8 @@
 //! sum of all completed adds and of any with an unknown outcome.
 
 use super::{Cause, Counter, Search};
+use crate::bounds::{Limit, Undecided};
 use crate::history::Rank;
-use crate::linearizability::{Limit, Undecided};
 use crate::objects::rules::{Calls, Decision, VIOLATIONS_MAX};
 
 /// `finals`: the invocations of the final reads, in order.

@@ -17,7 +17,7 @@ use super::{Cause, Found, Recorded, row};
 use crate::history::Rank;
 use crate::history::kafka::{Call, Committed, Offset};
 use crate::history::objects::ObjectHistory;
-use crate::objects::Row;
+use crate::row::Row;
 
 /// A message at its offset, in the result of an operation.
 #[derive(Clone, Copy)]

@@ -11,8 +11,8 @@ use quorate_terminal::counted;
 use super::{Cause, Found, Recorded, Weak, completed, element, row};
 use crate::history::objects::{Data, Function, ObjectHistory};
 use crate::history::{Rank, Value};
-use crate::objects::Row;
 use crate::objects::rules::unexpected;
+use crate::row::Row;
 
 /// Maximum number of enqueues and of dequeues of one element in a counterexample.
 const ROWS_MAX: usize = 8;

@@ -21,7 +21,7 @@ use crate::history::objects::ObjectHistory;
 use crate::history::watches::{Call, Change, Message, Revision, ShownWrite, Text, Watch};
 use crate::history::watches::{Writes, shown};
 use crate::history::{Rank, Values};
-use crate::objects::Row;
+use crate::row::Row;
 
 mod stream;
 

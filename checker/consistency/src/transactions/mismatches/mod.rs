@@ -18,9 +18,9 @@ use super::checked::{Checked, Status, Violation};
 use super::found::EXAMPLES_MAX;
 use super::level::Level;
 use super::levels::check_levels;
+use crate::bounds::{Bounds, Unproven};
 use crate::history::Value;
 use crate::history::transactions::{Access, Key, Transactions};
-use crate::linearizability::{Bounds, Unproven};
 
 /// Checks `transactions` with their mismatches, if they have any. These are decided only at the level
 /// `required`, or else for sequential consistency; other levels may remain unknown.

@@ -6,9 +6,9 @@ use std::time::Instant;
 use hashbrown::HashMap;
 
 use super::{guess, mismatch};
+use crate::bounds::{Bounds, Limit, Unproven};
 use crate::history::Value;
 use crate::history::transactions::{Access, Key, Transactions};
-use crate::linearizability::{Bounds, Limit, Unproven};
 use crate::transactions::levels::check_one;
 use crate::transactions::{Checked, Level, Link, Status, Violation, Why};
 

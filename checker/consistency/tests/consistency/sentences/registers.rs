@@ -1,10 +1,10 @@
 //! The claims about registers.
 
 use fastrand::Rng;
-use quorate_consistency::explain::Explainer;
+use quorate_consistency::explain::{Explainer, narrow_to_missed_writes};
 use quorate_consistency::history::{Action, Fault, History, Operation, Rank, Seen, Value};
 use quorate_consistency::linearizability::{
-    Bounds, Cause, Evidence, Verdict, Violation, check, narrow_to_missed_writes, observed,
+    Bounds, Cause, Evidence, Verdict, Violation, check, observed,
 };
 use stateright::semantics::SequentialSpec;
 

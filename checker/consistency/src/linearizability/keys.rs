@@ -5,11 +5,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use super::counterexample::{Confirmed, Shrinker, search_any};
-use super::proof::{Replay, check_witness};
-use super::verdict::{Bounds, Limit, Undecided, Unproven, Verdict};
+use super::verdict::Verdict;
 use super::zones::Numbering;
 use super::{repeated, search, zones};
+use crate::bounds::{Bounds, Limit, Undecided, Unproven};
 use crate::history::{Action, History, KeyHistory, Operation, Value, Values};
+use crate::linearizability::replay::Replay;
+use crate::proof::check_witness;
 use crate::specification::SequentialSpec;
 
 /// Checks all keys in parallel. Returns a verdict for each of `history.keys`, in the same order.

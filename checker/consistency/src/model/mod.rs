@@ -1,31 +1,21 @@
-//! Checks histories of any object against its specification.
-//!
-//! Implement [`SequentialSpec`] for the state of the object, or [`ObjectModel`] if an operation has
-//! several possible outcomes. Record each operation as a [`Call`], and pass them to [`check`], or to
-//! [`explain`] for the reasons and a picture. The front page of `quorate-consistency` has an example.
-//! If calls may be indeterminate, wrap a [`SequentialSpec`] in [`Deterministic`].
-//!
-//! With the feature `stateright`, the specification in a stateright model of a system also checks
-//! histories that were recorded from the real system.
+//! Runs the [`engine`] on a model that is written in Rust: that of a user, or a built-in object.
 
 mod deterministic;
-mod explained;
-pub(crate) mod model;
+pub(crate) mod machine;
 
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
 pub use deterministic::Deterministic;
-pub use explained::{Explained, Impasse, explain};
-use model::Modelled;
-pub use model::ObjectModel;
+use machine::Modelled;
+pub use machine::ObjectModel;
 use quorate_terminal::counted;
 
+use crate::bounds::{Bounds, Limit, Undecided, Unproven};
 use crate::engine::{self, ActionId, Budget, Decision, Violation};
 use crate::history::{self, Operation};
-use crate::linearizability::proof::{check_witness, has_order};
-use crate::linearizability::{Bounds, Limit, Undecided, Unproven};
-pub use crate::specification::SequentialSpec;
+use crate::proof::{check_witness, has_order};
+use crate::specification::SequentialSpec;
 
 /// A specification whose states, operations and results can be compared. All such types
 /// implement this trait.
@@ -92,7 +82,7 @@ pub fn check<S: ObjectModel>(
     Ok(verdict)
 }
 
-fn sorted<O, R>(calls: impl IntoIterator<Item = Call<O, R>>) -> Vec<Call<O, R>> {
+pub(crate) fn sorted<O, R>(calls: impl IntoIterator<Item = Call<O, R>>) -> Vec<Call<O, R>> {
     let mut calls = Vec::from_iter(calls);
     calls.sort_by_key(|call| call.invoked);
     calls
@@ -104,7 +94,7 @@ type Decided<'a, M> = (
     Option<Box<Violation<Modelled<'a, M>>>>,
 );
 
-fn decide<'a, M: ObjectModel>(
+pub(crate) fn decide<'a, M: ObjectModel>(
     machine: &mut Modelled<'a, M>,
     initial: &M,
     operations: &[Operation<ActionId>],

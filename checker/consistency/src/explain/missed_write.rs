@@ -9,11 +9,12 @@
 
 use hashbrown::{HashMap, HashSet};
 
-use super::counterexample::Shrinker;
-use super::spec::{observed, written};
-use super::verdict::{Bounds, Cause, Evidence, Violation};
-use crate::explain::Explainer;
+use super::Explainer;
+use crate::bounds::Bounds;
 use crate::history::{Action, History, KeyHistory, Operation, Rank, Seen, Value};
+use crate::linearizability::counterexample::Shrinker;
+use crate::linearizability::spec::{observed, written};
+use crate::linearizability::{Cause, Evidence, Violation};
 
 /// Replaces those `violations` of `key` in which a read lacks an acknowledged write. Verifies each new
 /// counterexample, and never changes the verdict.

@@ -5,11 +5,13 @@ use std::time::Instant;
 use super::causes::{Cause, Causes};
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object, Results, VIOLATIONS_MAX};
 use super::{bank, counter, fenced, mutex, queue, search, set};
+use crate::bounds::{Bounds, Unproven};
 use crate::engine::Explanation;
 use crate::history::objects::{Done, Function, ObjectHistory};
 use crate::history::{Operation, Rank, Values};
-use crate::linearizability::{self, Bounds, Unproven};
-use crate::object::{self, Call};
+use crate::linearizability;
+use crate::model::{self, Call};
+use crate::row::Row;
 
 /// Up to this number of calls, a contradiction is verified against the specification alone.
 const FEW_CALLS: usize = 12;
@@ -97,21 +99,6 @@ impl Violation {
             ..Violation::new(Cause::NoOrder, sentence, rows, offending)
         }
     }
-}
-
-/// An operation of a [`Violation`], described in words.
-#[derive(Clone, Debug)]
-pub struct Row {
-    /// The client that executed the operation.
-    pub process: u64,
-    /// The rank of the invocation.
-    pub invoke: Rank,
-    /// The rank of the completion; [`Rank::NEVER`] if the outcome is unknown.
-    pub complete: Rank,
-    /// The function of the operation, with its argument.
-    pub call: String,
-    /// The relevant part of the result; `?` if the outcome is unknown.
-    pub result: String,
 }
 
 /// Checks whether the history of an object of this `kind` is legal. The outer result fails with the
@@ -233,7 +220,7 @@ fn verify<S: Object>(
         Decision::Unknown(undecided) => return Ok(Verdict::Unknown(undecided)),
         Decision::Legal(None) => return Ok(Verdict::Valid { witness: None }),
         Decision::Legal(Some(order))
-            if object::check_order(initial(), &calls.all, &order).is_ok() =>
+            if model::check_order(initial(), &calls.all, &order).is_ok() =>
         {
             let order = order.iter().map(|&at| invoked(&calls.all[at as usize]));
             return Ok(Verdict::Valid { witness: Some(order.collect()) });
@@ -256,7 +243,7 @@ fn verify<S: Object>(
         // A search does not confirm its own result.
         let has_order =
             (is_by_rules && one.calls.len() > FEW_CALLS).then(|| S::has_order(&one.calls));
-        if has_order.flatten().unwrap_or_else(|| object::is_refuted(initial(), &one.calls)) {
+        if has_order.flatten().unwrap_or_else(|| model::is_refuted(initial(), &one.calls)) {
             let claim = format!("{}, but there is a legal order of {:?}", one.sentence, one.calls);
             return Err(Unproven { claim });
         }

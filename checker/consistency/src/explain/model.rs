@@ -2,12 +2,12 @@
 
 use std::fmt::{self, Debug};
 
-use super::model::Modelled;
-use super::{Call, ObjectModel, Verdict, decide, sorted};
+use crate::bounds::{Bounds, Unproven};
 use crate::engine::{self, Budget, Describe, Explanation, Violation, debugged};
 use crate::explain::timeline::timeline;
 use crate::history::{Events, Operation, Rank};
-use crate::linearizability::{Bounds, Unproven};
+use crate::model::machine::Modelled;
+use crate::model::{Call, ObjectModel, Verdict, decide, sorted};
 use crate::page::page;
 
 /// The result of [`explain`]. Print it to see the reasons.
